@@ -33,9 +33,7 @@ def test_text_and_data(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFi
         said = await seat.good("placement", "pod/big")
         assert said.startswith("default/big fits nowhere: 0/3 nodes are available: 1 node(s) were unschedulable, 2 Ins")
         assert "the pod requests 5, more than the whole node has (4)" in said
-        assert (await seat.good("placement", "there")).startswith(
-            "default/there is on a; no node is better for it now"
-        )
+        assert (await seat.good("placement", "there")).startswith("default/there is on a; no node is better for it now")
         data = json.loads(await seat.good("placement", "web", "-o", "json"))
         assert (data["pod"], data["best"], [n["fits"] for n in data["nodes"]]) == ("default/web", ["b"], [1, 1, 0])
         assert (await seat.run("placement", "a", "b", "c")).status == 2
