@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import json
 import sys
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING, Any
@@ -11,11 +10,13 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from cluster.api.kinds import Kind
-from cluster.api.meta import annotations_of, deep_copy, labels_of, name_of, namespace_of, revision_of, uid_of
+from cluster.api.meta import deep_copy, labels_of, name_of, namespace_of, revision_of, uid_of
 from cluster.backoff import Backoff
 from cluster.cli import output as out
+from cluster.cli.kubectl.batches import batches
 from cluster.cli.kubectl.kinds import BUILT_IN, api_kind, load_kind_table, may_be_custom, resolve, split, with_type_meta
-from cluster.cli.kubectl.three_way_merge import LAST_APPLIED, three_way
+from cluster.cli.kubectl.last_applied import annotated, last_applied
+from cluster.cli.kubectl.three_way_merge import three_way
 from cluster.cli.session import Session, command
 from cluster.client.client import Client
 from cluster.errors import StatusError, UsageError
@@ -48,18 +49,26 @@ def scope(kind: Kind, namespace: str) -> str:
 async def _each(found: Sequence[Document], doing: str, work: Callable[[Object], Awaitable[str]]) -> int:
     """Print one line for each object, in order. Returns the exit status: 1 if there was an error."""
     status = 0
-    for document in found:
-        try:
-            print(await work(document.object), flush=True)
-        except StatusError as error:
-            causes = error.details.get("causes") or [{}]
-            field = str(causes[0].get("field") or "metadata.name")
-            print_error(error, f'error when {doing} "{document.place_of(field)}"' if document.file else "")
-            status = 1
-        except UsageError as error:
-            print(f'error: error when {doing} "{document.place_of("kind")}": {error}', file=sys.stderr, flush=True)
-            status = 1
+    for batch in batches(found):
+        results = await asyncio.gather(*(work(document.object) for document in batch), return_exceptions=True)
+        for document, result in zip(batch, results, strict=True):
+            status |= _print_result(document, result, doing)
     return status
+
+
+def _print_result(document: Document, result: str | BaseException, doing: str) -> int:
+    if isinstance(result, str):
+        print(result, flush=True)
+        return 0
+    if isinstance(result, StatusError):
+        causes = result.details.get("causes") or [{}]
+        field = str(causes[0].get("field") or "metadata.name")
+        print_error(result, f'error when {doing} "{document.place_of(field)}"' if document.file else "")
+    elif isinstance(result, UsageError):
+        print(f'error: error when {doing} "{document.place_of("kind")}": {result}', file=sys.stderr, flush=True)
+    else:
+        raise result
+    return 1
 
 
 def print_error(error: StatusError, doing: str = "") -> None:
@@ -70,11 +79,11 @@ def print_error(error: StatusError, doing: str = "") -> None:
 
 
 def in_namespace(kind: Kind, obj: Object, namespace: str) -> Object:
-    """The object with its namespace filled in."""
-    if not kind.namespaced:
-        return obj
+    """The object with its namespace filled in, or without one if its kind has none."""
     result = deep_copy(obj)
-    result["metadata"].setdefault("namespace", namespace)
+    given = result["metadata"].pop("namespace", "")
+    if kind.namespaced:
+        result["metadata"]["namespace"] = given or namespace
     filled: Object = result
     return filled
 
@@ -88,18 +97,13 @@ async def apply_one(client: Client, obj: Object, namespace: str, *, dry_run: boo
 
 async def _apply(client: Client, kind: Kind, obj: Object, dry_run: bool) -> tuple[str, Object]:
     name, where = name_of(obj), namespace_of(obj)
-    applied = deep_copy(obj)
-    applied["metadata"].get("annotations", {}).pop(LAST_APPLIED, None)
-    wanted = deep_copy(applied)
-    wanted["metadata"].setdefault("annotations", {})[LAST_APPLIED] = json.dumps(applied, sort_keys=True) + "\n"
     try:
         live = with_type_meta(kind, await client.get(api_kind(kind), name, where))
     except StatusError as error:
         if error.reason != "NotFound":
             raise
-        return "created", await client.create(wanted, dry_run=dry_run)
-    last = annotations_of(live).get(LAST_APPLIED)
-    patch = three_way("" if kind.custom else kind.kind, json.loads(last) if last else {}, wanted, live)
+        return "created", await client.create(annotated(obj), dry_run=dry_run)
+    patch = three_way("" if kind.custom else kind.kind, last_applied(live), annotated(obj, live), live)
     if not patch:
         return "unchanged", live
     type = "merge" if kind.custom else "strategic"
