@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import json
+import sys
 from pathlib import Path
 from typing import Any
 
-import yaml
-
 from cluster.apiserver.audit.policy import DEFAULT_POLICY, parse_policy
+from cluster.documents import reader
 from cluster.errors import UsageError
 
 KEPT = "audit-policy.json"
@@ -21,13 +21,16 @@ def read(option: str) -> dict[str, Any] | None:
         return None
     if option == NONE:
         return {}
+    place = f"--audit-policy {option}"
     try:
-        document = yaml.safe_load(Path(option).read_text())
+        with Path(option).open("rb") as stream:
+            text = reader.read_stream(stream, place)
     except OSError as error:
-        raise UsageError(f"cannot be read: {error.strerror}", place=f"--audit-policy {option}") from None
-    except (yaml.YAMLError, UnicodeDecodeError) as error:
-        raise UsageError(" ".join(str(error).split()), place=f"--audit-policy {option}", remedy="YAML") from None
-    parse_policy(document, f"--audit-policy {option}")
+        raise UsageError(f"cannot be read: {error.strerror}", place=place) from None
+    for warning in reader.parse(text, place).warnings:
+        print(f"Warning: {warning}", file=sys.stderr)
+    document = reader.load(text, place)
+    parse_policy(document, place)
     found: dict[str, Any] = document
     return found
 

@@ -38,20 +38,13 @@ def dump(value: Any) -> str:
 
 @functools.cache
 def _dumper() -> Any:
-    import yaml  # the import takes time, and few commands need it
+    from cluster.documents import dumper  # the import takes time, and few commands need it
 
-    class Dumper(yaml.SafeDumper):
-        def ignore_aliases(self, data: Any) -> bool:
-            return True
-
+    class Dumper(dumper.Dumper):
         def choose_scalar_style(self) -> str:
             style: str = super().choose_scalar_style()
             return '"' if style == "'" else style
 
-    def text(dumper: yaml.SafeDumper, value: str) -> yaml.Node:
-        return dumper.represent_scalar("tag:yaml.org,2002:str", value, style="|" if "\n" in value else None)
-
-    Dumper.add_representer(str, text)
     return Dumper
 
 

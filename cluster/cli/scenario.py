@@ -11,6 +11,7 @@ import click
 
 from cluster.checkers.registry import CHECKS
 from cluster.cli import output as out
+from cluster.documents.reader import read_text
 from cluster.errors import UsageError
 from cluster.scenario import files
 from cluster.scenario.model import Scenario
@@ -70,7 +71,7 @@ def show_command(name: str, output: str) -> int:
 
         print(json.dumps(scenario_writer.scenario_to_dict(files.load(name, CHECKS)), indent=2, ensure_ascii=False))
     else:
-        print(files.find(name).read_text(encoding="utf-8"), end="")
+        print(read_text(files.find(name)), end="")
     return 0
 
 

@@ -10,9 +10,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-import yaml
-
 from cluster.checkers.checker import Verdict
+from cluster.documents import reader
+from cluster.documents.composer import Rules
+from cluster.errors import UsageError
 from cluster.history.run import Run
 from cluster.report import (
     availability,
@@ -98,8 +99,8 @@ def downgrade_incomplete(run: Run, verdict: Verdict) -> Verdict:
 def scenario_description(run: Run) -> str:
     """The field `teaches` of the scenario file; "" if it has none or is not YAML."""
     try:
-        data = yaml.safe_load(run.scenario)
-    except yaml.YAMLError:
+        data = reader.load(run.scenario, "scenario", Rules(as_written=True))
+    except UsageError:
         return ""
     return str(data.get("teaches") or "").strip() if isinstance(data, Mapping) else ""
 

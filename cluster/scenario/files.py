@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from cluster.documents.reader import read_text
 from cluster.errors import UsageError
 from cluster.program import program
 from cluster.scenario import reader, yaml_source
@@ -18,7 +19,7 @@ def load(path: str | Path, known: CheckSchemas | None = None) -> Scenario:
     """The scenario in a file of any format, recognized by its content. UsageError (a FileError for what is in it) with
     all that is wrong. `known`: as for `reader.read`."""
     file = find(path)
-    return parse(_text(file), str(path), file.parent, known)
+    return parse(read_text(file), str(path), file.parent, known)
 
 
 def parse(text: str, place: str, folder: Path | None = None, known: CheckSchemas | None = None) -> Scenario:
@@ -63,12 +64,3 @@ def find(path: str | Path) -> Path:
     near = yaml_source.suggest(file.stem, names) if names else ""
     remedy = near if near.startswith("did") else f"a file, or a name of `{program()} scenario list`"
     raise UsageError("there is no such scenario", place=str(path), remedy=remedy)
-
-
-def _text(file: Path) -> str:
-    try:
-        return file.read_text(encoding="utf-8")
-    except UnicodeDecodeError as error:
-        raise UsageError(f"not text: {error.reason} at byte {error.start}", place=str(file)) from None
-    except OSError as error:
-        raise UsageError(str(error.strerror or error), place=str(file)) from None

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Protocol
 
+from cluster.documents.reader import read_text
 from cluster.errors import UsageError
 from cluster.scenario import yaml_source
 from cluster.scenario.model import CheckSpec, Condition, Step, Target, Workload
@@ -71,7 +72,7 @@ class ParseContext:
         try:
             if part.is_mapping:
                 return (_object(part),)
-            return _expand_lists(yaml_source.compose_all(*self._manifest(part)))
+            return _expand_lists(yaml_source.compose_manifest(*self._manifest(part)))
         except UsageError as error:
             if error.place and error.place != part.place:
                 self.problems.add(part, f"{error.place}: {error.args[0]}", error.remedy)
@@ -89,7 +90,7 @@ class ParseContext:
             file = base / path
             try:
                 if file.is_file():
-                    return file.read_text(encoding="utf-8"), path
+                    return read_text(file), path
             except (OSError, ValueError) as error:
                 raise UsageError(f"{path!r} cannot be read: {error}") from None
         there = [f.name for base in bases if base.is_dir() for f in sorted(base.glob("*.yaml"))]

@@ -7,12 +7,15 @@ field says otherwise); `YamlPart.data` is for what is data, such as API objects.
 from __future__ import annotations
 
 import difflib
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import Any, NoReturn
+from typing import Any
 
 import yaml
 
+from cluster.documents import reader as documents
+from cluster.documents.composer import Rules
+from cluster.documents.encoding import lookalike
 from cluster.errors import UsageError
 from cluster.program import program
 
@@ -20,9 +23,8 @@ MAX_DEPTH, MAX_NODES, MAX_CHARACTERS = 60, 50_000, 4 << 20
 """Levels, parts (each time an alias stands for them) and characters of a file that is a scenario and not an attack."""
 MAX_SUGGESTIONS = 20
 """Of known words that a remedy names."""
-_PLAIN = {
-    f"tag:yaml.org,2002:{name}" for name in ("null", "bool", "int", "float", "str", "timestamp", "value", "merge")
-}
+RULES = Rules(MAX_DEPTH, 2 * MAX_NODES, as_written=True)
+"""A part has a key besides its value."""
 
 
 class FileError(UsageError):
@@ -48,6 +50,7 @@ class YamlPart:
     file: str
     line: int
     path: str = ""
+    rules: Rules = RULES
 
     @property
     def place(self) -> str:
@@ -81,7 +84,9 @@ class YamlPart:
         if not self.is_list:
             return []
         parts = enumerate(self.node.value)
-        return [YamlPart(node, self.file, node.start_mark.line + 1, f"{self.path}[{i}]") for i, node in parts]
+        return [
+            YamlPart(node, self.file, node.start_mark.line + 1, f"{self.path}[{i}]", self.rules) for i, node in parts
+        ]
 
     def fields(self) -> dict[str, YamlPart]:
         """Of a mapping."""
@@ -89,14 +94,14 @@ class YamlPart:
             return {}
         prefix = f"{self.path}." if self.path else ""
         return {
-            str(key.value): YamlPart(value, self.file, key.start_mark.line + 1, f"{prefix}{key.value}")
+            str(key.value): YamlPart(value, self.file, key.start_mark.line + 1, f"{prefix}{key.value}", self.rules)
             for key, value in self.node.value
         }
 
     def data(self) -> Any:
         """As plain data: dict, list, str, int, float, bool, None; a timestamp stays text. UsageError for a tag that
         is none of these."""
-        return _data(self.node, self)
+        return documents.value_of(self.node, self.file, self.rules)
 
 
 @dataclass(slots=True)
@@ -107,6 +112,7 @@ class Problems:
 
     def add(self, part: YamlPart, text: str, remedy: str = "") -> None:
         path = f"{part.path}: " if part.path else ""
+        remedy = "; ".join(filter(None, (lookalike(part.path + (part.text or "")), remedy)))
         self.found.append((part.line, UsageError(f"{path}{text}", place=part.place, remedy=remedy)))
 
     def add_error(self, part: YamlPart, error: UsageError) -> None:
@@ -152,70 +158,10 @@ def compose_all(text: str, file: str) -> list[YamlPart]:
     """Every document of a file that is not empty."""
     if len(text) > MAX_CHARACTERS:
         raise UsageError(f"{len(text)} characters are no scenario", place=file, remedy=f"up to {MAX_CHARACTERS}")
-    try:
-        return list(_documents(text, file))
-    except yaml.MarkedYAMLError as error:
-        mark = error.problem_mark or error.context_mark
-        _refuse(file, str(error.problem or error.context), mark.line + 1 if mark else 0)
-    except yaml.reader.ReaderError as error:
-        _refuse(file, str(error.reason), text.count("\n", 0, error.position) + 1)
-    except RecursionError:
-        _refuse(file, "nested too deeply", 0)
-    except (ValueError, AttributeError) as error:  # a directive or an escape that the YAML library stumbles over
-        _refuse(file, str(error), 0)
+    return [YamlPart(node, file, node.start_mark.line + 1) for node in documents.parse(text, file, RULES).documents]
 
 
-def _refuse(file: str, what: str, line: int) -> NoReturn:
-    raise UsageError(f"not YAML: {what}", place=f"{file}:{line}" if line else file) from None
-
-
-def _documents(text: str, file: str) -> Iterator[YamlPart]:
-    loader = yaml.SafeLoader(text)
-    try:
-        while loader.check_node():
-            node = loader.get_node()
-            if node is None or (isinstance(node, yaml.ScalarNode) and node.value == ""):
-                continue
-            _normalize_node(loader, node, 0, [0])
-            yield YamlPart(node, file, node.start_mark.line + 1)
-    finally:
-        loader.dispose()
-
-
-def _normalize_node(loader: yaml.SafeLoader, node: yaml.Node, depth: int, seen: list[int]) -> None:
-    """Merge keys opened, keys that are words and stand once, bounded depth and size (aliases may be circles)."""
-    seen[0] += 1
-    if depth > MAX_DEPTH or seen[0] > MAX_NODES:
-        what = f"nested deeper than {MAX_DEPTH} levels" if depth > MAX_DEPTH else f"more than {MAX_NODES} parts"
-        raise yaml.MarkedYAMLError(problem=what, problem_mark=node.start_mark)
-    if isinstance(node, yaml.MappingNode):
-        own: set[str] = set()
-        for key, _ in node.value:
-            if not isinstance(key, yaml.ScalarNode):
-                raise yaml.MarkedYAMLError(problem="a key is a word", problem_mark=key.start_mark)
-            if key.value in own and not key.tag.endswith(":merge"):
-                raise yaml.MarkedYAMLError(problem=f"{key.value!r} stands here twice", problem_mark=key.start_mark)
-            own.add(key.value)
-        loader.flatten_mapping(node)  # what is merged stands first, and what stands here itself counts
-        node.value = list({key.value: (key, value) for key, value in node.value}.values())
-        for _, value in node.value:
-            _normalize_node(loader, value, depth + 1, seen)
-    elif isinstance(node, yaml.SequenceNode):
-        for value in node.value:
-            _normalize_node(loader, value, depth + 1, seen)
-
-
-def _data(node: yaml.Node, part: YamlPart) -> Any:
-    if isinstance(node, yaml.MappingNode):
-        return {str(key.value): _data(value, part) for key, value in node.value}
-    if isinstance(node, yaml.SequenceNode):
-        return [_data(value, part) for value in node.value]
-    place = f"{part.file}:{node.start_mark.line + 1}"
-    if node.tag not in _PLAIN:
-        raise UsageError(f"{node.tag.rpartition(':')[2]!r} is no type of a scenario's data", place=place)
-    if node.tag.endswith((":timestamp", ":value", ":merge")):
-        return node.value
-    try:
-        return yaml.constructor.SafeConstructor().construct_object(node)
-    except (ValueError, KeyError, yaml.YAMLError):
-        raise UsageError(f"{node.value!r} is not what its tag says", place=place) from None
+def compose_manifest(text: str, file: str) -> list[YamlPart]:
+    """Every document of a manifest that a scenario names, as `apply` reads it."""
+    nodes = documents.parse_manifest(text, file).documents
+    return [YamlPart(node, file, node.start_mark.line + 1, rules=documents.KUBECTL) for node in nodes]

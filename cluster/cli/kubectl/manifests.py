@@ -12,37 +12,13 @@ from typing import Any
 import yaml
 
 from cluster.cli.kubectl.kinds import BUILT_IN, may_be_custom
+from cluster.documents import reader
 from cluster.errors import UsageError
 
 Object = dict[str, Any]
 SUFFIXES = (".yaml", ".yml", ".json")
-
-
-class _Loader(yaml.SafeLoader):
-    """Refuses a key that stands twice in a mapping; leaves timestamps as the strings that they are."""
-
-
-def _mapping(loader: _Loader, node: yaml.MappingNode) -> dict[Any, Any]:
-    result: dict[Any, Any] = {}
-    loader.flatten_mapping(node)
-    for key_node, value_node in node.value:
-        key = loader.construct_object(key_node, deep=True)
-        if not isinstance(key, str | int | float | bool | None):
-            raise yaml.constructor.ConstructorError(None, None, "a key is a word", key_node.start_mark)
-        if key in result:
-            raise yaml.constructor.ConstructorError(None, None, f"{key!r} stands here twice", key_node.start_mark)
-        result[key] = loader.construct_object(value_node, deep=True)
-    return result
-
-
-_Loader.add_constructor("tag:yaml.org,2002:map", _mapping)
-
-
-def _as_text(loader: _Loader, node: yaml.ScalarNode) -> str:
-    return str(loader.construct_scalar(node))
-
-
-_Loader.add_constructor("tag:yaml.org,2002:timestamp", _as_text)
+MAX_WARNINGS = 10
+"""That are printed for one file."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +71,7 @@ def load(paths: Sequence[str]) -> list[Object]:
 
 def _texts(path: str) -> Iterator[tuple[str, str]]:
     if path == "-":
-        yield "standard input", sys.stdin.read()
+        yield "standard input", _standard_input()
         return
     place = Path(path)
     if place.is_dir():
@@ -103,18 +79,14 @@ def _texts(path: str) -> Iterator[tuple[str, str]]:
         if not files:
             raise UsageError("no .yaml, .yml or .json file in this folder", place=path)
         for file in files:
-            yield str(file), _read(file)
+            yield str(file), reader.read_text(file)
     else:
-        yield path, _read(place)
+        yield path, reader.read_text(place)
 
 
-def _read(file: Path) -> str:
-    try:
-        return file.read_text()
-    except FileNotFoundError:
-        raise UsageError("no such file", place=str(file)) from None
-    except (OSError, UnicodeDecodeError) as error:
-        raise UsageError(str(error), place=str(file)) from None
+def _standard_input() -> str:
+    stream = getattr(sys.stdin, "buffer", None)  # a program may have put a StringIO there
+    return sys.stdin.read() if stream is None else reader.read_stream(stream, "standard input")
 
 
 def parse_text(text: str, name: str) -> list[Object]:
@@ -123,36 +95,26 @@ def parse_text(text: str, name: str) -> list[Object]:
 
 
 def _parse(text: str, name: str) -> list[Document]:
-    try:
-        return list(_documents(text, name))
-    except yaml.MarkedYAMLError as error:
-        mark = error.problem_mark or error.context_mark
-        where = f"{name}:{mark.line + 1}:{mark.column + 1}" if mark else name
-        raise UsageError(f"not YAML: {error.problem or error.context}", place=where) from None
-    except yaml.reader.ReaderError as error:
-        line = text.count("\n", 0, error.position) + 1
-        raise UsageError(f"not YAML: {error.reason}", place=f"{name}:{line}") from None
-    except RecursionError:
-        raise UsageError("not YAML: nested too deeply", place=name) from None
+    parsed = reader.parse_manifest(text, name)
+    for warning in parsed.warnings[:MAX_WARNINGS]:
+        print(f"Warning: {warning}", file=sys.stderr)
+    if len(parsed.warnings) > MAX_WARNINGS:
+        print(f"Warning: {name}: {len(parsed.warnings) - MAX_WARNINGS} more warnings", file=sys.stderr)
+    whole = (Document(reader.value_of(node, name), name, node) for node in parsed.documents)
+    return [_checked(item) for document in whole for item in _items(document)]
 
 
-def _documents(text: str, name: str) -> Iterator[Document]:
-    loader = _Loader(text)
-    try:
-        while loader.check_node():
-            node = loader.get_node()
-            value = None if node is None else loader.construct_document(node)
-            if node is None or value is None:
-                continue
-            if isinstance(value, dict) and value.get("kind") == "List" and isinstance(value.get("items"), list):
-                inner = next(v for k, v in node.value if k.value == "items")
-                pairs = zip(value["items"], inner.value, strict=True)
-            else:
-                pairs = zip([value], [node], strict=True)
-            for item, part in pairs:
-                yield _checked(Document(item, name, part))
-    finally:
-        loader.dispose()
+def _items(document: Document) -> Iterator[Document]:
+    """The object itself, or those of a `List`, or of a `PodList` as the apiserver sends it: without their kind."""
+    obj = document.object
+    if not (isinstance(obj, dict) and str(obj.get("kind")).endswith("List") and isinstance(obj.get("items"), list)):
+        yield document
+        return
+    nodes = next(value for key, value in document.node.value if key.value == "items").value
+    for item, node in zip(obj["items"], nodes, strict=True):
+        if isinstance(item, dict) and obj["kind"] != "List":
+            item = {"apiVersion": obj.get("apiVersion"), "kind": obj["kind"].removesuffix("List"), **item}
+        yield from _items(Document(item, document.file, node))
 
 
 def _checked(document: Document) -> Document:
@@ -169,7 +131,7 @@ def _checked(document: Document) -> Document:
     if not isinstance(metadata, dict):
         raise UsageError("metadata.name: Required value", place=document.place_of("metadata"))
     for field in ("name", "generateName", "namespace"):
-        if not isinstance(metadata.get(field, ""), str):
+        if not isinstance(metadata.get(field), str | None):
             text = f"metadata.{field}: Invalid value: {metadata[field]!r}: must be of type string"
             raise UsageError(text, place=document.place_of(f"metadata.{field}"), remedy="put it in quotes")
     if not (metadata.get("name") or metadata.get("generateName")):

@@ -14,6 +14,7 @@ import yaml
 from cluster.api.apiextensions.custom_kinds import kinds_of
 from cluster.cli.kubectl.kinds import BUILT_IN, KindTable, targets
 from cluster.client.client import Client
+from cluster.documents.dumper import Dumper
 from cluster.errors import UsageError
 from tests.cluster.apiserver.cluster import Cluster, simulate
 from tests.cluster.apiserver.test_customs import definition as plain_definition
@@ -59,7 +60,7 @@ def tell(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) ->
 @pytest.fixture
 def file(tmp_path: Path) -> Callable[..., str]:
     def write(*objects: Object, name: str = "file.yaml") -> str:
-        (tmp_path / name).write_text(yaml.safe_dump_all(objects))
+        (tmp_path / name).write_text(yaml.dump_all(objects, Dumper=Dumper))
         return str(tmp_path / name)
 
     return write

@@ -62,7 +62,9 @@ def test_check_tells_all_that_is_wrong_with_all_files(folder: Path, capsys: pyte
 def test_what_is_no_text(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "binary.yaml").write_bytes(b"capstan: 1\n\xff\xfe")
     assert main(["scenario", "check", "binary.yaml"]) == 2
-    assert capsys.readouterr().err == "binary.yaml: not text: invalid start byte at byte 11\n"
+    assert capsys.readouterr().err == (
+        "binary.yaml:2: byte 0xff is not UTF-8: the file has a legacy code page, or is damaged; save it as UTF-8\n"
+    )
 
 
 def test_convert_to_an_experiment_and_back(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from itertools import islice
 from typing import Any
 
 import orjson
-import yaml
 
 from cluster.apiserver.errors import bad_request
 from cluster.apiserver.rest.serialization import negotiation, protobuf
-from cluster.errors import StatusError
+from cluster.documents import encoding, reader
+from cluster.documents.composer import Rules, TooManyNodes
+from cluster.errors import StatusError, UsageError
 
 MAX_BODY_BYTES = 3 << 20
 """The limit of the kube-apiserver."""
@@ -24,6 +25,7 @@ MAX_DUPLICATES = 100
 MAX_DEPTH = 200
 """Levels of lists and maps; no kind comes close."""
 _YAML = (negotiation.YAML, "application/apply-patch+yaml", "text/yaml")
+_YAML_RULES = Rules(MAX_DEPTH, MAX_YAML_NODES, second_parser=False)
 
 
 def decode_body(body: bytes, content_type: str) -> Any:
@@ -103,43 +105,13 @@ def _yaml(body: bytes) -> Any:
         return orjson.loads(body)  # JSON is YAML, and much faster to parse: kubectl sends apply patches as JSON
     except orjson.JSONDecodeError:
         pass
-    loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
     try:
-        text = body.decode()
-        _check_node_count(yaml.parse(text, Loader=loader))
-        value = yaml.load(text, Loader=loader)
-    except (yaml.YAMLError, UnicodeDecodeError, ValueError, RecursionError) as error:
-        text = " ".join(str(error).split())[:300]
-        raise bad_request(f"the object provided is unrecognized (must be of type YAML): {text}") from None
-    try:
-        return orjson.loads(orjson.dumps(value))  # only values that JSON has, and no object shared by two aliases
-    except TypeError as error:
-        raise bad_request(f"the object provided has a value that JSON does not have: {error}") from None
-
-
-def _check_node_count(events: Iterable[yaml.Event]) -> None:
-    """TooLarge for a document with more than MAX_YAML_NODES once its aliases are expanded, before they are: ten lines
-    of aliases of aliases can exhaust the memory."""
-    sizes: dict[str, int] = {}
-    total, open_ = 0, list[tuple[str, int]]()
-    for event in events:
-        if isinstance(event, yaml.CollectionEndEvent):
-            anchor, before = open_.pop()
-            if anchor:
-                sizes[anchor] = total - before
-            continue
-        if isinstance(event, yaml.AliasEvent):
-            total += sizes.get(event.anchor or "", 1)
-        elif isinstance(event, yaml.NodeEvent):
-            total += 1
-            if isinstance(event, yaml.CollectionStartEvent):
-                open_.append((event.anchor or "", total - 1))
-            elif event.anchor:
-                sizes[event.anchor] = 1
-        if total > MAX_YAML_NODES:
-            raise StatusError(
-                "TooLarge", f"the YAML has more than {MAX_YAML_NODES} values with its aliases expanded; send JSON"
-            )
+        return reader.load(encoding.decode(body, "body"), "body", _YAML_RULES)
+    except TooManyNodes:
+        text = f"the YAML has more than {MAX_YAML_NODES} values with its aliases expanded; send JSON"
+        raise StatusError("TooLarge", text) from None
+    except UsageError as error:
+        raise bad_request(f"the object provided is unrecognized (must be of type YAML): {str(error)[:300]}") from None
 
 
 def _check_depth(value: Any) -> None:

@@ -24,6 +24,7 @@ from cluster.apiserver.rest.serialization.negotiation import (
 )
 from cluster.apiserver.storage.broadcaster import Codec, encode_item
 from cluster.apiserver.storage.watch_cache import ListPage, VersionedObject
+from cluster.documents.dumper import Dumper
 
 Object = dict[str, Any]
 Now = Callable[[], float]
@@ -79,7 +80,7 @@ def json_codec(kind: Kind) -> Codec:
 def encode_document(form: MediaTypeOptions, value: Any) -> bytes:
     """Any document, in the media type of `form`."""
     if form.media_type == YAML:
-        text: str = yaml.safe_dump(orjson.loads(json_bytes(value)), sort_keys=False, allow_unicode=True)
+        text: str = yaml.dump(orjson.loads(json_bytes(value)), Dumper=Dumper, sort_keys=False, allow_unicode=True)
         return text.encode()
     return json_bytes(value)
 
