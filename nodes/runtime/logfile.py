@@ -9,10 +9,11 @@ import asyncio
 import os
 import time
 from collections.abc import AsyncIterator, Callable
-from contextlib import closing
+from contextlib import closing, suppress
 from io import BufferedReader
 from pathlib import Path
 
+from cluster.world.proc.supervisor.container_logs import rotated
 from nodes.kubelet.runtime import LogQuery, RuntimeFailure
 from nodes.runtime.logtimes import LogTimes, add_timestamp
 
@@ -26,20 +27,43 @@ TIMES = ".times"
 async def read_log(
     path: Path, query: LogQuery, live: Callable[[], bool], poll: float = POLL_INTERVAL
 ) -> AsyncIterator[bytes]:
-    """Chunks, oldest first; with `follow` until `live()` is false and everything is read."""
+    """Chunks of the current file, oldest first; with `follow` also of later ones, until `live()` is false and
+    everything is read."""
     try:
-        file = path.open("rb")
+        file: BufferedReader | None = path.open("rb")
     except FileNotFoundError:
         raise RuntimeFailure("NotFound", "there is no log of this container") from None
-    reader = _Reader(file, path, query)
-    with file, closing(reader):
-        while True:
-            ending = not query.follow or not live()
-            while chunk := reader.read(last=ending):
-                yield chunk
-            if ending:
-                return
-            await asyncio.sleep(poll)
+    while file is not None:
+        with file, closing(_Reader(file, Path(file.name), query)) as reader:
+            while True:
+                ending = not query.follow or not live() or not _is_at(file, path)
+                while chunk := reader.read(last=ending):
+                    yield chunk
+                if ending:
+                    break
+                await asyncio.sleep(poll)
+            file = _successor(file, path) if query.follow else None
+        query = LogQuery(follow=True, timestamps=query.timestamps)
+
+
+def _is_at(file: BufferedReader, path: Path) -> bool:
+    try:
+        return os.path.samestat(os.fstat(file.fileno()), path.stat())
+    except FileNotFoundError:
+        return False
+
+
+def _successor(file: BufferedReader, log: Path) -> BufferedReader | None:
+    """The file that was begun when `file` was full, or the oldest that is left. None if `file` is the current one."""
+    while log.exists() and not _is_at(file, log):
+        earlier = rotated(log)
+        after = next((i + 1 for i, path in enumerate(earlier) if _is_at(file, path)), 0)
+        with suppress(FileNotFoundError):
+            found = [*earlier, log][after].open("rb")
+            if rotated(log) == earlier:
+                return found
+            found.close()
+    return None
 
 
 class _Reader:

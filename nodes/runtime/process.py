@@ -14,9 +14,11 @@ import asyncio
 import os
 import signal as signals
 from collections.abc import AsyncIterator, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Literal
 
+from cluster.world.proc.supervisor.strays import MARK
 from nodes.kubelet.runtime import (
     EXEC_LIMIT,
     Container,
@@ -211,6 +213,8 @@ class ProcessRuntime:
             container = self._containers.get(key)
             return container is not None and container.state == "running"
 
+        with suppress(RuntimeFailure):  # the file can be read without the fork server
+            await self._client.call({"op": "flush", "id": key.id})
         async for chunk in read_log(self._files.log(key), query, live):
             yield chunk
 
@@ -259,7 +263,7 @@ class ProcessRuntime:
             "POD_NAME": spec.pod_name,
             "POD_NAMESPACE": spec.namespace,
         }
-        return {**own, **spec.env, "CAPSTAN_POD_IP": spec.ip}
+        return {**own, **spec.env, "CAPSTAN_POD_IP": spec.ip, MARK: str(self._files.of(spec.key))}
 
     def _parse_container(self, entry: Message) -> Container | None:
         """A container of the fork server's list; None if it is not of this runtime."""

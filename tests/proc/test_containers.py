@@ -6,22 +6,27 @@ import asyncio
 import os
 import time
 from collections.abc import Awaitable, Callable, Iterator
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
+from signal import SIGKILL
 from typing import Any, Literal
 
 import pytest
 
+from cluster.errors import UsageError
 from cluster.world.interface import eventually
 from cluster.world.proc.launch import down, launch
 from cluster.world.proc.layout import Layout
+from cluster.world.proc.supervisor.control_protocol import call_blocking
+from cluster.world.proc.supervisor.os_process import is_alive
 from nodes.kubelet.runtime import Container, ContainerKey, ContainerSpec, LogQuery, Mount, RuntimeFailure, Volume
 from nodes.runtime.process import ProcessRuntime
-from tests.subnets import SUBNET
+from tests.subnets import OTHER_SUBNET, SUBNET
 
 pytestmark = pytest.mark.proc
 
-IP = "127.131.16.7"
+IP = f"127.{SUBNET}.16.7"
 PRELOAD = [f"nodes.runtime.programs.{name}" for name in ("nginx", "redis", "hello", "placeholder")]
 
 
@@ -334,3 +339,83 @@ def test_log_timestamps_and_resource_usage(tree: Path) -> None:
         assert later.memory > 0
 
     play(tree, "worker-9", scenario)
+
+
+def test_a_log_is_five_files_of_ten_megabytes_at_most(tree: Path) -> None:
+    async def scenario(bench: Bench) -> None:
+        key = await bench.start("chatty", "busybox", "seq", "-f", "%0999g", "75000")
+        await bench.exits.get()
+        files = [path for path in (bench.root / key.id).glob("log*") if path.suffix != ".times"]
+        current, *earlier = sorted(files)
+        assert [path.name for path in earlier] == ["log.4", "log.5", "log.6", "log.7"]
+        assert all(10_000_000 < path.stat().st_size <= 10 * 2**20 for path in earlier)
+        numbers = [int(line) for path in (*earlier, current) for line in path.read_bytes().splitlines()]
+        assert numbers == list(range(numbers[0], 75001))
+        assert (await bench.log(key, tail=1, timestamps=True)).endswith(f"Z {75000:0999}\n")
+
+    play(tree, "worker-30", scenario)
+
+
+def test_a_follower_that_is_files_behind_misses_no_line(tree: Path) -> None:
+    async def scenario(bench: Bench) -> None:
+        script = "mkfifo go; echo 0; cat go; seq -f %0999g 35000"
+        key = await bench.start("followed", "busybox", "sh", "-c", script)
+        chunks = bench.runtime.logs(key, LogQuery(follow=True))
+        assert await anext(chunks) == b"0\n"
+        await bench.runtime.execute(key, ("sh", "-c", ": > go"), 30)
+        await bench.exits.get()
+        assert [int(line) for line in b"".join([chunk async for chunk in chunks]).split()] == list(range(1, 35001))
+
+    play(tree, "worker-31", scenario)
+
+
+def test_writing_to_dev_stdout_keeps_earlier_lines(tree: Path) -> None:
+    async def scenario(bench: Bench) -> None:
+        _, log = await bench.run("out", "busybox", "sh", "-c", "echo one; echo two > /dev/stderr; echo three")
+        assert log == "one\ntwo\nthree\n"
+
+    play(tree, "worker-32", scenario)
+
+
+async def start_daemon(bench: Bench, name: str) -> tuple[ContainerKey, int]:
+    """A container, and the pid of a process that has left its session."""
+    key = await bench.start(name, "busybox", "sh", "-c", "(setsid sh -c 'echo $$; sleep 120; :' &); sleep 120")
+    await eventually(partial(bench.log, key), within=30)
+    return key, int(await bench.log(key))
+
+
+def test_a_daemon_ends_with_its_container_and_no_other(tree: Path) -> None:
+    async def scenario(bench: Bench) -> None:
+        (key, pid), (_, other) = await start_daemon(bench, "one"), await start_daemon(bench, "two")
+        await bench.runtime.signal(key, "TERM")
+        await eventually(lambda: not is_alive(pid), within=30)
+        assert is_alive(other)
+
+    play(tree, "worker-33", scenario)
+
+
+@pytest.mark.parametrize("then", ["up", "down"])
+def test_a_daemon_that_outlives_the_fork_server_is_ended(tree: Path, tmp_path: Path, then: str) -> None:
+    layout = Layout.of(tmp_path)
+
+    async def scenario(neighbour: Bench) -> None:
+        bench = Bench(tmp_path, "worker-0")
+        await bench.boot()
+        (_, pid), (_, other) = await start_daemon(bench, then), await start_daemon(neighbour, then)
+        await bench.runtime.close()
+        os.kill(int(call_blocking(layout.control, "ping")["fork_server"]), SIGKILL)
+        await eventually(lambda: not layout.is_up(), within=30)
+        assert is_alive(pid)
+        if then == "up":
+            launch(tmp_path, {"subnet": OTHER_SUBNET})
+        else:
+            with suppress(UsageError):
+                down(tmp_path)
+        await eventually(lambda: not is_alive(pid), within=30)
+        assert is_alive(other)
+
+    launch(tmp_path, {"subnet": OTHER_SUBNET})
+    try:
+        play(tree, "worker-34", scenario)
+    finally:
+        down(tmp_path, wipe=True)

@@ -17,6 +17,7 @@ from cluster.world.proc.layout import Layout
 from cluster.world.proc.supervisor.control_protocol import call_blocking
 from cluster.world.proc.supervisor.prefork import PreforkProcess, prefork_pool
 from cluster.world.proc.supervisor.registry import ProcConfig, default_address, is_free
+from cluster.world.proc.supervisor.strays import end_strays_of_cluster
 from cluster.world.proc.world import ProcWorld
 
 TIMEOUT = 30.0
@@ -33,6 +34,7 @@ def launch(directory: Path | str, config: ProcConfig | Mapping[str, Any] | None 
     try:
         layout.check_version()
         _check_ports(config)
+        end_strays_of_cluster(layout.root)
         layout.prepare()
         _start(layout, config, lock)
     finally:
@@ -78,6 +80,8 @@ def down(directory: Path | str, *, wipe: bool = False) -> None:
     cluster is not up, unless there is something to wipe."""
     layout = Layout.of(directory)
     root = 0
+    if not layout.is_up():
+        end_strays_of_cluster(layout.root)
     if layout.is_up():
         try:
             root = int(call_blocking(layout.control, "ping")["fork_server"])

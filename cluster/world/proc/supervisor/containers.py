@@ -11,13 +11,15 @@ of the requests and repeat their `req` if there is one. Requests and answers:
     {op: signal, id, signal: number}                    -> {id}           to the whole process group
     {op: list, machine}                                 -> {containers: [{id, machine, pid, started, exit}, ...]}
     {op: forget, id}                                    -> {id}           only what has ended
+    {op: flush, id}                                     -> {id}           what it has written is in its log now
     event                                                  {event: "exited", id, machine, code, signal, at}
 
 `exit` is None or {code, signal, at}. `code` is 128 + signal for a container that a signal ended, as in a shell, and
 `signal` 0 for one that ended by itself; `started` and `at` are wall seconds. A request that fails is answered by {id,
 error: "ENOENT: ..."} with the name of the errno: EEXIST for an id that is in use, ESRCH for an unknown one, EINVAL for
 a malformed request. rlimits are named as in `resource` ("RLIMIT_AS", or "as"); -1 is none. Each container leads a
-session and a process group of its own; when the leader ends, the rest of the group is killed.
+session and a process group of its own; when the leader ends, the rest of the group is killed, and so are processes
+that have left it (`strays.py`).
 """
 
 from __future__ import annotations
@@ -30,10 +32,11 @@ import signal
 import sys
 import time
 import traceback
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from typing import Any, NoReturn
 
+from cluster.world.proc.supervisor.container_logs import ContainerLog
 from cluster.world.proc.supervisor.control_protocol import Message, SelectorConnection
 from cluster.world.proc.supervisor.log_timestamps import LogTimestamps
 from cluster.world.proc.supervisor.os_process import (
@@ -43,6 +46,7 @@ from cluster.world.proc.supervisor.os_process import (
     redirect,
     set_process_name,
 )
+from cluster.world.proc.supervisor.strays import MARK, end_strays_of_container
 
 
 @dataclass(slots=True)
@@ -52,6 +56,7 @@ class ContainerProcess:
     pid: int
     started: float
     exit: dict[str, Any] | None = None
+    mark: str = ""
 
     def to_data(self) -> Message:
         return {
@@ -112,6 +117,12 @@ class Containers:
         self._by_id: dict[str, ContainerProcess] = {}
         self._by_pid: dict[int, ContainerProcess] = {}
         self._peers: list[SelectorConnection] = []
+        self._logs: dict[int, ContainerLog] = {}
+
+    def close(self) -> None:
+        """Close only the descriptors: for a forked child."""
+        for log in self._logs.values():
+            log.close()
 
     def owns(self, pid: int) -> bool:
         return pid in self._by_pid
@@ -124,6 +135,7 @@ class Containers:
             "signal": self._signal,
             "list": self._list,
             "forget": self._forget,
+            "flush": self._flush,
         }
         try:
             answer = verbs[message["op"]](peer, message)
@@ -149,24 +161,38 @@ class Containers:
         start = StartRequest.parse(message)
         if start.id in self._by_id:
             raise OSError(errno.EEXIST, "there is a container with this id", start.id)
-        readable, writable = os.pipe()
-        parent = os.getpid()
-        pid = os.fork()
-        if pid == 0:
-            self._become(start, parent, readable, writable)
-        os.close(writable)
-        with open(readable, "rb") as pipe:
-            failure = pipe.read()
+        log = ContainerLog(start.log, self._timestamps)
+        try:
+            pid, failure = self._fork(start, log)
+        except OSError:
+            log.finish()
+            raise
+        finally:
+            os.close(log.output)
         if failure:
+            log.finish()
             os.waitpid(pid, 0)
             return {"id": start.id, "error": failure.decode(errors="replace")}
-        container = ContainerProcess(start.id, start.machine, pid, time.time())
+        container = ContainerProcess(start.id, start.machine, pid, time.time(), mark=start.env.get(MARK, ""))
         self._by_id[start.id] = self._by_pid[pid] = container
-        self._timestamps.watch(start.id, start.log)
+        self._logs[pid] = log
         self._changed({"event": "container", "id": start.id, "machine": start.machine, "pid": pid})
         return {"id": start.id, "pid": pid, "started": container.started}
 
-    def _become(self, start: StartRequest, parent: int, readable: int, writable: int) -> NoReturn:
+    def _fork(self, start: StartRequest, log: ContainerLog) -> tuple[int, bytes]:
+        """The child's pid, and why it could not become the container, if so."""
+        readable, writable = os.pipe()
+        parent = os.getpid()
+        with open(readable, "rb") as pipe:
+            try:
+                pid = os.fork()
+                if pid == 0:
+                    self._become(start, log, parent, readable, writable)
+            finally:
+                os.close(writable)
+            return pid, pipe.read()
+
+    def _become(self, start: StartRequest, log: ContainerLog, parent: int, readable: int, writable: int) -> NoReturn:
         """In the child. Never returns to the fork server's code."""
         try:
             os.setsid()
@@ -174,7 +200,11 @@ class Containers:
             default_signals()
             self._in_child()
             os.close(readable)
-            redirect(start.log)
+            log.close()
+            redirect(os.devnull)
+            os.dup2(log.output, 1)
+            os.dup2(log.output, 2)
+            os.close(log.output)
             os.chdir(start.cwd)
             function = _import(start.builtin) if start.builtin else None
             for number, limits in start.rlimits.items():
@@ -207,6 +237,12 @@ class Containers:
         del self._by_id[container.id]
         return {"id": container.id}
 
+    def _flush(self, peer: SelectorConnection, message: Message) -> Message:
+        container = self._get(message)
+        if container.exit is None:
+            self._logs[container.pid].copy()
+        return {"id": container.id}
+
     def _get(self, message: Message) -> ContainerProcess:
         try:
             return self._by_id[str(message["id"])]
@@ -223,10 +259,13 @@ class Containers:
                 del self._by_id[id]
         return len(running)
 
-    def reaped(self, pid: int, code: int, number: int) -> None:
-        """Its leader has ended and its group is killed: report it to the machine's kubelet and to the supervisor."""
+    def reaped(self, pid: int, code: int, number: int, hosts: Collection[int] = ()) -> None:
+        """Its leader has ended and its group is killed: report it to the machine's kubelet and to the supervisor.
+        `hosts`: pids that need not be searched for what it has left."""
         container = self._by_pid.pop(pid)
-        self._timestamps.ended(container.id)
+        if container.mark:
+            end_strays_of_container(container.mark, {*hosts, *self._by_pid})
+        self._logs.pop(pid).finish()
         container.exit = {"code": 128 + number if number else code, "signal": number, "at": time.time()}
         event = {"event": "exited", "id": container.id, "machine": container.machine, **container.exit}
         self._changed({"event": "container-exited", "id": container.id, "machine": container.machine, "pid": pid})
@@ -264,8 +303,8 @@ def _run_builtin(start: StartRequest, function: Callable[[list[str]], int] | Non
         os.environ.clear()
         os.environ.update(start.env)
         sys.argv = list(start.argv) or [start.builtin]
-        for stream in (sys.stdout, sys.stderr):
-            stream.reconfigure(line_buffering=True)  # type: ignore[union-attr]
+        # New streams: those of the fork server were opened on a file, and would seek in the pipe.
+        sys.stdout, sys.stderr = (os.fdopen(fd, "w", 1, "utf-8", "backslashreplace", closefd=False) for fd in (1, 2))
         code = function(list(start.argv))
     except SystemExit as end:
         code = end.code if isinstance(end.code, int) else int(end.code is not None)

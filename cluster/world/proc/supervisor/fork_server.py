@@ -153,6 +153,7 @@ class ForkServer:
         for sock in (self._wake, self._woken, self._listener):
             sock.close()
         self._timestamps.close()
+        self._containers.close()
         os.close(self._context.lock)
 
     def _signal(self, message: Message) -> bool:
@@ -184,7 +185,7 @@ class ForkServer:
             number = os.WTERMSIG(status) if os.WIFSIGNALED(status) else 0
             code = os.WEXITSTATUS(status) if os.WIFEXITED(status) else 0
             if container:
-                self._containers.reaped(pid, code, number)
+                self._containers.reaped(pid, code, number, self._children)
             elif pid == self._context.supervisor:
                 self._ending = True
             elif pid in self._children:

@@ -38,7 +38,7 @@ class _Watch:
 
 class LogTimestamps:
     def __init__(self, selector: selectors.BaseSelector) -> None:
-        self._selector = selector
+        self.selector = selector
         self._watches: dict[str, _Watch] = {}
         self._by_descriptor: dict[int, _Watch] = {}
         self._inotify: Any = None
@@ -81,7 +81,7 @@ class LogTimestamps:
             watch = self._by_descriptor.get(event.wd)
             if watch is not None:
                 watch.record()
-        self._selector.unregister(self._inotify)
+        self.selector.unregister(self._inotify)
         self._resume = time.monotonic() + PAUSE
 
     def pause(self) -> float | None:
@@ -92,7 +92,7 @@ class LogTimestamps:
         if left > 0:
             return left
         self._resume = 0.0
-        self._selector.register(self._inotify, selectors.EVENT_READ, self.ready)
+        self.selector.register(self._inotify, selectors.EVENT_READ, self.ready)
         return None
 
     def close(self) -> None:
