@@ -21,7 +21,7 @@ class Finding:
     until 12.4 s and on worker-2 from 9.1 s", "worker-1 was cut off from 5.0 s on"). `evidence`: plain data from which
     reports draw: {"operations": [numbers in Run.operations], "records": [numbers in Run.records], "objects": [[kind,
     namespace/name, resourceVersion]], "cycle": [...]}. `figures`: measured values ({"answered": 0.93, "p99":
-    0.021})."""
+    0.021}). `revision`: the newest of the store in what the check has read; 0 if that has none."""
 
     check: str
     outcome: CheckOutcome
@@ -30,6 +30,7 @@ class Finding:
     because: Sequence[str] = ()
     evidence: Mapping[str, Any] = field(default_factory=dict)
     figures: Mapping[str, float] = field(default_factory=dict)
+    revision: int = 0
 
     @property
     def proof(self) -> str:

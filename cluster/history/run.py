@@ -60,7 +60,8 @@ class LinkCount:
 class InjectedFault:
     """One fault of the timeline. `id`: unique in the run ("s3"). `until`: None if it lasted to the end. `targets`:
     hosts or machines, resolved. `groups`: the sides of a partition. `args`: the action's resolved arguments. `rules`:
-    ids of its rules, as the journal's `drop` records name them. `error`: why it could not be injected."""
+    ids of its rules, as the journal's `drop` records name them. `error`: why it could not be injected.
+    `effect`: what it hit, or why it hit nothing, in words."""
 
     id: str
     action: str
@@ -76,18 +77,21 @@ class InjectedFault:
     links: tuple[LinkCount, ...] = ()
     proof: Proof = "nothing to hit"
     error: str = ""
+    effect: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class TimelineEvent:
     """An event of the timeline besides faults: an `await`, a `say`, an `apply`, a condition of the steady state.
 
-    `outcome`: "ok", "violated", "unknown" (the condition could not be evaluated), or "" if nothing was expected."""
+    `outcome`: "ok", "violated", "unknown" (the condition could not be evaluated), or "" if nothing was expected.
+    `revision`: of the store, at which a condition was judged or an object written; 0 if it has none."""
 
     time: float
     text: str
     place: str = ""
     outcome: str = ""
+    revision: int = 0
 
 
 @dataclass(frozen=True, slots=True)

@@ -41,6 +41,8 @@ class Band:
         strike = self.strike
         if strike.error:
             return f"could not be injected: {strike.error}"
+        if strike.effect:
+            return f"{strike.proof}: {strike.effect}"
         counted = f"{self.hit} hit, {self.passed} let through"
         if strike.proof == "confirmed":
             return f"confirmed: {counted}" if self.hit or self.passed else "confirmed"

@@ -46,7 +46,8 @@ def _checks(judged: Sequence[CheckResult], painted: Callable[[str, str], str]) -
         finding = j.finding
         expected = "" if j.as_expected and j.expected == "ok" else f" (expected: {j.expected})"
         word = painted(finding.outcome, f"{finding.outcome:<8}")
-        lines.append(f"  {word}  {finding.check:<{width}}  {finding.summary}{expected}")
+        seen = f" (up to revision {finding.revision})" if finding.revision else ""
+        lines.append(f"  {word}  {finding.check:<{width}}  {finding.summary}{seen}{expected}")
         if not j.as_expected:
             lines += [f"            {sentence}" for sentence in finding.because[:SENTENCES]]
             if len(finding.because) > SENTENCES:

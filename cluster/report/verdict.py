@@ -14,7 +14,7 @@ FORMAT = 1
 OUTCOMES = ("holds", "violated", "unknown")
 CHECK_OUTCOMES = ("ok", "violated", "unknown")
 
-_FINDING = ("check", "said", "summary", "looked_at", "because", "evidence", "figures")
+_FINDING = ("check", "said", "summary", "looked_at", "because", "evidence", "figures", "revision")
 _JUDGED = (*_FINDING, "expected", "reason", "as_expected")
 _VERDICT = ("format", "outcome", "status", "reason", "checks", "run")
 
@@ -45,7 +45,7 @@ def _judged(judged: CheckResult) -> dict[str, Any]:
         "because": [str(sentence) for sentence in finding.because],
         "figures": {str(name): plain(value) for name, value in finding.figures.items()},
         "evidence": plain(finding.evidence),
-    }
+    } | ({"revision": finding.revision} if finding.revision else {})
 
 
 def plain(value: Any) -> Any:
@@ -99,6 +99,7 @@ def _read_judged(data: Any, place: str) -> CheckResult:
         because=tuple(str(sentence) for sentence in fields.get("because") or ()),
         evidence=_object(fields.get("evidence") or {}, f"{place}.evidence"),
         figures={k: v for k, v in _object(fields.get("figures") or {}, f"{place}.figures").items() if v is not None},
+        revision=revision if type(revision := fields.get("revision")) is int else 0,
     )
     expected = _word(fields, "expected", CHECK_OUTCOMES, place)
     return CheckResult(finding, expected, str(fields.get("reason", "")))  # type: ignore[arg-type]
