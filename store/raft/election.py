@@ -118,11 +118,20 @@ def on_prevote_reply(state: State, message: PreVoteReply) -> None:
 
 def on_vote(state: State, message: Vote) -> None:
     """One vote a term, first come, first served (3.4), and none for a log that lacks entries of ours (3.6.1)."""
-    granted = can_vote_for(state, message.src) and state.log.up_to_date(message.last_index, message.last_term)
+    granted = (
+        can_vote_for(state, message.src)
+        and not is_promised(state, message)
+        and state.log.up_to_date(message.last_index, message.last_term)
+    )
     if granted:
         state.vote = message.src
         state.reset_election_timer()
     state.outbox.append(VoteReply(state.id, message.src, state.term, granted, state.disk_id))
+
+
+def is_promised(state: State, message: Vote) -> bool:
+    """The promise to a leader also holds against a candidate whose term we have learnt from another message since."""
+    return not state.vote and ignores_campaign(state, message)
 
 
 def can_vote_for(state: State, candidate: str) -> bool:

@@ -255,6 +255,11 @@ def lease_without_promise(patch: Patch) -> None:
     patch.setattr(election, "ignores_campaign", lambda state, message: False)
 
 
+@planted("promise-ends-with-term", "the promise to a leader holds in a later term too", "4.2.3")
+def promise_ends_with_term(patch: Patch) -> None:
+    patch.setattr(election, "is_promised", lambda state, message: False)
+
+
 @planted("lease-after-restart", "a restarted voter keeps the promise that it has forgotten", "6.4.1")
 def lease_after_restart(patch: Patch) -> None:
     right = node.Node.__init__

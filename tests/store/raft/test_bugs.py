@@ -14,7 +14,7 @@ from tests.store.raft import test_paper as paper
 from tests.store.raft import test_paper_later as later
 from tests.store.raft import test_snapshots as snapshots
 from tests.store.raft.bugs import BUGS
-from tests.store.raft.test_fuzz import play
+from tests.store.raft.test_fuzz import play, play_late_messages
 
 BROKEN = (AssertionError, InvariantViolation, pytest.fail.Exception)
 
@@ -80,6 +80,7 @@ RULES: dict[str, Callable[[], None]] = {
         lease.test_6_4_1_the_lease_is_shorter_than_the_election_timeout_by_the_bound_on_clock_drift
     ),
     "lease-without-promise": lease.test_4_2_3_a_voter_keeps_its_promise_even_if_it_has_seen_a_higher_term_since,
+    "promise-ends-with-term": lease.test_4_2_3_a_voter_keeps_its_promise_against_a_candidate_whose_term_it_knows,
     "lease-after-restart": lease.test_6_4_1_a_restarted_voter_promises_an_election_timeout_from_its_start,
     "lease-kept-in-transfer": (lease.test_6_4_1_the_lease_is_given_up_before_timeout_now_leaves_and_does_not_come_back),
 }
@@ -99,6 +100,8 @@ DICE = {
     "read-before-own-commit": 3,
     "accused-by-late-answer": 4,
     "no-joint-configuration": 3,
+    "lease-without-promise": 14,
+    "lease-after-restart": 74,
 }
 """Bug: a seed of test_fuzz that finds it."""
 
@@ -117,6 +120,12 @@ def test_dice_find_it(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     BUGS[name].install(monkeypatch)
     with pytest.raises(BROKEN):
         play(DICE[name])
+
+
+def test_late_messages_find_the_promise_that_ends_with_its_term(monkeypatch: pytest.MonkeyPatch) -> None:
+    BUGS["promise-ends-with-term"].install(monkeypatch)
+    with pytest.raises(AssertionError, match="before its promise had ended"):
+        list(map(play_late_messages, range(50)))
 
 
 def test_every_bug_says_which_rule_it_breaks() -> None:

@@ -7,7 +7,7 @@ from __future__ import annotations
 import pytest
 
 from store.raft import confchange
-from store.raft.messages import Configuration, Message
+from store.raft.messages import Append, Configuration, Message, Vote
 from store.raft.node import ChangeRefusedError, Node, NotLeaderError, Role
 from tests.store.raft.network import Member, Network, Witness, commands
 
@@ -61,6 +61,8 @@ class Fuzz:
         """Proposals: who took them, index, term, data. A crash forgets them."""
         self.acknowledged: list[bytes] = []
         self.answered = self.leased = self.wiped = 0
+        self.promised: dict[str, float] = {}
+        """Until when, by its own clock, a leader may count on each member's vote."""
 
     def step(self) -> None:
         if self.rng.random() < self.calm * 0.2:
@@ -124,6 +126,7 @@ class Fuzz:
         index = member.up.lease_read(self.network.clock(member))
         if index is not None:
             self.leased += 1
+            assert member.up.term >= max(self.witness.leaders, default=0), f"{member.id} has a lease and a successor"
             chosen = max(self.witness.chosen, default=0)
             assert index >= chosen, f"{member.id} read under a lease at {index}, chosen: {chosen}"
 
@@ -198,6 +201,7 @@ class Fuzz:
         elif self.lossy and not self.lost:
             self._crash(member)
             member.wipe()
+            self.promised.pop(member.id, None)
             self.lost = member.id
             self.wiped += 1
 
@@ -221,7 +225,21 @@ class Fuzz:
         if rng.random() > self.calm * 0.3:
             del wires[place]
         if rng.random() > self.calm * 0.5:
-            self.network.deliver(message)
+            self._deliver_and_check_promise(message)
+
+    def _deliver_and_check_promise(self, message: Message) -> None:
+        """A stale lease read takes many coincidences, the broken promise behind it only few."""
+        member = self.network.members[message.dst]
+        if member.node is None or (message.src, message.dst) in self.network.cut:
+            return
+        state, now = member.node._state, self.network.clock(member)
+        before = (state.term, state.vote)
+        self.network.deliver(message)
+        if isinstance(message, Append) and message.term == state.term and member.config.leases:
+            self.promised[member.id] = now + member.config.election_seconds
+        if isinstance(message, Vote) and not message.transfer and state.vote and (state.term, state.vote) != before:
+            early = self.promised.get(member.id, now) - now
+            assert early <= 0, f"{member.id} voted for {message.src} {early:.2f} s before its promise had ended"
 
     def _answers(self) -> None:
         for member in self.members:
@@ -290,6 +308,35 @@ def play(seed: int, steps: int = STEPS) -> Fuzz:
             fuzz.witness.look_at_logs()
     fuzz.finish()
     return fuzz
+
+
+def play_late_messages(seed: int) -> None:
+    """Nothing is lost and nothing crashes, but links stand still for about an election timeout, and then deliver in any
+    order: old leaders, candidates and replies of several terms reach a voter together."""
+    fuzz = Fuzz(seed * 280 + 19)  # five members, with pre-votes and leases
+    network, rng = fuzz.network, fuzz.rng
+    network.run(1.0)
+    held_until: dict[tuple[str, str], float] = {}
+    for _ in range(1000):
+        network.now += 0.05
+        for member in fuzz.members:
+            if rng.random() < 0.05:
+                held_until |= {(member.id, to): network.now + rng.uniform(0, 3) for to in network.members}
+            member.up.tick(network.clock(member))
+            network.run_shell(member.id)
+        wires, network.wires = rng.sample(network.wires, len(network.wires)), []
+        for message in wires:
+            if held_until.get((message.src, message.dst), 0) > network.now:
+                network.wires.append(message)
+            else:
+                fuzz._deliver_and_check_promise(message)
+        fuzz.witness.look()
+        for member in fuzz.members:
+            fuzz._lease_read(member)
+
+
+def test_leases_hold_when_messages_are_late(seed: int) -> None:
+    play_late_messages(seed)
 
 
 def test_every_promise_holds(seed: int) -> None:

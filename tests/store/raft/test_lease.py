@@ -1,4 +1,4 @@
-"""Lease reads (thesis 6.4.1): what the lease rests on, one test for each step of the argument in leading.py."""
+"""Lease reads (thesis 6.4.1): what the lease rests on, one test for each step of the argument in leader.py."""
 
 from __future__ import annotations
 
@@ -114,6 +114,17 @@ def test_4_2_3_a_voter_keeps_its_promise_even_if_it_has_seen_a_higher_term_since
     assert turn(node) == []
     node.step(Vote("c", "a", 6, 9, 5), 1.0)
     assert turn(node) == [VoteReply("a", "c", 6, True, src_id=1)]
+
+
+def test_4_2_3_a_voter_keeps_its_promise_against_a_candidate_whose_term_it_knows() -> None:
+    node = member(Stored(HardState(1), entries=log(1)))
+    node.step(Append("b", "a", 1, 1, 1, (), 1, 1), 0.0)
+    node.step(PreVoteReply("c", "a", 2, False, 3), 0.01)
+    turn(node)
+    node.step(Vote("c", "a", 2, 1, 1), 0.02)
+    assert turn(node) == [VoteReply("a", "c", 2, False, src_id=1)]
+    node.step(Vote("c", "a", 2, 1, 1), 1.0)
+    assert turn(node) == [VoteReply("a", "c", 2, True, src_id=1)]
 
 
 def test_6_4_1_a_restarted_voter_promises_an_election_timeout_from_its_start() -> None:
