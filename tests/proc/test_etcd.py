@@ -585,7 +585,7 @@ def test_a_full_server_refuses_with_the_remedy(tmp_path: Path) -> None:
                     error = refusal
                     break
             assert error is not None
-            assert (error.reason, error.definite, error.retry) == ("NoSpace", True, False)
+            assert (error.reason, error.definite, error.retry) == ("NoSpace", False, False)
             assert "alarm" in error.message
             assert (await store.range(b"k0")).count == 1, "reads go on"
             assert await store.alarm() == ("NOSPACE",)

@@ -44,7 +44,7 @@ _TEXTS: Mapping[str, tuple[str, bool]] = {
     # etcd's text: (reason, whether it is certain that nothing was applied)
     "mvcc: required revision has been compacted": ("Compacted", True),
     "mvcc: required revision is a future revision": ("FutureRevision", True),
-    "mvcc: database space exceeded": ("NoSpace", True),
+    "mvcc: database space exceeded": ("NoSpace", False),  # the writes that raise the alarm are applied first
     "request is too large": ("TooLarge", True),
     "too many requests": ("TooManyRequests", True),  # counted before it is proposed
     "no leader": ("NoQuorum", True),  # requests carry "hasleader", so etcd refuses them at once

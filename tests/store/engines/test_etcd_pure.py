@@ -154,7 +154,7 @@ ROWS = [
     # gRPC code, etcd's text, reason of a write, certain; of a read
     (11, "etcdserver: mvcc: required revision has been compacted", "Compacted", True, "Compacted"),
     (11, "etcdserver: mvcc: required revision is a future revision", "FutureRevision", True, "FutureRevision"),
-    (8, "etcdserver: mvcc: database space exceeded", "NoSpace", True, "NoSpace"),
+    (8, "etcdserver: mvcc: database space exceeded", "NoSpace", False, "NoSpace"),
     (8, "etcdserver: too many requests", "TooManyRequests", True, "TooManyRequests"),
     (8, "grpc: received message larger than max (3 vs. 2)", "TooLarge", True, "TooLarge"),
     (3, "etcdserver: request is too large", "TooLarge", True, "TooLarge"),
