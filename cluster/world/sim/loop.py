@@ -7,6 +7,9 @@ works (sleep, timeout, Queue, TaskGroup, create_task) but executors, threads and
 from __future__ import annotations
 
 import asyncio
+import gc
+import sys
+import warnings
 from asyncio import events
 from collections import deque
 from collections.abc import Callable, Coroutine
@@ -64,6 +67,16 @@ def _true_time(owner: Owner, local: float) -> float:
     while owner.offset + when * owner.rate < local:
         when = nextafter(when, inf)
     return when
+
+
+def _is_dead(owner: Owner | None) -> bool:
+    return owner is not None and owner.dead
+
+
+def _close(tasks: list[SimTask]) -> None:
+    for task in tasks:
+        with suppress(Exception, BaseExceptionGroup, asyncio.CancelledError):  # a `finally` may raise anything
+            task.get_coro().close()
 
 
 def set_rate(loop: SimLoop, owner: Owner, rate: float) -> None:
@@ -257,6 +270,29 @@ class SimLoop(asyncio.AbstractEventLoop):
                 raise
             except BaseException as error:
                 self.fail(error)
+
+    def free(self, killed: list[list[SimTask]]) -> None:
+        """Free the memory of dead owners' tasks in the middle of a run, and empty `killed`. Their `finally` blocks run,
+        but what these schedule or raise is dropped, so the run goes on as it would have."""
+        others = asyncio.all_tasks(self).difference(*killed)  # a task that waits for ever looks like garbage
+        timers = [timer for timer in self._heap if type(timer[2]) is tuple or not _is_dead(timer[2].owner)]
+        ready, serial, hook, running = list(self._ready), self.serial, sys.unraisablehook, events._get_running_loop()
+        sys.unraisablehook = lambda _: None
+        events._set_running_loop(None)
+        try:
+            with warnings.catch_warnings(action="ignore"):
+                while killed:
+                    Context().run(_close, killed.pop())
+                self._heap.clear()
+                self._ready.clear()
+                Context().run(gc.collect)
+                self._heap[:] = sorted(timers)
+                self._ready.clear()
+                self._ready.extend(ready)
+        finally:
+            self.serial, sys.unraisablehook = serial, hook
+            events._set_running_loop(running)
+        del others
 
     def discard(self, tasks: list[SimTask]) -> None:
         """End tasks after the run, also those of killed owners: cancel them and run them to their end."""

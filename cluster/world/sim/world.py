@@ -1,7 +1,7 @@
 """SimWorld: all hosts in one process on virtual time; one seed decides everything.
 
-A crash runs no `finally`. The tasks of killed hosts are kept until the run is over and its journal closed, because the
-garbage collector would run their `finally` blocks at any time.
+A crash runs no `finally` that has an effect. The garbage collector would run such blocks at any time, so it is off, and
+the tasks of killed hosts are kept. Long runs release them now and then, when their host can touch nothing any more.
 
     with SimWorld(seed=7) as world:
         world.run(scenario(world))
@@ -35,6 +35,10 @@ from cluster.world.sim.task import SimTask
 
 T = TypeVar("T")
 
+RELEASE_INTERVAL = 30.0
+RELEASE_BOOTS = 6
+"""Killed boots are released after so many virtual seconds, if there are so many: a collection is not cheap."""
+
 
 class SimWorld:
     def __init__(
@@ -52,6 +56,11 @@ class SimWorld:
         self._machines: dict[str, Machine] = {}
         self._components: dict[Address, Component] = {}
         self._killed_tasks: list[SimTask] = []
+        self._isolated: set[Address] = set()
+        """Hosts that were started from a Spec: unlike a test's function they share no object with the scenario."""
+        self._releasable: list[list[SimTask]] = []
+        """The tasks of each of their killed boots."""
+        self._released_at = 0.0
         self._boots: dict[Address, int] = {}
         """Of hosts that were removed: a later host of that name counts on."""
         self._rule_number = 0
@@ -80,8 +89,9 @@ class SimWorld:
                 host.boot.dead = True
         tasks = [t for t in asyncio.all_tasks(self.loop) if isinstance(t, SimTask)]
         self.network.hexdigest()
-        self.loop.discard(sorted({*tasks, *self._killed_tasks}, key=lambda t: t.serial))
+        self.loop.discard(sorted(set(tasks).union(self._killed_tasks, *self._releasable), key=lambda t: t.serial))
         self._killed_tasks.clear()
+        self._releasable.clear()
         self.loop.close()
 
     # ── state and journal ────────────────────────────────────────────────────────────────────────────────────
@@ -121,6 +131,7 @@ class SimWorld:
 
     async def start(self, name: Address, machine: str, spec: Spec) -> None:
         self.add(name, machine, resolve(spec))
+        self._isolated.add(name)
 
     def add(self, name: Address, machine: str, component: Component) -> None:
         """Start a component that is given as a function, as tests do."""
@@ -151,6 +162,7 @@ class SimWorld:
         self._boots[name] = self.network.hosts[name].boots
         del self.network.hosts[name]
         del self._components[name]
+        self._isolated.discard(name)
         for host in self.network.hosts.values():
             host.links.pop(name, None)
 
@@ -258,6 +270,9 @@ class SimWorld:
         return host
 
     def _boot(self, name: Address) -> None:
+        if len(self._releasable) >= RELEASE_BOOTS and self.time() >= self._released_at + RELEASE_INTERVAL:
+            self._released_at = self.time()
+            self.loop.free(self._releasable)
         host = self._host(name)
         host.boots += 1
         boot = host.boot = Boot(name, host.boots, host.machine.drift)
@@ -303,7 +318,10 @@ class SimWorld:
             end.set_result(None)
         host.boot = None
         host.watching.clear()
-        self._killed_tasks.extend(self.loop.tasks_of(boot))
+        if host.name in self._isolated:
+            self._releasable.append(self.loop.tasks_of(boot))
+        else:
+            self._killed_tasks.extend(self.loop.tasks_of(boot))
         host.disk_state.crash(lose_all=lose_all)
 
 
