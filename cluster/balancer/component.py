@@ -1,8 +1,8 @@
 """Forwards each TCP connection to an apiserver, without terminating TLS.
 
-All connections go to one apiserver while it is ready, so that clients read their own writes; then to the next. When a
-server goes down and another is ready, its connections are closed at once, so that clients reconnect. A connection whose
-server has not sent anything yet moves to another server unnoticed.
+All connections go to one apiserver while it is ready, so that clients read their own writes; then to the next. A server
+that is not ready may only be busy, so it keeps its connections for `drain` seconds; then they are closed if another is
+ready, so that clients reconnect. A connection whose server has not sent anything yet moves to another server unnoticed.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.balancer.servers import CONNECTION_ERRORS, Backend, BackendAddress, HealthProbe
+from cluster.balancer.servers import CONNECTION_ERRORS, RETRY_INTERVAL, Backend, BackendAddress, HealthProbe
 from cluster.world.host import Host
 
 CHUNK = 64 * 1024
@@ -34,6 +34,8 @@ class Config:
     """The path of the certificate authority of the servers; "": plain HTTP, for tests."""
     silence: float = 1.0
     """Seconds without a response after which a server counts as down."""
+    drain: float = 5.0
+    """Seconds for which a server that is not ready keeps its connections while another one is."""
 
 
 async def run(host: Host, config: Config) -> None:
@@ -48,6 +50,7 @@ class Balancer:
         self._servers = [Backend(BackendAddress(**place)) for place in config.servers]
         self._current = self._servers[0]
         self._connections: dict[Backend, set[_ProxiedConnection]] = {server: set() for server in self._servers}
+        self._draining: dict[Backend, asyncio.TimerHandle] = {}
 
     async def run(self) -> None:
         tls = ssl.create_default_context(cafile=self._config.ca) if self._config.ca else None
@@ -63,13 +66,14 @@ class Balancer:
 
     def _on_state_change(self, server: Backend) -> None:
         self._host.note("balance", {"machine": server.endpoint.machine, "state": server.state})
-        others = any(other.state == "ready" for other in self._servers if other is not server)
-        if server.state == "down" and others:
-            self._drop_connections(server)
-        elif server.state == "ready":
-            for other in self._servers:
-                if other.state == "down":
-                    self._drop_connections(other)
+        any_ready = any(each.state == "ready" for each in self._servers)
+        for each in self._servers:
+            if each.state == "ready" or not any_ready:
+                if timer := self._draining.pop(each, None):
+                    timer.cancel()
+            elif each not in self._draining:
+                loop = asyncio.get_running_loop()
+                self._draining[each] = loop.call_later(self._config.drain, self._drop_connections, each)
 
     def _on_network_change(self) -> None:
         for server in self._servers:
@@ -99,14 +103,16 @@ class Balancer:
             tried: list[Backend] = []
             while first and (order := self._candidates(tried)):
                 tried.append(order[0])
-                if await self._proxy_to(connection, order[0], first):
+                if await self._proxy_to(connection, order[0], first, tried):
                     return
         except (*CONNECTION_ERRORS, TimeoutError):
             return
         finally:
             connection.abort()
 
-    async def _proxy_to(self, connection: _ProxiedConnection, server: Backend, first: bytes) -> bool:
+    async def _proxy_to(
+        self, connection: _ProxiedConnection, server: Backend, first: bytes, tried: Sequence[Backend]
+    ) -> bool:
         """Forwards the connection to `server` until it ends; False if the server has not sent anything."""
         try:
             async with asyncio.timeout(DIAL_TIMEOUT):
@@ -116,7 +122,7 @@ class Balancer:
         connections = self._connections[server]
         try:
             writer.write(first)
-            response = await self._first_response(reader, server)
+            response = await self._first_response(reader, server, tried)
             if not response:
                 return False
             self._current = server if server.state == "ready" else self._current
@@ -127,21 +133,18 @@ class Balancer:
             connections.discard(connection)
             writer.transport.abort()
 
-    async def _first_response(self, reader: asyncio.StreamReader, server: Backend) -> bytes:
-        """The server's first bytes; b"" if it closes the connection or goes down before."""
-        reading = asyncio.ensure_future(reader.read(CHUNK))
-        was_up = server.state != "down"
-        failing = asyncio.ensure_future(server.down.wait() if was_up else asyncio.sleep(DIAL_TIMEOUT))
-        try:
-            await asyncio.wait((reading, failing), timeout=FIRST_BYTE_TIMEOUT, return_when=asyncio.FIRST_COMPLETED)
-            return reading.result() if reading.done() else b""
-        except OSError:
-            return b""
-        finally:
-            for task in (reading, failing):
-                task.cancel()
-                with suppress(asyncio.CancelledError, *CONNECTION_ERRORS):
-                    await task
+    async def _first_response(self, reader: asyncio.StreamReader, server: Backend, tried: Sequence[Backend]) -> bytes:
+        """The server's first bytes; b"" if it closes the connection, or is down while an untried one is not."""
+        for _ in range(round(FIRST_BYTE_TIMEOUT / RETRY_INTERVAL)):
+            try:
+                async with asyncio.timeout(RETRY_INTERVAL):
+                    return await reader.read(CHUNK)
+            except TimeoutError:
+                if server.state == "down" and any(other.state != "down" for other in self._candidates(tried)):
+                    break
+            except OSError:
+                break
+        return b""
 
 
 class _ProxiedConnection:

@@ -28,7 +28,8 @@ class FakeApiserver:
     def __init__(self, name: str) -> None:
         self.name = name
         self.code = 200
-        self.mute = False
+        self.running = asyncio.Event()
+        self.running.set()
         self.port = 0
         self.accepted = 0
         self._server: asyncio.Server | None = None
@@ -48,8 +49,7 @@ class FakeApiserver:
         self._writers.append(writer)
         self.accepted += 1
         while line := await reader.readline():
-            if self.mute:
-                await asyncio.get_running_loop().create_future()
+            await self.running.wait()
             if line.startswith(b"GET /readyz"):
                 await reader.readuntil(b"\r\n\r\n")
                 writer.write(b"HTTP/1.1 %d x\r\nContent-Length: 2\r\n\r\nok" % self.code)
@@ -93,7 +93,7 @@ class Setup:
         return answer.decode()
 
 
-def run_scenario(scenario: Callable[[Setup], Awaitable[None]]) -> None:
+def run_scenario(scenario: Callable[[Setup], Awaitable[None]], drain: float = WITHIN) -> None:
     async def main() -> None:
         setup, unused = Setup(), None
         for apiserver in setup.apiservers:
@@ -101,7 +101,7 @@ def run_scenario(scenario: Callable[[Setup], Awaitable[None]]) -> None:
         servers = tuple({"machine": s.name, "address": "127.78.0.1", "port": s.port} for s in setup.apiservers)
         nothing: Any = unused
         host = Host("balancer-0", "balancer", 1, nothing, Random(0), nothing, nothing, setup.links, setup.note)
-        running = asyncio.ensure_future(Balancer(host, Config(ADDRESS, setup.port, servers)).run())
+        running = asyncio.ensure_future(Balancer(host, Config(ADDRESS, setup.port, servers, drain=drain)).run())
         try:
             await setup.until(a="ready", b="ready")
             await scenario(setup)
@@ -137,12 +137,32 @@ def test_a_paused_apiserver_loses_its_connections() -> None:
         reader, writer = await setup.dial()
         writer.write(b"early\n")
         assert await reader.readline() == b"a early\n"
-        setup.apiservers[0].mute = True
+        setup.apiservers[0].running.clear()
         assert await setup.hello() == "b hello\n", "its client has not noticed"
         with pytest.raises((ConnectionError, EOFError)):
             await reader.readexactly(1)
         assert setup.states["a"] == "down"
         writer.close()
+
+    run_scenario(scenario, drain=0.1)
+
+
+def test_a_busy_apiserver_keeps_its_connections_and_the_last_one_is_waited_for() -> None:
+    async def scenario(setup: Setup) -> None:
+        reader, writer = await setup.dial()
+        writer.write(b"early\n")
+        assert await reader.readline() == b"a early\n"
+        setup.apiservers[0].running.clear()
+        await setup.until(a="down")
+        setup.apiservers[1].die()
+        await setup.until(b="down")
+        waiting = asyncio.ensure_future(setup.hello())
+        probes = setup.apiservers[0].accepted
+        await eventually(lambda: setup.apiservers[0].accepted > probes + 2, within=WITHIN, every=0.01)
+        setup.apiservers[0].running.set()
+        assert await waiting == "a hello\n"
+        writer.write(b"late\n")
+        assert await reader.readline() == b"a late\n"
 
     run_scenario(scenario)
 
