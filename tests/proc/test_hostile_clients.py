@@ -66,7 +66,10 @@ def client(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostileClient]:
 SMUGGLED = b"POST %s HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n"
 PUT_TOGETHER = gzip.compress(b'{"metadata":{"name":"zipped"},"data":{"a":"' + b"x" * 200_000_000 + b'"}}', 9)
 CASES: dict[str, tuple[bytes, int, str]] = {
-    "a long URL": (request("GET", MAPS + "?labelSelector=" + "x" * 200_000), 400, "HTTP"),
+    "a long URL": (request("GET", MAPS + "?x=" + "x" * 900_000), 200, ""),
+    "a long header": (request("GET", MAPS, b"", "X: " + "x" * 900_000), 200, ""),
+    "too long a URL": (request("GET", MAPS + "?x=" + "x" * (1 << 20)), 400, "HTTP"),
+    "too long a head": (request("GET", MAPS, b"", *(f"{n}: {n * (1 << 19)}" for n in "XY"))[:-2], 400, "1048576 bytes"),
     "ten thousand headers": (request("GET", MAPS, b"", *(f"X-{i}: y" for i in range(10_000))), 400, "HTTP"),
     "two lengths": (SMUGGLED % MAPS.encode(), 400, "HTTP"),
     "a length that is none": (post(b"{}", "Content-Length: -5"), 400, "HTTP"),

@@ -9,7 +9,7 @@ from collections.abc import Awaitable
 from functools import partial
 from typing import Any
 
-from aiohttp import HttpVersion11, web
+from aiohttp import EMPTY_PAYLOAD, HttpVersion11, StreamReader, web
 from aiohttp.http_exceptions import BadHttpMessage
 from aiohttp.web_protocol import RequestPayloadError
 
@@ -73,6 +73,8 @@ class AlertFlushingSSLContext(ssl.SSLContext):
         return made
 
 
+MAX_HEAD_BYTES = 1 << 20
+"""Of a request's URL and headers together, as in the kube-apiserver."""
 IDLE_TIMEOUT = 75.0
 """Seconds that an idle connection is kept."""
 BODY_TIMEOUT = 30.0
@@ -101,14 +103,27 @@ def tls_context(config: HttpsConfig) -> ssl.SSLContext | None:
 class _ConnectionHandler(web.RequestHandler):
     """Answers malformed HTTP with a Status, too. `user`: the user of the client certificate, read once a connection."""
 
-    __slots__ = ("header_timer", "stream", "user")
+    __slots__ = ("_body", "_head_bytes", "header_timer", "stream", "user")
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         super().connection_made(transport)
         self.user = user_from_certificate(transport.get_extra_info("peercert"))
         self.stream: asyncio.Future[None] | None = None
         """The watch or log that the client reads."""
+        self._body: StreamReader = EMPTY_PAYLOAD
+        self._head_bytes = 0
         self.header_timer = asyncio.get_running_loop().call_later(HEADER_TIMEOUT, self._on_header_timeout)
+
+    def data_received(self, data: bytes) -> None:
+        """aiohttp limits each line of a head, but not their sum."""
+        heads, between_bodies = self._request_count, self._body.is_eof()
+        super().data_received(data)
+        if self._request_count > heads:
+            self._body, self._head_bytes = self._messages[-1][1], 0
+        elif between_bodies and self._payload_parser is None:
+            self._head_bytes += len(data)
+            if self._head_bytes > MAX_HEAD_BYTES:
+                self._refuse(f"the URL and the headers of an HTTP request may have {MAX_HEAD_BYTES} bytes")
 
     def connection_lost(self, exc: BaseException | None) -> None:
         self.header_timer.cancel()
@@ -118,8 +133,10 @@ class _ConnectionHandler(web.RequestHandler):
 
     def _on_header_timeout(self) -> None:
         """No request has come yet, or only a part of its head."""
+        self._refuse(f"the head of a request did not come within {HEADER_TIMEOUT:g} seconds")
+
+    def _refuse(self, text: str) -> None:
         if self.transport is not None and not self.transport.is_closing():
-            text = f"the head of a request did not come within {HEADER_TIMEOUT:g} seconds"
             answer = error_response(StatusError("BadRequest", text))
             head = f"HTTP/1.1 {answer.status} Bad Request\r\nContent-Type: {answer.content_type}\r\n"
             self.transport.write(f"{head}Content-Length: {len(answer.body)}\r\nConnection: close\r\n\r\n".encode())
@@ -204,7 +221,13 @@ class HttpsServer:
 
     async def run(self) -> None:
         """Until `stop`; OSError when the address is in use."""
-        server = _HttpServer(self._serve, keepalive_timeout=IDLE_TIMEOUT, access_log=None)
+        server = _HttpServer(
+            self._serve,
+            keepalive_timeout=IDLE_TIMEOUT,
+            access_log=None,
+            max_line_size=MAX_HEAD_BYTES,
+            max_field_size=MAX_HEAD_BYTES,
+        )
         runner = web.ServerRunner(server, shutdown_timeout=SHUTDOWN_TIMEOUT)
         await runner.setup()
         config = self._config
