@@ -57,6 +57,8 @@ class Config:
     """A watcher that is behind gets about so many events of history at once."""
     trace: float = 0.0
     """Seconds between two notes of the log's position in the journal (0: none)."""
+    keep_bytes: int = 32 << 20
+    """Fewer than `keep_revisions` stay readable if their old versions have more bytes than about this (0: no limit)."""
 
     def __post_init__(self) -> None:
         checks = (
@@ -72,6 +74,7 @@ class Config:
             (0 <= self.commit_delay <= self.heartbeat, "commit_delay", "0 s to a heartbeat"),
             (self.wal_segment_bytes > 0, "wal_segment_bytes", "more than 0"),
             (self.keep_revisions >= 0, "keep_revisions", "0 or more"),
+            (self.keep_bytes >= 0, "keep_bytes", "0 or more"),
             (self.keep_seconds >= 0, "keep_seconds", "0 or more"),
             (self.quota_bytes > 0, "quota_bytes", "more than 0"),
             (self.lease_min_ttl > 0, "lease_min_ttl", "more than 0 s"),

@@ -34,6 +34,7 @@ from cluster.apiserver.registry.writes import WriteVerbs
 from cluster.apiserver.storage.broadcaster import WatchBroadcaster
 from cluster.apiserver.storage.cacher import Cacher
 from cluster.apiserver.storage.encryption import Reencryption, load_encryption_keys
+from cluster.apiserver.storage.health import StoreHealth
 from cluster.apiserver.storage.objects import ObjectStorage
 from cluster.apiserver.storage.watch_cache import WatchCache
 from cluster.errors import StatusError
@@ -66,7 +67,8 @@ class Apiserver:
         self.ranges = ServiceRanges(IPv4Network(config.service_cidr), (config.first_node_port, config.last_node_port))
         storage = ObjectStorage(store, load_encryption_keys(host, config.encryption))
         self._reencryption = Reencryption(storage, timing.request_timeout)
-        self.cache = WatchCache(KINDS, config.window)
+        self.cache = WatchCache(KINDS, config.window, config.window_bytes)
+        self.store_health = StoreHealth(storage, self.cache)
         self.broadcaster = WatchBroadcaster()
         self.cacher = Cacher(
             host, storage, self.cache, self.broadcaster, timeout=timing.request_timeout / 2, trace=config.trace
@@ -128,6 +130,7 @@ class Apiserver:
             if self.audit is not None:
                 tasks.append(group.create_task(self.audit.run()))
             if self.config.https is not None:
+                tasks.append(group.create_task(self._watch_store_health()))
                 await self._serve_https(self.config.https)
                 for task in tasks:
                     task.cancel()
@@ -140,6 +143,10 @@ class Apiserver:
         if self.bootstrap_roles is not None:
             await self.bootstrap_roles.run()
         self.pipeline.roles_ready.set()
+
+    async def _watch_store_health(self) -> None:
+        await self.wait_until_ready()
+        await self.store_health.run()
 
     async def _serve_https(self, config: HttpsConfig) -> None:
         from cluster.apiserver.rest.server import serve_https  # needs sockets, which the simulator does not have
@@ -154,7 +161,10 @@ class Apiserver:
 
     def readiness_checks(self) -> dict[str, bool]:
         """What /readyz reports, by name."""
-        checks = {"store": self.pipeline.ready.is_set(), "shutdown": not self.shutting_down}
+        checks = {
+            "store": self.pipeline.ready.is_set() and self.store_health.healthy,
+            "shutdown": not self.shutting_down,
+        }
         if self.bootstrap_roles is not None:
             checks["poststarthook/rbac/bootstrap-roles"] = self.bootstrap_roles.ready
         return checks

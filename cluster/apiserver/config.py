@@ -8,6 +8,7 @@ from typing import Any
 
 from cluster.apiserver.auth.config import AuthConfig
 from cluster.apiserver.storage.encryption import EncryptionConfig
+from cluster.apiserver.storage.watch_cache import WINDOW_BYTES
 from cluster.config import Etcd, Timing
 from cluster.errors import UsageError
 from cluster.world.host import Address
@@ -57,6 +58,8 @@ class Config:
     """Names of admission plugins that are off (Kubernetes: --disable-admission-plugins)."""
     trace: bool = False
     """Whether each write is noted in the journal, with the request that caused it."""
+    window_bytes: int = WINDOW_BYTES
+    """Bytes of stored objects in the `window` of one kind."""
 
     def __post_init__(self) -> None:
         try:
@@ -66,6 +69,7 @@ class Config:
         checks = (
             (bool(self.store), "store", "at least one member"),
             (self.window >= 1, "window", "at least 1"),
+            (self.window_bytes >= 1, "window_bytes", "at least 1"),
             (1 <= self.first_node_port <= self.last_node_port <= 65535, "first_node_port", "a range within 1 to 65535"),
             (addresses >= 8, "service_cidr", "at least 8 addresses"),
             (self.event_ttl > 0, "event_ttl", "more than 0 seconds"),

@@ -123,6 +123,7 @@ STORE_OPTIONS = (
     "max_append_bytes",
     "snapshot_chunk_bytes",
     "watch_chunk",
+    "keep_bytes",
 )
 """Of engine raft: all fields of `store.config.Config` except the list of members."""
 

@@ -197,6 +197,18 @@ class History:
                     total += _tombstone(kv)
         return total
 
+    def oldest_within(self, budget: int) -> int:
+        """The revision to compact to, so that at most `budget` bytes of old versions stay; 0 if all of them fit."""
+        for segment in reversed(self.segments):
+            if (weight := segment.weigh()) <= budget:
+                budget -= weight
+                continue
+            for kv, prev in zip(reversed(segment.kvs), reversed(segment.prevs), strict=True):
+                budget -= _replaced(prev) + _tombstone(kv)
+                if budget < 0:
+                    return kv[3]
+        return 0
+
     def forget_views(self, compacted: int) -> None:
         self._views = {revision: view for revision, view in self._views.items() if revision >= compacted}
 

@@ -33,6 +33,8 @@ class Maintenance:
         self._timed = False
         """This member leads, and has leases or compaction by age to look after."""
         self._compaction_proposed = 0
+        self._weighed_at = 0
+        """The size of the key space when its history was weighed last, or its least size since."""
         self._reclaiming = False
         self._ages: list[tuple[float, int]] = []
         """(when, the newest revision then), oldest first."""
@@ -56,6 +58,8 @@ class Maintenance:
                 self._update_timed(leads)
             if leads and self._config.keep_revisions:
                 self._compact_by_revision(operations)
+                if self._config.keep_bytes:
+                    self._compact_by_size(operations)
             if not self._reclaiming and self._machine.reclaim(0):
                 self._reclaiming = True
                 self._loop.call_soon(self._reclaim)
@@ -85,6 +89,16 @@ class Maintenance:
         space, keep = self._machine.space, self._config.keep_revisions
         if space.revision - max(space.compacted, self._compaction_proposed) > keep + keep // 4:
             self._compact(space.revision - keep, operations)
+
+    def _compact_by_size(self, operations: list[Operation]) -> None:
+        space, keep = self._machine.space, self._config.keep_bytes
+        if space.size < self._weighed_at:
+            self._weighed_at = space.size
+        elif space.size > self._weighed_at + keep // 4:
+            self._weighed_at = space.size
+            revision = space.history.oldest_within(keep)
+            if revision > max(space.compacted, self._compaction_proposed):
+                self._compact(revision, operations)
 
     def _compact_by_age(self, now: float, operations: list[Operation]) -> None:
         """Remember the newest revision of this moment; compact to the newest one that is old enough."""

@@ -243,6 +243,19 @@ def test_history_is_compacted_by_itself_and_watchers_are_told() -> None:
     play(scenario)
 
 
+@pytest.mark.parametrize(("keys", "kept"), [(1, range(20, 28)), (100, [101])], ids=["rewritten", "written once"])
+def test_history_is_bounded_by_the_bytes_of_old_versions(keys, kept):
+    async def scenario(world):
+        await start(world, keep_bytes=20_000)
+        store = await seat(world, "seat")
+        for i in range(100):
+            await store.put(b"%02d" % (i % keys), bytes(998))
+        await agree(store)
+        assert all(101 - status.compacted in kept for status in await statuses(store))
+
+    play(scenario)
+
+
 @pytest.mark.parametrize("runs", [False, True], ids=["a clock that stands for a turn", "one that runs"])
 def test_history_is_compacted_by_age_also_when_nothing_is_written_and_by_a_new_leader(
     runs: bool, monkeypatch: pytest.MonkeyPatch

@@ -171,7 +171,7 @@ def decode(
         return StoreEvent(kind.key, name, revision, None, unreadable=str(error))
     if type(obj) is not dict or type(obj.get("metadata")) is not dict:
         return None
-    return StoreEvent(kind.key, name, revision, obj)
+    return StoreEvent(kind.key, name, revision, obj, size=len(value))
 
 
 def _decrypt(key: bytes, value: bytes, encryption_keys: EncryptionKeys | None) -> bytes:
@@ -196,7 +196,7 @@ def _decode_custom(
         return StoreEvent("", name, revision, None, place, str(error))
     except (WireError, KeyError, TypeError, AttributeError):
         return None
-    return StoreEvent(kind, name, revision, obj, place) if type(obj.get("metadata")) is dict else None
+    return StoreEvent(kind, name, revision, obj, place, size=len(value)) if type(obj.get("metadata")) is dict else None
 
 
 def _kind_of(plural: str) -> Kind | None:

@@ -22,14 +22,17 @@ from cluster.apiserver.errors import bad_request, page_expired, too_old, unreada
 
 Object = dict[str, Any]
 
+WINDOW_BYTES = 16 << 20
+
 
 class VersionedObject:
     """One version of an object, with its resourceVersion, and in encoded forms once they are used."""
 
-    __slots__ = ("encoded", "obj", "revision")
+    __slots__ = ("encoded", "obj", "revision", "size")
 
-    def __init__(self, obj: Object, revision: int) -> None:
-        """`obj` as it was stored, without resourceVersion; it is not changed."""
+    def __init__(self, obj: Object, revision: int, size: int = 0) -> None:
+        """`obj` as it was stored, without resourceVersion; it is not changed. `size`: its bytes in the store."""
+        self.size = size
         self.obj: Object = {**obj, "metadata": {**obj["metadata"], "resourceVersion": str(revision)}}
         self.revision = revision
         self.encoded: dict[str, bytes] = {}
@@ -38,7 +41,7 @@ class VersionedObject:
 class WatchCacheEvent:
     """One change of an object. `old` is None for a creation, `new` for a deletion."""
 
-    __slots__ = ("_last", "encoded", "key", "kind", "new", "old", "revision")
+    __slots__ = ("_last", "encoded", "key", "kind", "new", "old", "revision", "size")
 
     def __init__(
         self, kind: str, key: str, revision: int, old: VersionedObject | None, new: VersionedObject | None
@@ -48,6 +51,7 @@ class WatchCacheEvent:
         self.revision = revision
         self.old = old
         self.new = new
+        self.size = max(old.size if old else 0, new.size if new else 0)
         self.encoded: dict[str, bytes] = {}
         self._last: VersionedObject | None = None
 
@@ -106,6 +110,7 @@ class _KindCache:
     objects: dict[str, VersionedObject] = field(default_factory=dict)
     keys: list[str] = field(default_factory=list)
     window: deque[WatchCacheEvent] = field(default_factory=deque)
+    window_bytes: int = 0
     unreadable: dict[str, str] = field(default_factory=dict)
     """Key -> the reason why the object cannot be read."""
 
@@ -121,15 +126,18 @@ class StoreEvent(NamedTuple):
     resource: str = ""
     unreadable: str = ""
     """The reason why the object cannot be read; then `obj` is None as well."""
+    size: int = 0
 
 
 class WatchCache:
-    """`kinds`: the built-in ones; custom kinds are added with their first object. `window`: changes kept per kind."""
+    """`kinds`: the built-in ones; custom kinds are added with their first object. `window`: changes kept per kind,
+    fewer if their objects have more than `window_bytes`."""
 
-    def __init__(self, kinds: Iterable[str], window: int) -> None:
+    def __init__(self, kinds: Iterable[str], window: int, window_bytes: int = WINDOW_BYTES) -> None:
         self.revision = 0
         self._kinds = tuple(kinds)
         self._window = window
+        self._window_bytes = window_bytes
         self._reset_revision = 0
         """Where the windows of new kinds begin."""
         self._kind_caches: dict[str, _KindCache] = {kind: _KindCache() for kind in self._kinds}
@@ -144,7 +152,7 @@ class WatchCache:
                 self._kind_cache(self.kind_of(arrived)).unreadable[arrived.key] = arrived.unreadable
             elif arrived.obj is not None:
                 cached = self._kind_cache(self.kind_of(arrived))
-                cached.objects[arrived.key] = VersionedObject(arrived.obj, arrived.revision)
+                cached.objects[arrived.key] = VersionedObject(arrived.obj, arrived.revision, arrived.size)
         for cached in self._kind_caches.values():
             cached.keys = sorted(cached.objects)
         self.revision = revision
@@ -153,7 +161,7 @@ class WatchCache:
         """Take in the store's next events, all up to `revision`. The resulting changes."""
         changes = []
         for arrived in events:
-            kind, (_, key, at, obj, _, unreadable) = self.kind_of(arrived), arrived
+            kind, (_, key, at, obj, _, unreadable, size) = self.kind_of(arrived), arrived
             cached = self._kind_cache(kind)
             if unreadable or cached.unreadable:
                 if not self._note_readable(cached, key, at, unreadable):
@@ -161,7 +169,7 @@ class WatchCache:
             old = cached.objects.get(key)
             if at <= self.revision or (old is None and obj is None):
                 continue
-            new = None if obj is None else VersionedObject(obj, at)
+            new = None if obj is None else VersionedObject(obj, at, size)
             if new is None:
                 del cached.objects[key]
                 del cached.keys[bisect_left(cached.keys, key)]
@@ -171,8 +179,11 @@ class WatchCache:
                     insort(cached.keys, key)
             change = WatchCacheEvent(kind, key, at, old, new)
             cached.window.append(change)
-            if len(cached.window) > self._window:
-                cached.oldest_revision = cached.window.popleft().revision
+            cached.window_bytes += change.size
+            while len(cached.window) > self._window or cached.window_bytes > self._window_bytes:
+                oldest = cached.window.popleft()
+                cached.oldest_revision = oldest.revision
+                cached.window_bytes -= oldest.size
             changes.append(change)
         self.revision = max(self.revision, revision)
         return changes

@@ -136,3 +136,12 @@ def test_a_token_that_is_none(token: str) -> None:
     with pytest.raises(StatusError) as caught:
         parse_token(token)
     assert caught.value.reason == "BadRequest"
+
+
+def test_the_window_is_bounded_by_bytes():
+    cache = WatchCache(("Pod",), 1000, window_bytes=1000)
+    for revision in range(1, 11):
+        cache.apply(revision, [StoreEvent("Pod", "a/x", revision, obj("a/x"), size=300)])
+    assert [change.revision for change in cache.since("Pod", 7)] == [8, 9, 10]
+    with pytest.raises(StatusError, match="too old"):
+        cache.since("Pod", 6)
