@@ -12,6 +12,7 @@ from tests.kubectl.kubectl import Kubectl, cluster, minor_of
 from tests.kubectl.row import Row, row
 from tests.kubectl.rows_admission import ADMISSION
 from tests.kubectl.rows_cluster import CLUSTER
+from tests.kubectl.rows_current import CURRENT
 from tests.kubectl.rows_identity import IDENTITY
 from tests.kubectl.rows_jobs import JOB_WALK_THROUGH, JOBS
 from tests.kubectl.rows_morekinds import MORE_KINDS
@@ -25,12 +26,13 @@ pytestmark = pytest.mark.proc
 ROOT = Path(__file__).resolve().parents[2]
 
 STORIES: dict[str, tuple[Row, ...]] = {
-    **CLUSTER, **OBJECTS, **WORKLOADS, **MORE_KINDS, **IDENTITY, **ADMISSION, **POLICY_KINDS,
+    **CLUSTER, **OBJECTS, **WORKLOADS, **MORE_KINDS, **IDENTITY, **ADMISSION, **POLICY_KINDS, **CURRENT,
     **STATEFUL_SETS, **JOBS,
 }  # fmt: skip
 
 
 SINCE = (
+    (r"^autoscale .*--memory", 34, ""),
     (r"^(exec|cp|run -i|run -it) ", 30, "before: SPDY"),
     (r"^auth whoami", 28, "before: an alpha of SelfSubjectReview"),
     (r"^explain", 27, "before: it needs all schemas in OpenAPI v2"),
@@ -46,6 +48,7 @@ SINCE = (
 """(what of a command, the minor version of kubectl that has it, why)."""
 
 STORY_SINCE = {
+    "protobuf": 27,
     "validation": 25,
     "limits": 25,
     "flows": 25,

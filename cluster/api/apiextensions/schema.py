@@ -67,6 +67,7 @@ CustomResourceDefinitionStatus
   acceptedNames                  CustomResourceDefinitionAcceptedNames  The names under which the kind is served.
   storedVersions                 [string]              Versions in which objects may be stored. They cannot be removed
                                                        from the definition.
+  observedGeneration             int                   The metadata.generation that this status is about.
 CustomResourceDefinitionAcceptedNames
   plural                         string                The name in paths.
   singular                       string                The name for one object.
@@ -80,4 +81,5 @@ CustomResourceDefinitionCondition
   reason                         string                The cause as one CamelCase word.
   message                        string                The cause, for people.
   lastTransitionTime             time                  When `status` last changed.
+  observedGeneration             int                   The metadata.generation that the condition was determined for.
 """

@@ -34,6 +34,8 @@ JobSpec
                                                        fails.
   managedBy                      string                The controller that manages the Job, if it is not the built-in
                                                        one.
+  scheduling                     object                How its pods are scheduled as a group. Has no effect in this
+                                                       cluster.
 PodFailurePolicy
   rules!                         [PodFailurePolicyRule]  The first rule that matches a failed pod applies.
 PodFailurePolicyRule

@@ -83,6 +83,18 @@ PodSpec
                                                        this cluster.
   resources                      ResourceRequirements  Requests and limits of the pod as a whole, instead of the sums of
                                                        its containers.
+  hostnameOverride               dns-subdomain         The host name that the containers see. Has no effect in this
+                                                       cluster.
+  schedulingGroup                PodSchedulingGroup    The pods with which this one is scheduled together. Has no effect
+                                                       in this cluster.
+  evictionResponders             [EvictionResponder] by name
+                                                       Controllers that take part in evicting the pod. Has no effect in
+                                                       this cluster.
+PodSchedulingGroup
+  podGroupName                   dns-subdomain         The name of a PodGroup in the same namespace.
+EvictionResponder
+  name!                          string                The name of the controller.
+  priority                       int                   Decides the order of the controllers.
 PodOS
   name!                          linux|windows         linux or windows.
 PodSchedulingGate
@@ -154,6 +166,15 @@ Container
   tty                            bool                  Run the command in a terminal. Needs `stdin`.
   targetContainerName            string                Only for ephemeral containers: the container whose processes it
                                                        sees.
+  restartPolicyRules             [ContainerRestartRule]
+                                                       Exceptions to `restartPolicy` by exit status; the first that
+                                                       matches counts. Has no effect in this cluster.
+ContainerRestartRule
+  action!                        Restart|RestartAllContainers  What is started again.
+  exitCodes!                     ContainerRestartRuleOnExitCodes  When the rule matches.
+ContainerRestartRuleOnExitCodes
+  operator!                      In|NotIn              Whether the exit status must be among `values`, or must not.
+  values                         [int] set             Exit statuses.
 ContainerPort
   containerPort!                 port                  The port number.
   name                           port-name             Unique in the pod. Probes and Services can use it instead of the
@@ -186,6 +207,13 @@ EnvVarSource
   resourceFieldRef               ResourceFieldSelector  A request or limit of a container.
   configMapKeyRef                KeySelector           A key of a ConfigMap.
   secretKeyRef                   KeySelector           A key of a Secret.
+  fileKeyRef                     FileKeySelector       A variable of a file in a volume. Not supported by this cluster.
+FileKeySelector
+  volumeName!                    dns-label             An emptyDir volume of the pod.
+  path!                          string                The file, relative to the volume.
+  key!                           env-name              The name of the variable in the file.
+  optional                       bool = false          If true, the container also starts without the file or the
+                                                       variable.
 ObjectFieldSelector
   fieldPath!                     string                The path of the field, such as metadata.name,
                                                        metadata.labels['app'], spec.nodeName or status.podIP.
@@ -229,6 +257,7 @@ HTTPGetAction
   host                           string                The host to connect to; the pod if it is missing.
   scheme                         HTTP|HTTPS = HTTP     HTTP or HTTPS. Certificates are not verified.
   httpHeaders                    [HTTPHeader]          Headers of the request.
+  protocol                       string                The version of HTTP. Has no effect in this cluster.
 HTTPHeader
   name!                          http-header           The name of the header.
   value                          string                The value of the header.
@@ -238,6 +267,7 @@ TCPSocketAction
 GRPCAction
   port!                          port                  The port of the gRPC service.
   service                        string                The name of the service in the health request.
+  mode                           string                Whether the call uses TLS. Has no effect in this cluster.
 Lifecycle
   postStart                      LifecycleHandler      Runs right after the container has started. If it fails, the
                                                        container is stopped.
@@ -376,6 +406,7 @@ VolumeMount
   mountPropagation               Bidirectional|HostToContainer|None
                                                        Whether mounts that are made later are shared between the
                                                        container and the node. Has no effect in this cluster.
+  bindMountOptions               [string]              Such as noexec. Has no effect in this cluster.
 VolumeDevice
   name!                          string                The volume, by its name in the pod.
   devicePath!                    string                The path of the device in the container.
@@ -407,11 +438,19 @@ Volume
   azureFile                      object                An Azure file share. Not supported by this cluster.
   gcePersistentDisk              object                A Google Cloud disk. Not supported by this cluster.
   vsphereVolume                  object                A vSphere disk. Not supported by this cluster.
+  cinder                         object                An OpenStack disk. Not supported by this cluster.
+  flocker                        object                A Flocker volume. Not supported by this cluster.
+  quobyte                        object                A Quobyte volume. Not supported by this cluster.
+  photonPersistentDisk           object                A Photon disk. Not supported by this cluster.
+  portworxVolume                 object                A Portworx volume. Not supported by this cluster.
+  scaleIO                        object                A ScaleIO volume. Not supported by this cluster.
+  storageos                      object                A StorageOS volume. Not supported by this cluster.
 EmptyDirVolumeSource
   medium                         string                Memory keeps the files in memory instead of on disk. Has no
                                                        effect in this cluster.
   sizeLimit                      quantity              The most that the directory may hold. Has no effect in this
                                                        cluster.
+  mode                           int(0..1023)          Permissions of the directory. Has no effect in this cluster.
 HostPathVolumeSource
   path!                          string                The path on the node.
   type                           string                What must exist at the path, such as Directory or File.
@@ -422,6 +461,7 @@ ConfigMapVolumeSource
   items                          [KeyToPath]           The keys to use, and their file names; all keys if it is missing.
   optional                       bool                  If true, the container also starts when the ConfigMap or a key
                                                        does not exist.
+  defaultUser                    int(0..)              The owner of the files. Has no effect in this cluster.
 SecretVolumeSource
   secretName                     dns-subdomain         The name of the Secret.
   defaultMode                    int(0..511) = 420     Permissions of the files, as a number; YAML also accepts octal
@@ -429,24 +469,29 @@ SecretVolumeSource
   items                          [KeyToPath]           The keys to use, and their file names; all keys if it is missing.
   optional                       bool                  If true, the container also starts when the Secret or a key does
                                                        not exist.
+  defaultUser                    int(0..)              The owner of the files. Has no effect in this cluster.
 KeyToPath
   key!                           string                The key.
   path!                          string                The name of the file, relative to the volume.
   mode                           int(0..511)           Permissions of the file, instead of defaultMode.
+  user                           int(0..)              The owner of the file, instead of defaultUser.
 DownwardAPIVolumeSource
   defaultMode                    int(0..511) = 420     Permissions of the files, as a number; YAML also accepts octal
                                                        ones such as 0644.
   items                          [DownwardAPIVolumeFile]  The files.
+  defaultUser                    int(0..)              The owner of the files. Has no effect in this cluster.
 DownwardAPIVolumeFile
   path!                          string                The name of the file, relative to the volume.
   fieldRef                       ObjectFieldSelector   The field of the pod to write into it.
   resourceFieldRef               ResourceFieldSelector  The request or limit of a container to write into it.
   mode                           int(0..511)           Permissions of the file, instead of defaultMode.
+  user                           int(0..)              The owner of the file, instead of defaultUser.
 ProjectedVolumeSource
   defaultMode                    int(0..511) = 420     Permissions of the files, as a number; YAML also accepts octal
                                                        ones such as 0644.
   sources                        [object]              Each has a configMap, a secret, a downwardAPI or a
                                                        serviceAccountToken.
+  defaultUser                    int(0..)              The owner of the files. Has no effect in this cluster.
 CSIVolumeSource
   driver!                        string                The name of the CSI driver.
   readOnly                       bool                  Mount the volume for reading only.
@@ -481,6 +526,11 @@ PodStatus
   containerStatuses              [ContainerStatus]     The state of each container.
   ephemeralContainerStatuses     [ContainerStatus]     The state of each ephemeral container.
   resourceClaimStatuses          [object]              The ResourceClaims of the pod.
+  extendedResourceClaimStatus    object                The ResourceClaim that stands for the pod's extended resources.
+  nodeAllocatableResourceClaimStatuses  [object]       What its ResourceClaims take of the node's own resources.
+  allocatedResources             resources             What the node has reserved for the pod as a whole.
+  resources                      ResourceRequirements  The requests and limits in effect for the pod as a whole.
+  volumeHealth                   [object]              What drivers report about its volumes.
 PodIP
   ip                             string                The address.
 ContainerStatus

@@ -100,6 +100,9 @@ NodeSpec
                                                        Running pods stay.
   taints                         [Taint]               Keep away pods that do not tolerate them.
   externalID                     string                No longer used.
+  configSource                   object                No longer used.
+  podPreemptionPolicy            object                Whether pods are evicted so that another one can grow. Has no
+                                                       effect in this cluster.
 Taint
   key!                           qualified-name        The key of the taint. Tolerations name it.
   value                          string                Compared by tolerations with the operator Equal.
@@ -122,6 +125,7 @@ NodeStatus
   runtimeHandlers                [object]              What the node's container runtimes support.
   features                       object                Features of the node's container runtime.
   config                         object                No longer used.
+  declaredFeatures               [string]              Optional features that the kubelet has.
 NodeAddress
   type!                          string                InternalIP, ExternalIP or Hostname.
   address!                       string                The address.

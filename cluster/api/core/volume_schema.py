@@ -114,6 +114,7 @@ PersistentVolumeClaimStatus
   allocatedResourceStatuses      {string}              The state of a change of size.
   currentVolumeAttributesClassName  string             The VolumeAttributesClass in use.
   modifyVolumeStatus             object                The state of a change of the VolumeAttributesClass.
+  healthStatus                   object                What the driver reports about the volume.
 PersistentVolumeClaimTemplate
   metadata                       ObjectMeta            Labels and annotations for the claim.
   spec!                          PersistentVolumeClaimSpec  The claim to create.

@@ -19,6 +19,6 @@ KINDS = (
          prepare=init_status, printer=printers.ATTACHMENT),
     Kind("CSIDriver", _GROUP, "v1", "csidrivers", "csidriver", namespaced=False, generation=False,
          validate=validation.driver, validate_update=validation.driver_update, printer=printers.DRIVER),
-    Kind("CSINode", _GROUP, "v1", "csinodes", "csinode", namespaced=False, generation=False,
+    Kind("CSINode", _GROUP, "v1", "csinodes", "csinode", namespaced=False, status=True, generation=False,
          validate=validation.csi_node, validate_update=validation.csi_node_update, printer=printers.CSI_NODE),
 )  # fmt: skip

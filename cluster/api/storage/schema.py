@@ -43,6 +43,7 @@ VolumeAttachmentStatus
 VolumeError
   time                           time                  When the error happened.
   message                        string                What went wrong.
+  errorCode                      int                   The gRPC status with which the driver answered.
 
 CSIDriver                        What a CSI storage driver supports.
   apiVersion                     string
@@ -63,6 +64,11 @@ CSIDriverSpec
   requiresRepublish              bool = false          The driver wants to be called regularly for mounted volumes, for
                                                        example to renew credentials.
   seLinuxMount                   bool = false          The driver supports mounting with an SELinux label.
+  nodeAllocatableUpdatePeriodSeconds  int(10..)        Seconds between two counts of the volumes that a node can take.
+  serviceAccountTokenInSecrets   bool                  The driver gets tokens among its secrets, not among the
+                                                       attributes.
+  preventPodSchedulingIfMissing  bool                  Keep pods away from nodes without the driver. Has no effect in
+                                                       this cluster.
 CSITokenRequest
   audience                       string                The audience of the token; the API server if it is empty.
   expirationSeconds              int(600..4294967296)  How long the token is valid.
@@ -72,6 +78,9 @@ CSINode                          The CSI storage drivers of a node.
   kind                           string
   metadata                       ObjectMeta
   spec!                          CSINodeSpec
+  status                         CSINodeStatus
+CSINodeStatus
+  storageHealth                  [object]              What each driver reports about its storage on the node.
 CSINodeSpec
   drivers                        [CSINodeDriver] by name  The drivers.
 CSINodeDriver

@@ -110,7 +110,7 @@ def set_scale(kind: Kind, old: Object, given: Object) -> PreparedWrite:
     if not kind.scale:
         raise StatusError("MethodNotAllowed", f"{kind.group_resource} have no scale subresource")
     spec = given.get("spec") or {}
-    replicas = spec.get("replicas") if type(spec) is dict else None
+    replicas = spec.get("replicas", 0) if type(spec) is dict else None  # Go omits a 0
     if type(replicas) is not int or replicas < 0:
         message = f"Invalid value: {replicas!r}: must be greater than or equal to 0"
         raise errors.invalid(kind, m.name_of(old), [FieldError("spec.replicas", "FieldValueInvalid", message)])

@@ -1,54 +1,44 @@
 """Decodes Kubernetes' protobuf bodies, which kubectl >= 1.32 sends for typed creates, to the objects that JSON gives.
 
-The envelope (apimachinery, runtime/serializer/protobuf); the messages are in `protobuf_fields`:
+The envelope (apimachinery, runtime/serializer/protobuf); the messages are in `cluster.api.wire`:
 
     "k8s\\0"  Unknown {1: TypeMeta {1: apiVersion, 2: kind}, 2: raw, 3: contentEncoding, 4: contentType}
 
-Go writes a field that is not a pointer even if it is zero; JSON omits it, so it is omitted here. A pointer's zero is a
-value that the client has set.
+Go writes a field that is not a pointer even if it is zero; it is omitted here if it has omitempty. A pointer's zero is
+a value that the client has set.
 """
 
 from __future__ import annotations
 
 import base64
-import re
+import math
+import struct
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
-from functools import cache
 from typing import Any
 
 import orjson
 
 from cluster.api.meta import EARLIEST, LATEST, timestamp
+from cluster.api.wire import messages
+from cluster.api.wire.messages import Message, MessageField, message_of
 from cluster.apiserver.errors import bad_request
-from cluster.apiserver.rest.serialization import protobuf_fields
 from cluster.errors import StatusError
 
 MAGIC = b"k8s\0"
 MEDIA = "application/vnd.kubernetes.protobuf"
 VARINT, FIXED64, BYTES, FIXED32 = 0, 1, 2, 5
-MAX_DEPTH = 40
-"""Levels of nested messages; an API object has about fifteen at most."""
-
-
-@dataclass(frozen=True, slots=True)
-class MessageField:
-    """`type`: a scalar or the name of a message. `map`: of strings to `type`. `inline`: the message's fields belong to
-    the outer object. `pointer`: a zero is kept."""
-
-    name: str
-    type: str
-    repeated: bool = False
-    map: bool = False
-    inline: bool = False
-    pointer: bool = False
-
-
-Message = dict[int, MessageField]
+MAX_DEPTH = 100
+"""Levels of nested messages; only the schema of a CustomResourceDefinition has more than about fifteen."""
+_UNIONS: dict[str, Any] = {
+    "apiextensions.JSONSchemaPropsOrArray": None,
+    "apiextensions.JSONSchemaPropsOrBool": False,
+    "apiextensions.JSONSchemaPropsOrStringArray": None,
+}
+"""Messages of which JSON has only the last field that is set, and their value if none is."""
 
 
 def decode(data: bytes) -> dict[str, Any]:
-    """The object of a body. BadRequest; UnsupportedMediaType for a kind without a message in `protobuf_fields`."""
+    """The object of a body. BadRequest; UnsupportedMediaType for a kind without a message."""
     if data[:4] != MAGIC:
         raise bad_request("provided data does not appear to be a protobuf message, expected prefix 6b 38 73 00")
     envelope: dict[int, bytes] = {}
@@ -59,50 +49,11 @@ def decode(data: bytes) -> dict[str, Any]:
         raise bad_request("the protobuf body has a content encoding, which is not supported")
     meta = {number: _text(value) for number, wire, value in _fields(envelope.get(1, b"")) if wire == BYTES}
     version, kind = meta.get(1, ""), meta.get(2, "")
-    found = _messages().get(message_of(version, kind))
-    if found is None:
+    name = message_of(version, kind)
+    if name not in messages.rows():
         text = f"protobuf is not supported for {kind or '(no kind)'} in {version or '(no version)'}; send JSON"
         raise StatusError("UnsupportedMediaType", text)
-    return {"apiVersion": version, "kind": kind, **_message(found, envelope.get(2, b""), 0)}
-
-
-def message_of(version: str, kind: str) -> str:
-    """The name of a kind's message: "KIND@GROUP/VERSION" where kinds of two groups share a name, else "KIND"."""
-    exact = f"{kind}@{version}"
-    return exact if exact in _messages() else kind
-
-
-# ── messages ─────────────────────────────────────────────────────────────────────────────────────────────────
-
-
-@cache
-def _messages() -> dict[str, Message]:
-    found: dict[str, Message] = {}
-    name = ""
-    for line in protobuf_fields.MESSAGES.splitlines():
-        if not line or line.startswith("#"):
-            continue
-        if not line.startswith(" "):
-            name = line
-            assert name not in found, f"message {name} is defined twice"
-            found[name] = {}
-            continue
-        number, field, type = line.split()
-        found[name][int(number)] = _field(field, type)
-    for name, message in found.items():
-        for field_ in message.values():
-            assert field_.type in SCALARS or field_.type in found, f"{name}.{field_.name}: no message {field_.type}"
-    return found
-
-
-def _field(name: str, text: str) -> MessageField:
-    match = re.fullmatch(r"(&?)([\[{]?)(\w+)[\]}]?(\??)", text)
-    assert match is not None, text
-    inline, bracket, type, pointer = match.groups()
-    return MessageField(name, type, bracket == "[", bracket == "{", bool(inline), bool(pointer))
-
-
-# ── decoding ─────────────────────────────────────────────────────────────────────────────────────────────────
+    return {"apiVersion": version, "kind": kind, **_message(messages.message(name), envelope.get(2, b""), 0)}
 
 
 def _fields(data: bytes) -> Iterator[tuple[int, int, Any]]:
@@ -159,6 +110,8 @@ def _message(message: Message, data: bytes, depth: int) -> dict[str, Any]:
 def _set_field(result: dict[str, Any], field: MessageField, raw: Any, depth: int) -> None:
     if field.map:
         entry = {number: value for number, _, value in _fields(raw)}
+        if any(type(part) is not bytes for part in entry.values()):
+            raise bad_request(f"the protobuf field {field.name} has an entry of wire type {VARINT}")
         result.setdefault(field.name, {})[_text(entry.get(1, b""))] = _value(field.type, entry.get(2, b""), depth)
     elif field.repeated:
         values = [raw]
@@ -169,12 +122,12 @@ def _set_field(result: dict[str, Any], field: MessageField, raw: Any, depth: int
         value = _value(field.type, raw, depth)
         if field.inline:
             result.update(value)
-        elif field.pointer or not _is_zero(value):
+        elif value is not None and (field.pointer or not field.omit_empty or not _is_zero(value)):
             result[field.name] = value
 
 
 def _is_zero(value: Any) -> bool:
-    return value is None or value == "" or value == {} or value == [] or value is False or value == 0
+    return value == "" or value == {} or value == [] or value is False or value == 0
 
 
 def _unpacked(data: bytes) -> list[int]:
@@ -189,7 +142,8 @@ def _value(type: str, raw: Any, depth: int) -> Any:
     scalar = SCALARS.get(type)
     if scalar is not None:
         return scalar(raw)
-    return _message(_messages()[type], raw, depth + 1)
+    value = _message(messages.message(type), raw, depth + 1)
+    return next(reversed(value.values()), _UNIONS[type]) if type in _UNIONS else value
 
 
 def _text(raw: Any) -> str:
@@ -202,6 +156,13 @@ def _text(raw: Any) -> str:
 def _integer(raw: Any) -> int:
     value = int(raw) & (1 << 64) - 1  # ten bytes have room for more, which counts for nothing
     return value - (1 << 64) if value >> 63 else value
+
+
+def _double(raw: Any) -> float:
+    value: float = struct.unpack("<d", raw)[0] if len(raw) == 8 else math.nan
+    if not math.isfinite(value):
+        raise bad_request("the protobuf body has a number that JSON does not have")
+    return int(value) if value.is_integer() and abs(value) < 2**53 else value
 
 
 def _time(raw: Any) -> str | None:
@@ -230,7 +191,7 @@ def _quantity(raw: Any) -> str:
 
 
 def _int_or_string(raw: Any) -> int | str:
-    parts = {number: value for number, _, value in _fields(raw)}
+    parts = {number: value for number, wire, value in _fields(raw) if wire == (BYTES if number == 3 else VARINT)}
     return _text(parts.get(3, b"")) if parts.get(1) else _integer(parts.get(2, 0))
 
 
@@ -254,6 +215,7 @@ SCALARS: dict[str, Callable[[Any], Any]] = {
     "string": _text,
     "int": _integer,
     "bool": bool,
+    "double": _double,
     "bytes": lambda raw: base64.b64encode(raw).decode(),
     "Time": _time,
     "MicroTime": _micro_time,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import struct
 from contextlib import suppress
 from random import Random
 
@@ -10,6 +11,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from cluster.api.conversion import served_versions
+from cluster.api.strict_fields import unknown_fields
+from cluster.api.wire import messages
+from cluster.apiserver.rest.review_kinds import REVIEW_KINDS
 from cluster.apiserver.rest.serialization import protobuf
 from cluster.apiserver.rest.serialization.bodies import decode_body
 from cluster.errors import StatusError
@@ -66,6 +71,64 @@ def test_inline_messages_maps_and_special_types() -> None:
     assert meta == {"name": "n", "creationTimestamp": "1970-01-01T00:01:00Z"}
 
 
+def test_a_token_request_keeps_its_bound_object() -> None:
+    sent = body("authentication.k8s.io/v1", "TokenRequest", field(2, field(3, field(1, b"Pod") + field(3, b"p"))))
+    assert protobuf.decode(sent)["spec"] == {"boundObjectRef": {"kind": "Pod", "name": "p"}}
+
+
+def test_a_zero_without_omitempty_is_kept() -> None:
+    assert protobuf.decode(body("scheduling.k8s.io/v1", "PriorityClass", field(2, 0)))["value"] == 0
+
+
+def test_the_unions_and_numbers_of_a_schema() -> None:
+    inner = field(5, b"number") + varint(9 << 3 | 1) + struct.pack("<d", 1.5)
+    for sent, expected in (
+        (field(24, field(1, inner)), {"items": {"type": "number", "maximum": 1.5}}),
+        (field(30, field(1, 0)), {"additionalProperties": False}),
+        (field(30, field(1, 1)), {"additionalProperties": True}),
+        (field(30, field(1, 1) + field(2, b"")), {"additionalProperties": {}}),
+    ):
+        found = protobuf.decode(body("apiextensions.k8s.io/v1", "CustomResourceValidation", field(1, sent)))
+        assert found["openAPIV3Schema"] == expected
+
+
+SAMPLES = {
+    "string": (b"a", "a"),
+    "int": ((1 << 64) - 2, -2),
+    "bool": (1, True),
+    "bytes": (b"\0\1", "AAE="),
+    "Time": (field(1, 60), "1970-01-01T00:01:00Z"),
+    "MicroTime": (field(1, 60) + field(2, 5000), "1970-01-01T00:01:00.000005Z"),
+    "Quantity": (field(1, b"1Gi"), "1Gi"),
+    "IntOrString": (field(2, 80), 80),
+    "Raw": (field(1, b'{"a":1}'), {"a": 1}),
+    "Strings": (field(1, b"a"), ["a"]),
+    "apiextensions.JSONSchemaProps": (field(5, b"object"), {"type": "object"}),
+}
+
+
+def filled(type: str):
+    """A value with all its fields, in protobuf and as JSON has it."""
+    if type in SAMPLES:
+        return SAMPLES[type]
+    data, obj = b"", {}
+    for number, about in messages.message(type).items():
+        raw, value = filled(about.type)
+        data += field(number, field(1, b"k") + field(2, raw) if about.map else raw)
+        obj |= (
+            value if about.inline else {about.name: [value] if about.repeated else {"k": value} if about.map else value}
+        )
+    return data, obj
+
+
+def test_a_body_with_every_field_loses_nothing() -> None:
+    for kind in (*served_versions(), *REVIEW_KINDS):
+        data, expected = filled(messages.message_of(kind.api_version, kind.kind))
+        found = protobuf.decode(body(kind.api_version, kind.kind, data))
+        assert found == {"apiVersion": kind.api_version, "kind": kind.kind, **expected}
+        assert unknown_fields(found) == []
+
+
 def test_invalid_bodies() -> None:
     for data, reason, word in (
         (b"{}", "BadRequest", "6b 38 73 00"),
@@ -102,7 +165,7 @@ EMBEDDED = (b"{}", b"[1]", b"1e999", b"NaN", b"1" * 100, b'"\\ud800"', b"[" * 60
 def message(rng: Random, name: str, depth: int = 0) -> bytes:
     """By the tables, with half of its fields, whose values are from sound to absurd."""
     parts = []
-    for number, about in protobuf._messages()[name].items():
+    for number, about in messages.message(name).items():
         for _ in range(rng.choice((0, 1)) * (rng.choice((1, 2)) if about.repeated else 1)):
             value = scalar(rng, about.type, depth)
             if about.map:
@@ -115,8 +178,8 @@ def message(rng: Random, name: str, depth: int = 0) -> bytes:
 def scalar(rng: Random, type: str, depth: int) -> bytes | int:
     if type in protobuf.VARINTS:
         return rng.choice(NUMBERS)
-    if type in protobuf._messages():
-        return message(rng, type, depth + 1) if depth < 6 else b""
+    if type in messages.rows():
+        return message(rng, type, depth + 1) if depth < (3 if "JSONSchema" in type else 6) else b""
     match type:
         case "Time" | "MicroTime":
             return field(1, rng.choice(SECONDS)) + field(2, rng.choice((*NUMBERS, 999_999_999)))
@@ -132,9 +195,10 @@ def scalar(rng: Random, type: str, depth: int) -> bytes | int:
 def test_any_message_decodes_to_json_values_or_is_rejected(seed: int) -> None:
     """As deep as a body may be, with numbers of 64 bits and text that is Unicode: what follows takes no other."""
     rng = Random(seed)
-    kinds = [name for name in protobuf._messages() if name[0].isupper() and "@" not in name]
     for _ in range(300):
-        kind = rng.choice(kinds)
-        sent = body("v1", kind, message(rng, kind))
+        name = rng.choice(list(messages.rows()))
+        package, kind = name.split(".")
+        group, _, version = package.partition("-")
+        sent = body(f"{group}/{version or 'v1'}", kind, message(rng, name))
         with suppress(StatusError):
             orjson.dumps(decode_body(sent, protobuf.MEDIA))
