@@ -27,10 +27,10 @@ MetricSpec
   object                         ObjectMetricSource    A metric of another object, such as the requests of an Ingress.
   external                       ExternalMetricSource  A metric from outside the cluster, such as the length of a queue.
 ResourceMetricSource
-  name!                          string                cpu or memory.
+  name!                          string                Either cpu or memory.
   target!                        MetricTarget          The value to aim at.
 ContainerResourceMetricSource
-  name!                          string                cpu or memory.
+  name!                          string                Either cpu or memory.
   container!                     string                The name of the container.
   target!                        MetricTarget          The value to aim at.
 PodsMetricSource
@@ -84,10 +84,10 @@ MetricStatus
   object                         ObjectMetricStatus    A metric of another object.
   external                       ExternalMetricStatus  A metric from outside the cluster.
 ResourceMetricStatus
-  name!                          string                cpu or memory.
+  name!                          string                Either cpu or memory.
   current!                       MetricValueStatus     The last measurement.
 ContainerResourceMetricStatus
-  name!                          string                cpu or memory.
+  name!                          string                Either cpu or memory.
   container!                     string                The name of the container.
   current!                       MetricValueStatus     The last measurement.
 PodsMetricStatus

@@ -96,7 +96,7 @@ EvictionResponder
   name!                          string                The name of the controller.
   priority                       int                   Decides the order of the controllers.
 PodOS
-  name!                          linux|windows         linux or windows.
+  name!                          linux|windows         Either linux or windows.
 PodSchedulingGate
   name!                          qualified-name        The name of the gate.
 PodResourceClaim
@@ -184,7 +184,7 @@ ContainerPort
                                                        node. This cluster does not open the port.
   hostIP                         ip                    The address of the node to use with hostPort.
 ContainerResizePolicy
-  resourceName!                  string                cpu or memory.
+  resourceName!                  string                Either cpu or memory.
   restartPolicy!                 NotRequired|RestartContainer
                                                        Whether the container restarts when the resource is changed.
 ResourceRequirements
