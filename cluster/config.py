@@ -206,6 +206,8 @@ class ClusterSpec:
     them. Engine `raft` only."""
     store_options: Mapping[str, float] = field(default_factory=dict)
     """Options of each member, by the names of `store.config.Config`. Engine `raft` only."""
+    strict_images: bool = False
+    """An image or tag that is neither built in nor built fails to be pulled."""
 
     def __post_init__(self) -> None:
         checks = (

@@ -90,6 +90,8 @@ class ClusterPaths:
     """The folder of certificates; with them the apiservers serve HTTPS."""
     audit: Mapping[str, Any] | None = None
     """The policy of the apiservers' audit logs; None: no logs."""
+    registry: str = ""
+    """The folder of the images that were built."""
 
 
 def masters(spec: ClusterSpec) -> list[str]:
@@ -224,6 +226,7 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
         "pod_cidr": pod_cidr(spec.subnet, machine),
         "runtime": "process" if real else "simulated",
         "zone": spec.zones[i % len(spec.zones)] if spec.zones else "",
+        "images": {"registry": folders.registry if folders else "", "strict": spec.strict_images},
     }
     if real and folders is not None:
         kubelet |= {"root": f"{folders.containers}/{machine}", "container_socket": folders.container_socket}

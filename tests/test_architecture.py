@@ -65,6 +65,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster.api",
     ),
     "cluster.quantiles": (),
+    "cluster.images": ("cluster.config", "cluster.errors", "cluster.units"),
     "cluster.history": (
         "cluster.documents",
         "cluster.api",
@@ -134,7 +135,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster.cli": ("store", "cluster", "bench"),
     "store": TALK,
     "nodes.kubelet": ("nodes.network", "nodes.runtime", *REACH),
-    "nodes.runtime": ("nodes.network", "nodes.kubelet", *REACH),
+    "nodes.runtime": ("nodes.network", "nodes.kubelet", "cluster.images", *REACH),
     "nodes.proxy": ("nodes.network", *REACH),
     "nodes.network": GROUND,
     "nodes": REACH,

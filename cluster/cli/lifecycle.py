@@ -19,6 +19,7 @@ from cluster.api.meta import name_of, parse_time
 from cluster.cli import audit_policy as cli_audit_policy
 from cluster.cli import output as out
 from cluster.cli.certs import DAYS, KUBECONFIG, LIFETIME, PKI, make_identities
+from cluster.cli.image import local_registry
 from cluster.cli.session import CLIENT_MACHINE, Session, command, folder, load_spec, save_spec
 from cluster.cli.store import options
 from cluster.cli.store.etcd_options import check_reachable, etcd_of, etcd_options, flags_of
@@ -102,7 +103,7 @@ def _launch(spec: ClusterSpec, where: Path, log_level: str) -> ProcWorld:
 
 def folders(where: Path, world: ProcWorld) -> ClusterPaths:
     containers = str(where / "containers"), str(world.layout.containers)
-    return ClusterPaths(*containers, str(where / PKI), cli_audit_policy.load_policy(where))
+    return ClusterPaths(*containers, str(where / PKI), cli_audit_policy.load_policy(where), str(local_registry().root))
 
 
 async def wait_ready(session: Session, want: list[str], limit: float = BOOT_LIMIT) -> None:
@@ -140,6 +141,7 @@ async def wait_renewed(session: Session, nodes: list[str], stamp: float, limit: 
     "--profile", default="fast", help="Timing profile: fast or kubernetes.  [default: fast; raftos: kubernetes]"
 )
 @click.option("--runtime", default="process", show_default=True, help="What containers are: process or simulated.")
+@click.option("--strict-images/--no-strict-images", help="Fail to pull what `image ls` does not show.")
 @click.option("--zones", default="", help="Zones, comma-separated: the workers are in them in turn.")
 @click.option("--subnet", type=int, default=0, help="Use the addresses 127.SUBNET.x.y.  [default: a free subnet]")
 @click.option(
@@ -245,6 +247,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         zones=zones,
         subnet=subnet,
         etcd=etcd_of(flags),
+        strict_images=flags.get("strict_images", False),
         bus_curve=flags.get("bus_curve", True),
         stores=flags.get("stores", {}),
         store_options=flags.get("store_options", {}),

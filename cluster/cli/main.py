@@ -43,6 +43,10 @@ SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
         "exec": ("kubectl.pods", "Run a command in a container."),
         "rollout": ("kubectl.workloads", "Manage rollouts: status, history, undo, pause, resume, restart."),
     },
+    "Images and containers, as with docker": {
+        "image": ("image", "List, build and remove images."),
+        "container": ("container", "run, ps, logs, exec, port, stats, rm: each container is a pod."),
+    },
     "Faults": {
         "kill": ("faults", "Kill processes with SIGKILL, until `restart`."),
         "pause": ("faults", "Stop processes with SIGSTOP, until `resume`."),

@@ -60,8 +60,8 @@ async def run(host: Host, config: Config) -> None:
 
 def _runtime(host: Host, config: Config) -> Runtime:
     if config.runtime == "process":
-        return ProcessRuntime(host.machine, config.container_socket, config.root)
-    return SimulatedRuntime(host, parse_stages(config.stages))
+        return ProcessRuntime(host.machine, config.container_socket, config.root, config.images)
+    return SimulatedRuntime(host, parse_stages(config.stages), config.images)
 
 
 async def _open(host: Host, runtime: Runtime, pods: PodManager) -> list[Container]:

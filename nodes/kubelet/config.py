@@ -7,6 +7,7 @@ from typing import Any
 
 from cluster.config import Timing
 from cluster.errors import UsageError
+from nodes.runtime.image_pull import ImageSource
 
 RUNTIMES = ("process", "simulated")
 
@@ -33,6 +34,7 @@ class Config:
     service_links: bool = True
     """Set {SVC}_SERVICE_HOST and the like in containers (one request for the Services of the namespace per start)."""
     version: str = "v1.0.0-capstan"
+    images: ImageSource = field(default_factory=ImageSource)
 
     def __post_init__(self) -> None:
         if self.runtime not in RUNTIMES:

@@ -58,9 +58,12 @@ async def start_container(context: KubeletContext, pod: Object, container: Objec
 async def _pull(context: KubeletContext, pod: Object, container: Object) -> None:
     image = container.get("image", "")
     try:
-        pulled = await context.runtime.pull(image)
+        pulled = await context.runtime.pull(image, container.get("imagePullPolicy") or "IfNotPresent")
     except RuntimeFailure as failure:
         context.emit(pod, "Warning", "Failed", f'Failed to pull image "{image}": {failure.message}')
+        context.emit(pod, "Warning", "Failed", f"Error: {failure.reason}")
+        if failure.reason == "ErrImagePull":
+            context.emit(pod, "Normal", "BackOff", f'Back-off pulling image "{image}"')
         raise
     if pulled.present:
         context.emit(pod, "Normal", "Pulled", f'Container image "{image}" already present on machine')

@@ -70,6 +70,9 @@ class PodWorker:
             if self._finishing:
                 self._on_removed(self.uid)
         else:
+            for name, facts in self.facts.containers.items():
+                if facts.start_failure is not None and _images(pod) != _images(self.pod):  # no back-off for a new image
+                    self.facts = self.facts.put(name, replace(facts, start_failure=None))
             self.pod = pod
             self._status_manager.observe(pod)
         self.schedule_sync()
@@ -316,3 +319,9 @@ class PodWorker:
             prober.close()
         self._probers.clear()
         self._schedule_wake(NEVER)
+
+
+def _images(pod: Object) -> list[str]:
+    return [
+        each.get("image", "") for field in ("initContainers", "containers") for each in pod["spec"].get(field) or ()
+    ]

@@ -1,34 +1,40 @@
 """The program that runs for an image: a built-in one, a command of the system, or a placeholder.
 
-There are no real images: registry, tag and digest are ignored, and a command in a manifest is the system's command of
-that name. It runs with the rights of the user who started the cluster.
+A command in a manifest is the image's file or the system's command of that name. It runs with the rights of the user
+that started the cluster.
 """
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 
+from cluster.images.catalogue import CATALOGUE
+from cluster.images.registry import StoredImage
 from nodes.runtime.stages import short_name
 
 PROGRAMS = "nodes.runtime.programs"
 
 BUILTINS: Mapping[str, str] = {
-    "nginx": f"{PROGRAMS}.nginx:main",
-    "redis": f"{PROGRAMS}.redis:main",
-    "valkey": f"{PROGRAMS}.redis:main",
-    "hello-world": f"{PROGRAMS}.hello:main",
+    name: f"{PROGRAMS}.{each.program}:main" for name, each in CATALOGUE.items() if each.program
 }
 """Image to the function that runs instead of its program."""
 
 COMMANDS: Mapping[str, str] = {
     "nginx": BUILTINS["nginx"],
+    "httpd-foreground": BUILTINS["httpd"],
     "redis-server": BUILTINS["redis"],
     "valkey-server": BUILTINS["valkey"],
 }
 """Commands for which a built-in runs."""
 
-SHELLS = ("busybox", "alpine", "debian", "ubuntu", "bash", "python")
+CLIENTS = ("sh", "bash", "sleep", "redis-cli", "psql", "pg_isready", "mysql", "mariadb", "mysqladmin")
+"""As first argument of the image of a database they run instead of the server."""
+DATABASES = ("redis", "valkey", "mysql", "mariadb", "postgres")
+
+SHELLS = tuple(name for name in CATALOGUE if name not in BUILTINS)
 """Images that run a shell if there is no command. Without input it ends at once."""
 
 PLACEHOLDER = f"{PROGRAMS}.placeholder:main"
@@ -50,7 +56,7 @@ def program(image: str, command: Sequence[str], args: Sequence[str]) -> ImagePro
     word = line[0].rpartition("/")[2] if line else ""
     if word in COMMANDS and (command or name in BUILTINS):
         return ImageProgram(line, COMMANDS[word])
-    if command:
+    if command or (name in DATABASES and word in CLIENTS):
         return ImageProgram(line)
     if name in BUILTINS:
         return ImageProgram((name, *args), BUILTINS[name])
@@ -60,3 +66,20 @@ def program(image: str, command: Sequence[str], args: Sequence[str]) -> ImagePro
         f'image "{image}" has no program here and the container no command: a placeholder stands in and does nothing'
     )
     return ImageProgram((image, *args), PLACEHOLDER, warning)
+
+
+def built_program(image: StoredImage, command: Sequence[str], args: Sequence[str], home: Path) -> ImageProgram:
+    """Of an image that was built. Its files are below `home`, so words that name one by its full path are changed."""
+    config = image.config
+    line = [*command, *args] if command else [*config.entrypoint, *(args or config.cmd)]
+    line = [
+        f"{home}{word}" if word.startswith("/") and os.path.isfile(f"{image.files}{word}") else word for word in line
+    ]
+    only_options = not line or line[0].startswith("-")
+    chosen = program(config.base, (), line) if only_options else program(config.base, line, ())
+    if not config.start_seconds:
+        return chosen
+    seconds = f"{config.start_seconds:f}"
+    if chosen.builtin:
+        return ImageProgram((seconds, chosen.builtin, *chosen.argv), f"{PROGRAMS}.slow_start:main", chosen.warning)
+    return ImageProgram(("/bin/sh", "-c", f'/bin/sleep {seconds}; exec "$@"', "sh", *chosen.argv))

@@ -15,9 +15,11 @@ import os
 import signal as signals
 from collections.abc import AsyncIterator, Mapping
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal
 
+from cluster.images.catalogue import CATALOGUE, PATH
 from cluster.world.proc.supervisor.strays import MARK
 from nodes.kubelet.runtime import (
     EXEC_LIMIT,
@@ -35,14 +37,15 @@ from nodes.kubelet.runtime import (
 from nodes.runtime import accounting
 from nodes.runtime.attachment import Attachment
 from nodes.runtime.container_files import ContainerFiles
-from nodes.runtime.images import program
+from nodes.runtime.image_pull import ImageSource, NodeImages, unpack
+from nodes.runtime.images import built_program, program
 from nodes.runtime.logfile import read_log
 from nodes.runtime.network_probes import SocketPipe, probe
 from nodes.runtime.runtime_client import Message, RuntimeClient
 from nodes.runtime.session import ProcessSession
 from nodes.runtime.stages import short_name
+from nodes.runtime.tools import install_tools
 
-PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 HEADROOM = 256 * 1024 * 1024
 """Bytes beyond a container's memory limit, for the interpreter."""
 SHIM = "nodes.runtime.programs.shim:main"
@@ -54,17 +57,22 @@ GONE_WITHIN = 5.0
 class ProcessRuntime:
     """See `nodes.kubelet.runtime.Runtime`."""
 
-    def __init__(self, machine: str, socket: str, root: str) -> None:
+    def __init__(self, machine: str, socket: str, root: str, source: ImageSource | None = None) -> None:
         self._machine = machine
         self._client = RuntimeClient(socket, machine, self._event)
         self._files = ContainerFiles(root)
         self._containers: dict[ContainerKey, Container] = {}
         self._ends: dict[ContainerKey, asyncio.Event] = {}
         self._images: dict[str, int] = {}
+        self._built = NodeImages(source or ImageSource(), Path(root) / ".images")
+        self._tools = Path(root) / ".bin"
+        self._path = f"{PATH}:{self._tools}"
         self._on_exit: OnExit | None = None
 
     async def open(self, on_exit: OnExit) -> list[Container]:
         self._on_exit = None
+        with suppress(OSError):  # on a full disk the kubelet still has to start
+            install_tools(self._tools)
         answer = await self._client.call({"op": "list", "machine": self._machine})
         for entry in answer["containers"]:
             container = self._parse_container(entry)
@@ -78,22 +86,41 @@ class ProcessRuntime:
                 await asyncio.to_thread(self._files.remove_pod, pod)
         return list(self._containers.values())
 
-    async def pull(self, image: str) -> Image:
+    async def pull(self, image: str, policy: str = "IfNotPresent") -> Image:
         if not short_name(image):
             raise RuntimeFailure("InvalidImageName", f"couldn't parse image name {image!r}")
-        present = image in self._images
-        self._images[image] = 0
-        return Image(image_id(image), 0, present)
+        built = self._built.find(image)
+        stands_in = built is None and short_name(image) not in CATALOGUE  # it may have been built since
+        present = policy != "Always" and (built is not None or image in self._images)
+        if not present or stands_in:
+            built = await asyncio.to_thread(self._built.pull, image, policy)
+            present = present and built is None
+        self._images[image] = built.config.size if built else 0
+        return Image(built.id if built else image_id(image), self._images[image], present)
 
     async def start(self, spec: ContainerSpec) -> Container:
         known = self._containers.get(spec.key)
         if known is not None:
             return known
-        chosen = program(spec.image, spec.command, spec.args)
+        built, home = self._built.find(spec.image), self._files.home(spec.key)
+        if built is None:
+            chosen = program(spec.image, spec.command, spec.args)
+        else:
+            chosen = built_program(built, spec.command, spec.args, home)
+            folder = spec.working_dir or built.config.working_dir
+            spec = replace(
+                spec,
+                env={"PATH": f"{home}/usr/local/bin:{self._path}", **built.config.env, **spec.env},
+                working_dir=folder,
+            )
         env = self._environment(spec)
         kept = {"image": spec.image, "ip": spec.ip, "env": env, "typed": spec.stdin or spec.tty}
         kept["once"] = spec.stdin and spec.stdin_once
+        kept["id"] = id = built.id if built else image_id(spec.image)
+        kept["work"] = spec.working_dir if built else ""
         work = self._files.prepare(spec, kept)
+        if built is not None:
+            await asyncio.to_thread(unpack, built.files, home)
         env["PWD"] = str(work)
         request: Message = {
             "op": "start",
@@ -120,10 +147,7 @@ class ProcessRuntime:
             if failure.reason == "Unreachable":
                 raise
             raise RuntimeFailure("RunContainerError", _start_error(failure, chosen.argv)) from failure
-        image = spec.image
-        container = Container(
-            spec.key, "running", answer["started"], image, image_id(image), spec.ip, message=chosen.warning
-        )
+        container = Container(spec.key, "running", answer["started"], spec.image, id, spec.ip, message=chosen.warning)
         return self._containers.setdefault(spec.key, container)
 
     async def signal(self, key: ContainerKey, name: Literal["TERM", "KILL"]) -> None:
@@ -166,8 +190,9 @@ class ProcessRuntime:
             raise RuntimeFailure("NotFound", f"there is no container {key.id}")
         if container.state == "exited":
             raise RuntimeFailure("NotRunning", f"container {key.name} does not run")
-        env = {str(k): str(v) for k, v in (self._files.read_program(key).get("env") or {}).items()}
-        return env or {"PATH": PATH}, self._files.home(key)
+        kept = self._files.read_program(key)
+        env = {str(k): str(v) for k, v in (kept.get("env") or {}).items()}
+        return env or {"PATH": PATH}, self._files.home(key) / kept.get("work", "").lstrip("/")
 
     async def execute(self, key: ContainerKey, argv: tuple[str, ...], timeout: float) -> ExecResult:
         env, home = self._inside(key)
@@ -255,7 +280,9 @@ class ProcessRuntime:
 
     def _environment(self, spec: ContainerSpec) -> dict[str, str]:
         own = {
-            "PATH": PATH,
+            "PATH": self._path,
+            "CAPSTAN_NODE": self._machine,
+            "CAPSTAN_IMAGE": spec.image,
             "LANG": "C.UTF-8",
             "HOME": str(self._files.home(spec.key)),
             "HOSTNAME": spec.pod_name,
@@ -273,7 +300,7 @@ class ProcessRuntime:
             return None
         kept = self._files.read_program(key)
         image = str(kept.get("image", ""))
-        container = Container(key, "running", entry["started"], image, image_id(image), str(kept.get("ip", "")))
+        container = Container(key, "running", entry["started"], image, kept.get("id", ""), str(kept.get("ip", "")))
         return _ended(container, entry["exit"]) if entry.get("exit") else container
 
     def _event(self, message: Message) -> None:
@@ -287,7 +314,7 @@ class ProcessRuntime:
         if before is None:  # it ended before the answer to its start was read
             kept = self._files.read_program(key)
             image = str(kept.get("image", ""))
-            before = Container(key, "running", message["at"], image, image_id(image), str(kept.get("ip", "")))
+            before = Container(key, "running", message["at"], image, kept.get("id", ""), str(kept.get("ip", "")))
         if before.state == "exited":
             return
         self._containers[key] = _ended(before, message)

@@ -27,6 +27,7 @@ from nodes.kubelet.runtime import (
     RuntimeFailure,
     Session,
 )
+from nodes.runtime.image_pull import ImageSource
 from nodes.runtime.logtimes import add_timestamp
 from nodes.runtime.simulated_io import AttachedLog, CannedSession, EchoPipe
 from nodes.runtime.stages import (
@@ -82,7 +83,8 @@ class _Record:
 class SimulatedRuntime:
     """See `nodes.kubelet.runtime.Runtime`."""
 
-    def __init__(self, host: Host, stages: Stages) -> None:
+    def __init__(self, host: Host, stages: Stages, source: ImageSource | None = None) -> None:
+        self._source = source or ImageSource()
         self._host = host
         self._stages = stages
         self._records: dict[ContainerKey, _Record] = {}
@@ -104,7 +106,7 @@ class SimulatedRuntime:
                 self._schedule_end(record)
         return [self._container(record) for record in self._records.values()]
 
-    async def pull(self, image: str) -> Image:
+    async def pull(self, image: str, policy: str = "IfNotPresent") -> Image:
         behaviour = find_behaviour(self._stages, image, ())
         if behaviour.missing:
             await asyncio.sleep(behaviour.pull)
@@ -112,6 +114,8 @@ class SimulatedRuntime:
         present = image in self._images
         if not present:
             await asyncio.sleep(behaviour.pull)
+            if not {image, short_name(image)} & self._stages.keys():
+                self._source.resolve(image, policy)
             self._images[image] = behaviour.size
         return Image(image_id(image), behaviour.size, present)
 

@@ -1,28 +1,22 @@
 """The program of the image nginx: HTTP on port 80 of the pod, without configuration files.
 
-It serves $HOME/usr/share/nginx/html if a volume is mounted there, or else a page with the pod's name and the path.
+It serves $HOME/usr/share/nginx/html if a volume or the image has it, or else a page with the pod's name and the path.
 """
 
 from __future__ import annotations
 
 import mimetypes
 import os
-import signal
 import sys
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from pathlib import Path
-from typing import NoReturn
 from urllib.parse import unquote, urlsplit
 
-from nodes.network.ports import local_port
-from nodes.runtime.programs.listen_address import pod_ip
+from nodes.runtime.programs.serving import Server, serve
+
+__all__ = ["DOCUMENTS", "Handler", "Server", "main"]
 
 DOCUMENTS = "usr/share/nginx/html"
-
-
-class Server(ThreadingHTTPServer):
-    daemon_threads = True
-    request_queue_size = 128
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -30,17 +24,21 @@ class Handler(BaseHTTPRequestHandler):
     server_version = "nginx-capstan"
     sys_version = ""
     timeout = 60
+    disable_nagle_algorithm = True
+    documents = DOCUMENTS
+    greeting = "Welcome to nginx!"
 
     def do_GET(self) -> None:
-        root = Path(os.environ.get("HOME", ".")) / DOCUMENTS
+        root = Path(os.environ.get("HOME", ".")) / self.documents
         path = unquote(urlsplit(self.path).path)
         if root.is_dir():
             self._file(root.resolve(), path)
         else:
-            text = f"Welcome to nginx!\npod: {os.environ.get('HOSTNAME', '')}\npath: {self.path}\n"
+            text = f"{self.greeting}\npod: {os.environ.get('HOSTNAME', '')}\npath: {self.path}\n"
             self._answer(200, text.encode(), "text/plain; charset=utf-8")
 
-    do_HEAD = do_GET
+    def do_HEAD(self) -> None:
+        self.do_GET()
 
     def do_POST(self) -> None:
         self.rfile.read(min(int(self.headers.get("Content-Length") or 0), 1 << 20))
@@ -72,17 +70,4 @@ class Handler(BaseHTTPRequestHandler):
 
 
 def main(argv: list[str]) -> int:
-    """Serve until SIGTERM, then exit with 0 as nginx does. CAPSTAN_LISTEN_PORT: another port than 80 (not NGINX_PORT,
-    which a Service called nginx sets to tcp://...)."""
-    port = local_port(int(os.environ.get("CAPSTAN_LISTEN_PORT") or 80))
-    for number in (signal.SIGTERM, signal.SIGQUIT, signal.SIGINT):
-        signal.signal(number, _quit)
-    with Server((pod_ip(), port), Handler) as server:
-        print(f"nginx (capstan's own) listens on {pod_ip()}:{port}", flush=True)
-        server.serve_forever()
-    return 0
-
-
-def _quit(number: int, frame: object) -> NoReturn:
-    """Leave the accept loop. Without taking a lock, because a signal handler that waits for one may wait for ever."""
-    raise SystemExit(0)
+    return serve("nginx", 80, Handler)

@@ -1,0 +1,107 @@
+"""Which images exist, and a node's copies of those that were built."""
+
+from __future__ import annotations
+
+import shutil
+from dataclasses import dataclass
+from pathlib import Path
+
+from cluster.errors import UsageError
+from cluster.images.catalogue import CATALOGUE, why_missing
+from cluster.images.reference import Reference
+from cluster.images.registry import Registry, StoredImage
+from nodes.kubelet.runtime import RuntimeFailure
+
+
+@dataclass(frozen=True, slots=True)
+class ImageSource:
+    """`registry`: its folder, if there is one. `strict`: only what it or the catalogue has can be pulled. Otherwise any
+    image can, except a missing tag of a repository that was built."""
+
+    registry: str = ""
+    strict: bool = False
+
+    def resolve(self, image: str, policy: str) -> StoredImage | None:
+        """None: it needs no files. RuntimeFailure if it cannot be pulled."""
+        reference = reference_of(image)
+        if reference is None:
+            if self.strict:
+                raise RuntimeFailure(
+                    "InvalidImageName", f'couldn\'t parse image name "{image}": invalid reference format'
+                )
+            return None
+        if self.strict and policy == "Never":
+            text = f'Container image "{image}" is not present with pull policy of Never'
+            raise RuntimeFailure("ErrImageNeverPull", text)
+        why = why_missing(reference) if self.strict else ""
+        if self.registry:
+            registry = Registry(self.registry)
+            try:
+                if found := registry.find(reference):
+                    return found
+                tags = [each.tag for each in registry.references() if each.repository == reference.repository]
+            except (UsageError, OSError) as error:
+                raise pull_failure(image, str(error)) from error
+            if tags and reference.name not in CATALOGUE:
+                why = f"{reference}: not found (its tags are {', '.join(tags[:20])})"
+        if why:
+            raise pull_failure(image, why)
+        return None
+
+
+class NodeImages:
+    """The copies outlive the kubelet, and the image's removal from the registry."""
+
+    def __init__(self, source: ImageSource, folder: Path) -> None:
+        self._source = source
+        self._copies = Registry(folder)
+
+    def find(self, image: str) -> StoredImage | None:
+        reference = reference_of(image)
+        try:
+            return None if reference is None else self._copies.find(reference)
+        except (UsageError, OSError):  # a damaged copy is pulled again
+            return None
+
+    def pull(self, image: str, policy: str) -> StoredImage | None:
+        """As `ImageSource.resolve`, but the node's copy."""
+        copy, found = self.find(image), self._source.resolve(image, policy)
+        try:
+            if found is not None:
+                same = copy is not None and copy.id == found.id
+                return copy if same else self._copies.add(Reference.parse(image), found.config, found.files)
+            if copy is not None:
+                reference = Reference.parse(image)
+                if why := why_missing(reference):
+                    raise pull_failure(image, why)
+                self._copies.untag(reference)
+        except OSError as error:
+            raise pull_failure(image, str(error)) from error
+        return None
+
+
+def reference_of(image: str) -> Reference | None:
+    try:
+        return Reference.parse(image)
+    except UsageError:
+        return None
+
+
+def pull_failure(image: str, why: str) -> RuntimeFailure:
+    return RuntimeFailure("ErrImagePull", f'failed to pull and unpack image "{image}": {why}')
+
+
+def unpack(files: Path, home: Path) -> None:
+    """Copy an image's files to a container. What is mounted there, a link, hides them."""
+    try:
+        for source in files.iterdir():
+            target = home / source.name
+            if target.is_symlink():
+                continue
+            if source.is_dir():
+                target.mkdir(exist_ok=True)
+                unpack(source, target)
+            else:
+                shutil.copy(source, target)
+    except OSError as error:
+        raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename}") from error
