@@ -1,13 +1,14 @@
 """Old module paths and names, which go on working: `_moved_table` says where each is today.
 
-Programs that were written for them get a DeprecationWarning that names the new place. Nothing here runs for others but
-one look into the table for each module that is imported.
+Programs that were written for them get a DeprecationWarning that names the new place. Others pay one look into the
+table for each module that is imported, and one call more where only an argument was renamed.
 """
 
 from __future__ import annotations
 
 import functools
 import importlib.util
+import inspect
 import sys
 import warnings
 from collections.abc import Callable, Sequence
@@ -25,13 +26,18 @@ R = TypeVar("R")
 class _Attribute:
     """An attribute of a class by its old name."""
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, old: str, name: str) -> None:
         self._name = name
+        self._warning = f"{old} is now {name}"
 
     def __get__(self, instance: object, owner: type) -> Any:
-        return getattr(owner if instance is None else instance, self._name)
+        if instance is None:
+            return getattr(owner, self._name, self)
+        warnings.warn(self._warning, DeprecationWarning, stacklevel=2)
+        return getattr(instance, self._name)
 
     def __set__(self, instance: object, value: object) -> None:
+        warnings.warn(self._warning, DeprecationWarning, stacklevel=2)
         setattr(instance, self._name, value)
 
 
@@ -42,7 +48,14 @@ class _Names:
         self._module = module
         places, names = MOVED[module]
         self._places = places.split()
-        self._names = dict(pair.split("=") for pair in names.split())
+        self._names: dict[str, str] = {}
+        self._arguments: dict[str, dict[str, str]] = {}
+        for old, new in (pair.split("=") for pair in names.split()):
+            function, _, argument = old.partition(":")
+            if argument:
+                self._arguments.setdefault(function, {})[argument] = new
+            else:
+                self._names[old] = new
 
     def __call__(self, name: str) -> Any:
         if name.startswith("__") or self._is_submodule(name):
@@ -55,22 +68,36 @@ class _Names:
             if hasattr(module, today):
                 message = f"{self._module}.{name} is now {place}.{today}"
                 warnings.warn(message, DeprecationWarning, stacklevel=2)
-                found = getattr(module, today)
-                if isinstance(found, type):
-                    self._add_attributes(name, found)
-                return found
+                return self._adapted(name, getattr(module, today))
         raise AttributeError(f"module {self._module!r} has no attribute {name!r}")
+
+    def adapt_kept(self, module: ModuleType) -> None:
+        """Classes and functions that are still in their module are found without `__getattr__`."""
+        for name in {old.partition(".")[0] for old in (*self._names, *self._arguments)}:
+            today = self._names.get(name, name)
+            found = vars(module).get(today)
+            if isinstance(found, type) or (found is not None and today == name):
+                setattr(module, today, self._adapted(name, found))
 
     def _is_submodule(self, name: str) -> bool:
         """Then the import system goes on to import it."""
         package = getattr(sys.modules.get(self._module), "__path__", None)
         return package is not None and importlib.util.find_spec(f"{self._module}.{name}") is not None
 
-    def _add_attributes(self, old_class: str, found: type) -> None:
+    def _adapted(self, name: str, found: Any) -> Any:
+        """The function or class with the old names of its arguments and attributes."""
+        if not isinstance(found, type):
+            return renamed_arguments(**self._arguments[name])(found) if name in self._arguments else found
+        for old in [old for old in self._arguments if old.startswith(f"{name}.")]:
+            method_name = self._names.get(old, old.partition(".")[2])
+            method, rename = inspect.getattr_static(found, method_name), renamed_arguments(**self._arguments.pop(old))
+            is_wrapped = isinstance(method, classmethod | staticmethod)
+            setattr(found, method_name, type(method)(rename(method.__func__)) if is_wrapped else rename(method))
         for old, new in self._names.items():
             owner, _, attribute = old.partition(".")
-            if attribute and owner == old_class and not hasattr(found, attribute):
-                setattr(found, attribute, _Attribute(new))
+            if attribute and owner == name and not any(attribute in vars(base) for base in found.__mro__):
+                setattr(found, attribute, _Attribute(old, new))
+        return found
 
 
 class _OldModule(Loader):
@@ -98,7 +125,9 @@ class _Finder(MetaPathFinder):
 
         def with_old_names(module: ModuleType) -> None:
             execute(module)
-            module.__dict__.setdefault("__getattr__", _Names(fullname))
+            names = _Names(fullname)
+            module.__dict__.setdefault("__getattr__", names)
+            names.adapt_kept(module)
 
         spec.loader.exec_module = with_old_names  # type: ignore[method-assign]
         return spec

@@ -3,6 +3,7 @@
 import ast
 import asyncio
 import importlib
+import inspect
 import subprocess
 import sys
 import warnings
@@ -60,7 +61,7 @@ def test_a_program_for_old_paths_is_warned(monkeypatch):
     with pytest.warns(DeprecationWarning, match=r"cluster.history.checks is now cluster.checkers.registry"):
         module = importlib.import_module("cluster.history.checks")
     with pytest.warns(DeprecationWarning, match=r"judge is now cluster.checkers.registry.evaluate"):
-        assert module.judge is importlib.import_module("cluster.checkers.registry").evaluate
+        assert inspect.unwrap(module.judge) is importlib.import_module("cluster.checkers.registry").evaluate
 
 
 def test_a_module_that_stays_has_its_old_names():
@@ -129,3 +130,18 @@ def test_a_check_and_a_partition_take_the_old_names_of_their_arguments():
         validate_request(asked=CheckSpec("", "linearizable"))
     with pytest.warns(DeprecationWarning, match="'dice' of halves is now 'rng'"):
         assert partitions.halves("abcd", dice=Random(1)) == partitions.halves("abcd", rng=Random(1))
+
+
+def test_a_class_that_stays_has_its_old_methods_attributes_and_arguments():
+    from store.raft.config import Config
+    from store.raft.node import Node, Role, Stored
+
+    node = Node(Config("a", ("a",)), Stored(), Random(0), 0.0)
+    with pytest.warns(DeprecationWarning, match="'held_up' of Node.tick is now 'was_stalled'"):
+        node.tick(10.0, held_up=False)
+    assert node.role is Role.LEADER
+    ready = node.ready()
+    with pytest.warns(DeprecationWarning, match="Ready.early is now immediate"):
+        assert ready.early is ready.immediate
+    with pytest.warns(DeprecationWarning, match="Node.durable is now advance"):
+        assert node.durable == node.advance

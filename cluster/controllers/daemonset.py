@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
+from cluster import backoff
 from cluster.api import meta, views
-from cluster.backoff import Backoff
 from cluster.controllers import controller_revisions
 from cluster.controllers.controller import Context, Controller, View, fields_changed, workload_keys
 from cluster.controllers.controller_ref import claim_objects
@@ -18,7 +18,7 @@ from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Plan, P
 BURST = 250
 FAILED_BACKOFF_START, FAILED_BACKOFF_MAX = 1.0, 900.0
 """Seconds before a failed pod on a node is replaced, doubled after each failure."""
-FAILED_BACKOFF = Backoff(FAILED_BACKOFF_START, FAILED_BACKOFF_MAX)
+FAILED_BACKOFF = backoff.Backoff(FAILED_BACKOFF_START, FAILED_BACKOFF_MAX)
 
 
 @dataclass(slots=True)
@@ -158,9 +158,9 @@ def _pods_to_keep(state: _SyncState, running: list[Object]) -> list[Object]:
 
 def _remove_failed(state: _SyncState, node: str, pod: Object) -> None:
     message = f"Found failed daemon pod {meta.key_of(pod)} on node {node}, will try to kill it"
-    backoff: FailedPodBackoff = state.ctx.memory
+    waits: FailedPodBackoff = state.ctx.memory
     key = f"{meta.uid_of(state.daemonset)}/{state.hash}/{node}"
-    remaining = backoff.remaining(key, meta.uid_of(pod), state.ctx.monotonic)
+    remaining = waits.remaining(key, meta.uid_of(pod), state.ctx.monotonic)
     if remaining > 0:
         state.wait.append(remaining)
         return
