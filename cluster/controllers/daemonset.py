@@ -208,9 +208,10 @@ def _roll(state: _SyncState) -> None:
 
 
 def _old_and_new(state: _SyncState) -> Iterator[tuple[str, Object | None, Object | None]]:
+    """Also of nodes that get no new pod but keep theirs, as lost ones do: they use up maxUnavailable."""
     for name in state.nodes:
-        if state.fits[name].should_run:
-            pods = state.pods.get(name, [])
+        pods = state.pods.get(name, [])
+        if state.fits[name].should_run or pods:
             old = [pod for pod in pods if not state.current(pod)]
             new = [pod for pod in pods if state.current(pod)]
             if len(old) <= 1 and len(new) <= 1:
@@ -239,7 +240,7 @@ def _roll_with_surge(state: _SyncState, allowed: int) -> None:
     surging = 0
     candidates = []
     for name, old, new in _old_and_new(state):
-        if old is None:
+        if old is None or not state.fits[name].should_run:
             continue
         if new is not None:
             surging += 1

@@ -44,9 +44,12 @@ def node_eligibility(daemonset: Object, node: Object) -> NodeEligibility:
 
 
 def with_standard_tolerations(spec: Object) -> list[dict[str, Any]]:
-    """The template's tolerations and the standard ones."""
-    result = [dict(t) for t in spec.get("tolerations") or ()]
+    """The template's tolerations and the standard ones, which replace those that differ only in their seconds."""
     standard = (*STANDARD_TOLERATIONS, _HOST_NETWORK) if spec.get("hostNetwork") else STANDARD_TOLERATIONS
+    result = []
+    for own in spec.get("tolerations") or ():
+        for_ever = {name: value for name, value in own.items() if value and name != "tolerationSeconds"}
+        result.append(for_ever if for_ever in standard else dict(own))
     result.extend(dict(t) for t in standard if t not in result)
     return result
 

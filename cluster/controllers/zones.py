@@ -8,9 +8,9 @@ from enum import Enum
 UNHEALTHY_SHARE = 0.55
 """--unhealthy-zone-threshold"""
 LARGE_CLUSTER = 50
-"""--large-cluster-size-threshold: smaller clusters stop evicting in a zone that is partly down."""
+"""--large-cluster-size-threshold: a zone of at most so many nodes stops evicting when it is partly down."""
 SECONDARY = 10
-"""Factor for the interval between evictions in a partly disrupted zone of a large cluster
+"""Factor for the interval between evictions in a large zone that is partly disrupted
 (--node-eviction-rate 0.1, --secondary-node-eviction-rate 0.01)."""
 
 
@@ -67,7 +67,7 @@ class Zones:
         if counts and all(zone_state(*count) is ZoneState.FULL for count in counts.values()):
             return None
         if zone_state(*counts.get(zone, (0, 0))) is ZoneState.PARTIAL:
-            return normal * SECONDARY if len(self.nodes) > LARGE_CLUSTER else None
+            return normal * SECONDARY if sum(counts[zone]) > LARGE_CLUSTER else None
         return normal
 
     def _expected(self) -> dict[str, list[int]]:

@@ -249,3 +249,19 @@ def test_keys_of_a_node() -> None:
     assert list(CONTROLLER.keys(cache, "Node", None, node("n"))) == [KEY]
     assert list(CONTROLLER.keys(cache, "Node", node("n"), node("n", other="x"))) == []
     assert list(CONTROLLER.keys(cache, "Node", node("n"), node("n", disk="ssd"))) == [KEY]
+
+
+def test_a_toleration_of_the_template_does_not_limit_a_standard_one():
+    ds, for_ever = daemonset(), {**standard("unreachable", "NoExecute"), "operator": "Exists"}
+    ds["spec"]["template"]["spec"]["tolerations"] = [{**for_ever, "tolerationSeconds": 10}]
+    assert [t for t in pod_for(ds, "a", "x")["spec"]["tolerations"] if t["key"] == for_ever["key"]] == [for_ever]
+
+
+def test_a_lost_node_uses_up_max_unavailable():
+    old, new = daemonset(), daemonset("agent:2")
+    lost = daemon_pod(old, "b", ready=False)
+    nodes = (node("a"), node("b", taints=[standard("unreachable", "NoSchedule")]))
+    rest = (new, revision_of(old), revision_of(new, 2), *nodes, daemon_pod(old, "a"))
+    assert [action.name for action in of(look(*rest, lost), Delete)] == [meta.name_of(lost)]
+    lost["metadata"]["deletionTimestamp"] = stamp(1)
+    assert of(look(*rest, lost), Delete) == []
