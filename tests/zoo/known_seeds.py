@@ -44,6 +44,8 @@ KNOWN_SEEDS: Mapping[str, int] = {
     "endpoints-of-the-ended": 0,
     "finalizer-goes-first": 2,
     "counted-with-finalizer": 2,
+    "ttl-from-creation": 0,
+    "failed-jobs-stay": 0,
     "cron-names-random": 0,
     "forbid-forgotten": 0,
     "evicts-everywhere": 0,

@@ -180,6 +180,15 @@ _ALL = (
         settle=10.0,
     ),
     Scenario(
+        "expiry",
+        "Jobs with a time to live end; managers die between any two writes.",
+        {**FAILOVER, "workers": 1},
+        (jobs.expiring_jobs, faults.managers_die_between_writes),
+        (ManualCheckRequest("finished-jobs-expire", {"within": 6.0}),),
+        seconds=8.0,
+        settle=9.0,
+    ),
+    Scenario(
         "schedules",
         "CronJobs are due every minute; controllers crash between two writes, and replies are lost.",
         {**CONTROL, "masters": 2},

@@ -6,7 +6,7 @@ from random import Random
 from typing import Any
 
 from cluster.api import meta
-from cluster.controllers import cronjob, job, job_tracking
+from cluster.controllers import cronjob, job, job_tracking, ttlafterfinished
 from cluster.controllers.plan import PlanBuilder, Update
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register
@@ -91,3 +91,28 @@ def forbid_forgotten(patch: Patch) -> None:
 
 def _forbids(owner: Object) -> bool:
     return bool(owner["spec"].get("concurrencyPolicy") == "Forbid")
+
+
+@planted(
+    "ttl-from-creation",
+    "the time to live of a Job counts from its end",
+    "Kubernetes: automatic cleanup for finished Jobs",
+    scenario="expiry",
+    check="finished-jobs-expire",
+)
+def ttl_from_creation(patch: Patch) -> None:
+    def end_of_life(owner: Object) -> float:
+        return meta.parse_time(owner["metadata"]["creationTimestamp"]) + owner["spec"]["ttlSecondsAfterFinished"]
+
+    patch.setattr(ttlafterfinished, "_end_of_life", end_of_life)
+
+
+@planted(
+    "failed-jobs-stay",
+    "a Job that has failed is finished too",
+    "Kubernetes: automatic cleanup for finished Jobs",
+    scenario="expiry",
+    check="finished-jobs-expire",
+)
+def failed_jobs_stay(patch: Patch) -> None:
+    patch.setattr(ttlafterfinished, "finished", lambda owner: "Complete" if job.finished(owner) == "Complete" else "")

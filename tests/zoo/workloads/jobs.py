@@ -69,3 +69,11 @@ async def cronjobs(cluster: SimulatedCluster, rng: Random) -> None:
         metadata = {"name": policy.lower(), "namespace": "default"}
         await cluster.admin.create({"apiVersion": "batch/v1", "kind": "CronJob", "metadata": metadata, "spec": spec})
     await asyncio.sleep(10000.0)
+
+
+async def expiring_jobs(cluster: SimulatedCluster, rng: Random) -> None:
+    """Jobs with a time to live that run for some seconds; one succeeds and one fails."""
+    for code in (0, 1):
+        spec = job_spec(f"sleep {rng.uniform(3, 4):.2f}; exit {code}", backoffLimit=0, ttlSecondsAfterFinished=3)
+        await cluster.admin.create(_job(f"exits-{code}", spec))
+    await asyncio.sleep(10000.0)
