@@ -11,7 +11,7 @@ from random import Random
 from typing import Any
 
 from cluster.checkers.linearizability.check import check_history
-from cluster.errors import StatusError
+from cluster.errors import StatusError, UsageError
 from cluster.history.record import Operation, Recorder
 from cluster.rpc import Rpc
 from cluster.world.faults import Delay, Loss, Partition, Rule
@@ -69,6 +69,8 @@ def member_spec(plan: Plan) -> Spec:
 
 class RegisterRun:
     def __init__(self, world: World, plan: Plan, seed: int) -> None:
+        if unknown := [fault for fault in plan.faults if fault not in FAULTS]:
+            raise UsageError(f"unknown fault {unknown[0]!r}", place="faults", remedy=f"one of {', '.join(FAULTS)}")
         self.world = world
         self.plan = plan
         self.members = tuple(f"store-{i}" for i in range(plan.members))
@@ -80,7 +82,8 @@ class RegisterRun:
         self._observer: StoreClient | None = None
 
     async def run(self) -> Outcome:
-        """Start the store, run clients and nemesis, heal, and check. All members are running at the end."""
+        """Start the store, run clients and nemesis, heal, and check. All members are running at the end. An error of
+        the nemesis or of a client is raised after healing: such a run has tested nothing."""
         spec = member_spec(self.plan)
         for name, machine in self.machines.items():
             await self.world.start(name, machine, spec)
@@ -94,6 +97,9 @@ class RegisterRun:
         for client in clients:
             client.cancel()
         await asyncio.gather(*clients, return_exceptions=True)
+        for task in (nemesis, *clients):
+            if not task.cancelled():
+                task.result()
         await self._converge()
         self.outcome.history = self.recorder.history()
         self.outcome.acknowledged = sum(o.outcome == "ok" for o in self.outcome.history)
