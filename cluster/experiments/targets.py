@@ -241,6 +241,10 @@ def select_amount(names: list[str], target: Target, rng: Random) -> list[str]:
             wanted = max(1, math.floor(target.number * count + 0.5))
         case "up-to":
             wanted = rng.randint(1, max(1, math.floor(target.number * count)))
+        case "share-rounded-up":
+            wanted = _rounded_up(target.number, count)
+        case "up-to-rounded-up":
+            wanted = rng.randint(1, _rounded_up(target.number, count))
         case "some":
             wanted = rng.randint(1, count)
         case "minority":
@@ -256,6 +260,10 @@ def select_amount(names: list[str], target: Target, rng: Random) -> list[str]:
         raise UsageError(text, place=target.text, remedy=f"1 to {count} of {', '.join(names)}", status=1)
     chosen = set(rng.sample(range(count), wanted))
     return [name for i, name in enumerate(names) if i in chosen]
+
+
+def _rounded_up(share: float, count: int) -> int:
+    return max(1, math.ceil(round(share * count, 9)))  # as floats, 28% of 25 are more than 7
 
 
 LOOKUPS: Mapping[str, Lookup] = {

@@ -4,7 +4,7 @@
     members except leader:store   2 of zone:a   machine of leader:store   store-0, store-1   nodes-of:app=nginx
 
     target := [amount "of"] ["machine of"] names ["except" names]        names := name ("," name)*
-    amount := "all" | "one" | "some" | "minority" | "majority" | a number | a percentage | "up to" a percentage
+    amount := "all" | "one" | "some" | "minority" | "majority" | a number | ["up to"] a percentage ["rounded up"]
 
 A text is one `Target`: its amount is of all the names after it. A YAML list is a union of such texts.
 `cluster.experiments` resolves roles when the fault begins.
@@ -90,8 +90,9 @@ AMOUNTS: Mapping[str, str] = {
     "all": "every one of them (the default)",
     "one": "one, chosen at random",
     "N": "so many, chosen at random: `2 of members`",
-    "P%": "that share of them, rounded to a whole number, at least one: `50% of workers`",
+    "P%": "that share of them, rounded to the nearest whole number, at least one: `50% of workers`",
     "up to P%": "a random number of them, at least one and at most that share: `up to 40% of workers`",
+    "P% rounded up": "the same two, rounded up: `30% rounded up of workers`, `up to 30% rounded up of workers`",
     "some": "a random subset that is not empty",
     "minority": "the largest number that is less than half",
     "majority": "the smallest number that is more than half",
@@ -102,7 +103,7 @@ _POD = re.compile(r"([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[a-z0-9]([-a-z0-9.]*[a-z0-
 _ONE = r"[-a-zA-Z0-9_./]+=[-a-zA-Z0-9_.]*"
 _LABEL = re.compile(rf"{_ONE}([+]{_ONE})*", re.ASCII)
 _PODS = re.compile(rf"[-a-z0-9]+/|([-a-z0-9]+/)?{_ONE}([+]{_ONE})*", re.ASCII)
-_AMOUNT = re.compile(r"(up to \d+(?:\.\d+)?%|\d+(?:\.\d+)?%|\d+|[A-Za-z]+)\s+of\s+(.+)", re.ASCII | re.DOTALL)
+_AMOUNT = re.compile(r"((?:up to )?\d+(?:\.\d+)?%(?: rounded up)?|\d+|[A-Za-z]+)\s+of\s+(.+)", re.ASCII | re.DOTALL)
 _MACHINE = re.compile(r"machines?\s+of\s+(.+)", re.ASCII | re.DOTALL)
 _REMEDY = "such as store-1, leader:store, one of members"
 
@@ -145,11 +146,11 @@ def parse_groups(text: str) -> tuple[Target, ...]:
 
 def parse_amount(word: str, written: str) -> tuple[str, float]:
     """`Target.amount` and `Target.number` of "one", "2", "50%", "up to 40%"; `written` is quoted in the UsageError."""
-    if re.fullmatch(r"(up to )?\d+(\.\d+)?%", word, re.ASCII):
-        share = float(word.removeprefix("up to ")[:-1]) / 100
+    if match := re.fullmatch(r"(up to )?(\d+(?:\.\d+)?)%( rounded up)?", word, re.ASCII):
+        share = float(match[2]) / 100
         if not 0 < share <= 1:
             raise UsageError(f"{word} of anything is not possible in {written!r}", remedy="more than 0% and up to 100%")
-        return "up-to" if word.startswith("up to ") else "share", share
+        return ("up-to" if match[1] else "share") + ("-rounded-up" if match[3] else ""), share
     if word.isdecimal():
         if not 0 < int(word) <= 100_000:
             raise UsageError(f"{word} of anything is no host in {written!r}", remedy="at least 1")

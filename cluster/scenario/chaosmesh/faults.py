@@ -227,7 +227,7 @@ def pod_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
 def _delete_pods(
     spec: YamlPart, mesh: MeshConverter, target: Target, chosen: SelectedTargets, grace: YamlPart | None
 ) -> list[Step]:
-    seconds = -1.0
+    seconds = 0.0
     if grace is not None:
         if not re.fullmatch(r"\d{1,6}", grace.text or "", re.ASCII):
             mesh.problem(grace, f"{grace.text!r} is not a number of seconds", "0 or more")

@@ -120,7 +120,8 @@ def _amount(fields: Mapping[str, YamlPart], part: YamlPart, reading: ParseContex
         where = value if value is not None else part
         reading.problems.add(where, f"mode {said} needs a value, not {number!r}", f"a number from 1 to {highest}")
         return None
-    return {"fixed": number, "fixed-percent": f"{number}%", "random-max-percent": f"up to {number}%"}[said]
+    share = f"{number}% rounded up"
+    return {"fixed": number, "fixed-percent": share, "random-max-percent": f"up to {share}"}[said]
 
 
 def _select(part: YamlPart, default: str, reading: ParseContext) -> SelectedTargets | None:

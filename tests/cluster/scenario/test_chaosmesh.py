@@ -63,10 +63,13 @@ SELECTED = [
         {"mode": "fixed", "value": "2", "selector": {"nodes": ["worker-1", "worker-7", "worker-2"]}},
         "2 of worker-1, worker-7, worker-2",
     ),
-    ({"mode": "fixed-percent", "value": "50", "selector": {"nodeSelectors": {"disk": "ssd"}}}, "50% of label:disk=ssd"),
+    (
+        {"mode": "fixed-percent", "value": "50", "selector": {"nodeSelectors": {"disk": "ssd"}}},
+        "50% rounded up of label:disk=ssd",
+    ),
     (
         {"mode": "random-max-percent", "value": "40", **{"selector": PODS["selector"]}},
-        "up to 40% of nodes-of:default/app=web",
+        "up to 40% rounded up of nodes-of:default/app=web",
     ),
 ]
 
@@ -156,13 +159,13 @@ POD: list[tuple[dict[str, Any], list[Any]]] = [
     ),
     (
         {"action": "pod-kill", **PODS, "mode": "fixed", "value": "2"},
-        [{"delete": {"kind": "Pod", "labels": "app=web", "amount": "2"}}],
+        [{"delete": {"kind": "Pod", "labels": "app=web", "amount": "2", "grace": "0"}}],
     ),
     (
         {"action": "pod-kill", "mode": "all", "selector": {"pods": {"shop": ["web-0", "web-1"]}}},
         [
-            {"delete": {"kind": "Pod", "name": "web-0", "namespace": "shop"}},
-            {"delete": {"kind": "Pod", "name": "web-1", "namespace": "shop"}},
+            {"delete": {"kind": "Pod", "name": "web-0", "namespace": "shop", "grace": "0"}},
+            {"delete": {"kind": "Pod", "name": "web-1", "namespace": "shop", "grace": "0"}},
         ],
     ),
 ]
