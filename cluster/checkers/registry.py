@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import difflib
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Protocol
 
 from cluster._moved import renamed_arguments
+from cluster.api.meta import revision_of
 from cluster.checkers import failover, raft, run_validity
 from cluster.checkers.checker import Check, CheckOutcome, CheckResult, Verdict
 from cluster.checkers.clients import availability, latency, locks, lost_writes, sessions, staleness, watches
@@ -115,7 +116,8 @@ def validate_request(request: CheckRequest) -> None:
 
 def evaluate(run: Run, checks: Sequence[CheckRequest], clock: Clock | None = None) -> Verdict:
     """The verdict with every check's finding. `clock` (seconds) limits checks that could take long."""
-    results = tuple(_evaluate_check(run, request, clock) for request in checks)
+    revisions = _newest_revisions(run)
+    results = tuple(_evaluate_check(run, request, clock, revisions) for request in checks)
     wrong = [r for r in results if not r.as_expected and r.finding.outcome != "unknown"]
     if wrong:
         return Verdict("violated", _failure_reason(wrong), results)
@@ -130,15 +132,30 @@ def evaluate(run: Run, checks: Sequence[CheckRequest], clock: Clock | None = Non
     unknown = [m for m in run.moments if m.outcome == "unknown"]
     if unknown:
         return Verdict("unknown", f"{unknown[0].place or 'timeline'}: {unknown[0].text}", results)
+    if all(request.check != "faults-hit" for request in checks) and (missed := run_validity.missed_entry(run)):
+        return Verdict("unknown", missed, results)
     if not results:
         return Verdict("unknown", "nothing was checked", results)
     return Verdict("holds", _success_reason(results), results)
 
 
-def _evaluate_check(run: Run, request: CheckRequest, clock: Clock | None) -> CheckResult:
+def _newest_revisions(run: Run) -> dict[str, int]:
+    """The newest revision of the store in each part of the run that has revisions."""
+    return {
+        "operations": max((operation.revision for operation in run.operations), default=0),
+        "events": max((revision_of(event.object) for event in run.events), default=0),
+        "watches": max((event.revision for event in run.watches), default=0),
+        "moments": max((moment.revision for moment in run.moments), default=0),
+        "finals": max((row.get("revision", 0) for row in (run.finals.get("store") or {}).values()), default=0),
+    }
+
+
+def _evaluate_check(run: Run, request: CheckRequest, clock: Clock | None, revisions: Mapping[str, int]) -> CheckResult:
     check = find_check(request.check, request.place)
     options = Options(resolve(check.options, request.options, request.place), clock)
-    return CheckResult(add_causes(run, check.judge(run, options)), request.expect, request.because)
+    finding = add_causes(run, check.judge(run, options))
+    revision = max((revisions.get(part, 0) for part in check.looks_at), default=0)
+    return CheckResult(replace(finding, revision=revision), request.expect, request.because)
 
 
 def _failure_reason(results: Sequence[CheckResult]) -> str:

@@ -33,10 +33,19 @@ def _check_faults_hit(run: Run, _: Options) -> Finding:
     return Finding("faults-hit", "ok", summary, count, sentences, figures=figures)
 
 
+def missed_entry(run: Run) -> str:
+    """The first entry of the timeline that hit nothing in any of its repetitions, in words; "" if there is none."""
+    hit = {(fault.place, fault.action) for fault in run.strikes if fault.proof == "confirmed"}
+    missed = next((fault for fault in run.strikes if (fault.place, fault.action) not in hit), None)
+    return f"{missed.place}: {_describe_fault(missed)}" if missed else ""
+
+
 def _describe_fault(fault: InjectedFault) -> str:
     name = f"{fault.name} at {fault.since:.1f} s"
     if fault.error:
         return f"{name} could not be injected: {fault.error}"
+    if fault.effect:
+        return f"{name}: {fault.proof}: {fault.effect}"
     hit, passed = sum(link.hit for link in fault.links), sum(link.passed for link in fault.links)
     counts = f" ({hit} hit, {passed} let through)" if fault.links else ""
     return f"{name}: {fault.proof}{counts}"
@@ -56,6 +65,8 @@ def _check_steady_state(run: Run, _: Options) -> Finding:
     if unknown is not None:
         summary = f"{unknown.text} could not be determined at {unknown.time:.1f} s"
         return Finding("steady-state", "unknown", summary, len(conditions), sentences)
+    if not any(m.text.startswith(f"{STEADY_STATE_PREFIX} again") for m in conditions):
+        return Finding("steady-state", "unknown", "it was not looked at after healing", len(conditions), sentences)
     return Finding("steady-state", "ok", f"{len(conditions)} conditions held", len(conditions), sentences)
 
 
@@ -69,6 +80,9 @@ def _check_converged(run: Run, _: Options) -> Finding:
     evidence = {"replicas": sorted(replicas)}
     count = len(replicas)
     if len({row.get("hash") for row in replicas.values()}) == 1:
+        if silent := ", ".join(run.finals.get("unanswered") or ()):
+            text = f"{count} replicas have the same state; no answer from {silent}"
+            return Finding("converged", "unknown", text, count, sentences, evidence)
         return Finding("converged", "ok", f"all {count} replicas have the same state", count, sentences, evidence)
     revisions = {row.get("revision") for row in replicas.values()}
     if len(revisions) > 1:

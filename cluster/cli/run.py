@@ -37,6 +37,7 @@ from cluster.report.summary import summary
 from cluster.report.verdict import to_data
 from cluster.scenario import files
 from cluster.scenario.model import WORLDS, Scenario, Step
+from cluster.scenario.semantics import possible_worlds
 from cluster.world.journal import Record
 
 INTERRUPTED = 130
@@ -73,7 +74,7 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
 
         campaign: Callable[..., int] = importlib.import_module("cluster.campaign.command").command
         return campaign(scenario, file=file, world=world, output=output, **flags)
-    chosen = world or ("proc" if flags["on"] else scenario.worlds[0])
+    chosen = world or ("proc" if flags["on"] else (possible_worlds(scenario) or scenario.worlds)[0])
     if chosen not in WORLDS:
         raise UsageError(f"unknown world {world!r}", place="--world", remedy=f"one of {', '.join(WORLDS)}")
     seed = scenario.seed if flags["seed"] is None else flags["seed"]

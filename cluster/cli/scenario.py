@@ -15,6 +15,7 @@ from cluster.documents.reader import read_text
 from cluster.errors import UsageError
 from cluster.scenario import files
 from cluster.scenario.model import Scenario
+from cluster.scenario.notes import notes
 from cluster.scenario.yaml_source import FileError
 
 
@@ -93,6 +94,8 @@ def check_command(paths: tuple[str, ...]) -> int:
         else:
             entries, checks = _count(len(scenario.timeline), "entry", "entries"), _count(len(scenario.checks), "check")
             print(f"{path}: {scenario.title}: {entries}, {checks}")
+            for place, note in notes(scenario):
+                print(f"{place}: note: {note}")
     return 2 if wrong else 0
 
 

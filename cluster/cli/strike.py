@@ -1,6 +1,6 @@
 """strike: one entry of a timeline on a running cluster, undone when it ends, however it ends.
 
-Exit status: 0 done (an `await` held), 1 it could not be done or did not hold, 2 unknown.
+Exit status: 0 done (an `await` held), 1 it could not be done or did not hold, 2 unknown, or it hit nothing.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ import click
 from cluster.cli.live_cluster import CommandContext
 from cluster.cli.session import Session, command
 from cluster.errors import UsageError
+from cluster.experiments.evidence import confirm_faults
 from cluster.experiments.observer import Observer
 from cluster.experiments.run_log import RunLog
 from cluster.experiments.timeline import Timeline
@@ -85,6 +86,9 @@ async def _run_timeline(session: Session, scenario: Scenario, seed: int) -> int:
         await timeline.undo_all()
         await observer.stop()
         await context.close()
+    # The journal of a running cluster may be switched off, so faults on processes are not judged here.
+    counted = {number: result for number, result in timeline.results.items() if result.evidence in ("rules", "done")}
+    context.log.faults = confirm_faults(context.log.faults, counted, await session.world.fault_counts(), ())
     return _print_result(context.log)
 
 
@@ -98,6 +102,9 @@ def _print_result(log: RunLog) -> int:
         else:
             targets = ", ".join(fault.targets)
             print(f"{fault.name}{f' ({targets})' if targets and targets not in fault.name else ''}")
+            if fault.effect and fault.proof != "confirmed":
+                status = 2
+                print(f"{fault.proof}: {fault.effect}", file=sys.stderr)
     for event in log.timeline_events:
         print(f"{event.text}{': ' + event.outcome if event.outcome else ''}")
         status = max(status, {"violated": 1, "unknown": 2}.get(event.outcome, 0))

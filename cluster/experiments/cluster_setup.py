@@ -15,7 +15,7 @@ from cluster.client.client import Client
 from cluster.config import ClusterSpec
 from cluster.errors import StatusError, UsageError
 from cluster.experiments.context import API_TIMEOUT, RunContext
-from cluster.experiments.nemesis.objects import apply_all
+from cluster.experiments.nemesis.objects import write_all
 from cluster.experiments.nemesis.registry import ACTION_FUNCTIONS
 from cluster.experiments.observer import Observer, leader_of
 from cluster.experiments.workloads.objects import KIND, LABEL, NAMESPACE
@@ -143,7 +143,8 @@ def _not_ready(context: RunContext, observer: Observer) -> list[str]:
 async def apply_objects(context: RunContext) -> None:
     """Create the scenario's objects, in their order. StatusError if the apiserver refuses one."""
     if context.scenario.shape.objects:
-        await apply_all(await context.client(), context.scenario.shape.objects, context.scenario.place)
+        for write in await write_all(await context.client(), context.scenario.shape.objects, context.scenario.place):
+            context.wrote(write.kind.kind, write.after)
 
 
 @renamed_arguments(stage="context")

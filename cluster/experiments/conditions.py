@@ -2,7 +2,8 @@
 `cluster.scenario.condition_subjects`.
 
 The answer is yes, no or None. None means unknown: the object does not exist, or no store member answers. An unknown
-condition does not hold, and its negation does not hold either. A count of nothing is 0, not unknown.
+condition does not hold, and its negation does not hold either. A count of nothing is 0, not unknown. A condition on
+objects is unknown while the observer has not yet seen what the run itself has written.
 """
 
 from __future__ import annotations
@@ -15,10 +16,10 @@ from typing import Any
 from cluster._moved import renamed_arguments
 from cluster.api.kinds import lookup
 from cluster.api.meta import condition as condition_of
-from cluster.api.meta import deleting, generation_of, labels_of, name_of, parse_time
+from cluster.api.meta import deleting, generation_of, labels_of, name_of, parse_time, revision_of
 from cluster.api.selectors import parse_label_selector
 from cluster.errors import StatusError, UsageError
-from cluster.experiments.observer import POLL_INTERVAL, Observer, leader_of
+from cluster.experiments.observer import POLL_INTERVAL, PROBE_TIMEOUT, Observer, leader_of
 from cluster.experiments.targets import TargetResolver
 from cluster.history.run import ObjectEvent
 from cluster.scenario.model import Condition
@@ -64,6 +65,8 @@ class ConditionEvaluator:
 
     async def holds(self, condition: Condition) -> bool | None:
         """Whether the condition holds now; None if that is unknown."""
+        if self._is_behind(condition):
+            return None
         value = await SUBJECT[condition.subject](self, condition)
         if value is None:
             return None
@@ -74,13 +77,38 @@ class ConditionEvaluator:
     async def wait(self, condition: Condition, within: float) -> bool | None:
         """True as soon as the condition holds. After `within` seconds False, or None if it is unknown."""
         loop = asyncio.get_running_loop()
-        end = loop.time() + within
+        end, verified = loop.time() + within, condition.subject not in CACHED_KINDS
         while True:
             held = await self.holds(condition)
             left = end - loop.time()
+            if not verified and (held or left <= 0):
+                verified = True
+                if await self.observer.catch_up():
+                    end = max(end, loop.time() + PROBE_TIMEOUT)
+                    continue
             if held or left <= 0:
                 return held
-            await self.observer.wait_change(left if condition.subject in WATCHED_SUBJECTS else min(POLL_INTERVAL, left))
+            notified = condition.subject in WATCHED_SUBJECTS and not self._is_behind(condition)
+            await self.observer.wait_change(left if notified else min(POLL_INTERVAL, left))
+
+    def _is_behind(self, condition: Condition) -> bool:
+        return condition.subject in CACHED_KINDS and not self.observer.is_current()
+
+    def revision(self, condition: Condition) -> int:
+        """The revision of the store at which the condition has just been judged; 0 for hosts and operations."""
+        if condition.subject in CACHED_KINDS:
+            return self.observer.cache.last_sync_revision(CACHED_KINDS[condition.subject])
+        if condition.subject == "role":
+            cache = self.observer.cache
+            return max([self.observer.store_revision, *(cache.last_sync_revision(kind) for kind in cache.kinds())])
+        return self.observer.store_revision if condition.subject in ("store", "replicas", "object") else 0
+
+    def record(self, condition: Condition, text: str, place: str, outcome: str) -> None:
+        """Log the end of a wait, with what it has seen."""
+        if self._is_behind(condition):
+            missing = self.observer.missing_revision()
+            text += f"; the observer has not seen {f'revision {missing}' if missing else 'any objects'} yet"
+        self.observer.context.log.add_timeline_event(text, place, outcome, self.revision(condition))
 
     async def record_baseline(self, conditions: Sequence[Condition]) -> None:
         """Called before a fault is injected: remember the holders of the roles and leases in these conditions, so that
@@ -156,6 +184,8 @@ class ConditionEvaluator:
             return None
         if c.predicate == "is rolled out":
             return is_rolled_out(obj)
+        if c.predicate == "updated" and _status(obj).get("observedGeneration", 0) < generation_of(obj):
+            return None  # the status counts pods of an earlier template
         fields = DAEMON_FIELDS if kind == "DaemonSet" else SET_FIELDS
         return float(_status(obj).get(fields[c.predicate], 0) or 0)
 
@@ -204,7 +234,8 @@ class ConditionEvaluator:
         where, _, name = rest.rpartition("/")
         client = await self.observer.context.client()
         try:
-            await client.get(kind.kind, name, (where or "default") if kind.namespaced else "")
+            found = await client.get(kind.kind, name, (where or "default") if kind.namespaced else "")
+            self.observer.saw_revision(revision_of(found))
         except StatusError as error:
             return False if error.reason == "NotFound" else None
         return True
@@ -251,7 +282,7 @@ class ConditionEvaluator:
     async def _writable(self) -> bool:
         store = await self.observer.context.store()
         try:
-            await store.put(b"/run/writable", b"1", timeout=1.0)
+            self.observer.saw_revision((await store.put(b"/run/writable", b"1", timeout=1.0)).revision)
         except StatusError:
             return False
         return True
@@ -263,6 +294,7 @@ class ConditionEvaluator:
             hashes = {(await store.hash(member, revision, timeout=HASH_TIMEOUT)) for member in members}
         except StatusError:
             return None
+        self.observer.saw_revision(revision)
         return len(hashes) == 1
 
     async def role(self, c: Condition) -> ConditionValue:
@@ -320,6 +352,12 @@ WORKLOADS = {
     "daemonset": "DaemonSet",
     "statefulset": "StatefulSet",
 }
+CACHED_KINDS = {
+    **WORKLOADS,
+    **{"node": "Node", "nodes": "Node", "pod": "Pod", "pods": "Pod", "job": "Job"},
+    **{"endpoints": "EndpointSlice", "lease": "Lease", "event": "Event"},
+}
+"""Subjects that are judged on the observer's cache, with their kind."""
 SET_FIELDS = {"ready": "readyReplicas", "available": "availableReplicas", "updated": "updatedReplicas"}
 DAEMON_FIELDS = {"ready": "numberReady", "available": "numberAvailable", "updated": "updatedNumberScheduled"}
 

@@ -7,11 +7,13 @@ number in one part changes nothing in the others.
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from random import Random
 from typing import TYPE_CHECKING, Any
 
 from cluster._moved import renamed_arguments
+from cluster.api.meta import revision_of
 from cluster.client.client import Client
 from cluster.config import PROFILES, ClusterSpec
 from cluster.errors import UsageError
@@ -102,6 +104,11 @@ class RunContext:
     _member: int = -1
     _store: Store | None = None
     _client: Client | None = None
+    written: dict[str, int] = field(default_factory=dict)
+    """By kind: the revision of the run's latest own write. Conditions are not judged on an older view."""
+
+    def wrote(self, kind: str, answer: Mapping[str, Any]) -> None:
+        self.written[kind] = max(self.written.get(kind, 0), revision_of(answer))
 
     def rng(self, name: str) -> Random:
         """The random numbers of one part of the run: the same for the same seed and name."""

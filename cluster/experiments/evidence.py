@@ -1,5 +1,9 @@
-"""Decides whether each fault of a run took effect, from the counts of its rules and from what the journal recorded
-about its targets."""
+"""Decides whether each action of a run hit something, and says what.
+
+One definition serves all actions: an action hit if it changed at least one message, request, sync, process, clock or
+object. Rules count what they change, the journal shows what happened to processes, other actions compare before and
+after. All of that becomes `LinkCount`s, and `proof_of` alone judges them.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +11,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from cluster._moved import renamed_arguments
+from cluster.checkers.numbers import counted
+from cluster.experiments.context import OBSERVER
 from cluster.experiments.nemesis.action import ActionResult
 from cluster.history.run import InjectedFault, LinkCount, Proof, TimelineEvent
 from cluster.world.journal import DELIVER, DROP, Record
@@ -19,6 +25,25 @@ SLACK = 0.01
 """Seconds that may pass between a signal, its effect and its record in the journal."""
 UNDELIVERED = ("host is down", "queue is full")
 """Reasons of a dropped message that mean that its receiver was not running."""
+COUNTED = {"disk": "sync", "loseUnsynced": "sync", "api": "request"}
+"""What the rules of an action count, if not messages."""
+MAX_NAMED = 6
+"""Things that an effect names; the links have all."""
+
+
+def proof_of(links: Iterable[LinkCount]) -> Proof:
+    links = list(links)
+    if any(link.hit for link in links):
+        return "confirmed"
+    return "not confirmed" if any(link.passed for link in links) else "nothing to hit"
+
+
+def describe_changes(links: Sequence[LinkCount]) -> str:
+    """Of links that are (thing, what happened to it): "store-0 ended". Without a hit: why there was none."""
+    shown = [link for link in links if link.hit] or links
+    words = [f"{link.src} {link.dst}" + (f" ({link.hit} times)" if link.hit > 1 else "") for link in shown]
+    more = f" and {len(words) - MAX_NAMED} more" if len(words) > MAX_NAMED else ""
+    return ", ".join(words[:MAX_NAMED]) + more
 
 
 @renamed_arguments(deeds="results", strikes="faults")
@@ -28,7 +53,7 @@ def confirm_faults(
     evidence: Mapping[str, Sequence[Count]],
     records: Sequence[Record],
 ) -> list[InjectedFault]:
-    """The faults with their links and proof filled in. The times of `records` are seconds since the run began."""
+    """The faults with their links, proof and effect filled in. Times of `records`: seconds since the run began."""
     host_events = [r for r in records if r[4] in (*ENDS, "pause", "boot")]
     drops = [r for r in records if r[4] == DROP and r[8] in UNDELIVERED]
     any_pause = any(result.evidence == "stops" for result in results.values())
@@ -39,20 +64,34 @@ def confirm_faults(
         if result is None or fault.error:
             found.append(fault)
             continue
-        links = [*fault.links, *_rule_links(result, evidence)]
-        if result.evidence in ("ends", "stops"):
-            links += _undelivered_links(fault, drops)
-            event = ENDS if result.evidence == "ends" else ("pause",)
-            hit = _hosts_with_event(fault, host_events, event)
-            if result.evidence == "stops":
-                paused = {r[2]: r[0] for r in host_events if r[4] == "pause" and r[2] in hit and _during(fault, r[0])}
-                links += _pause_links(fault, paused, deliveries)
-            proof: Proof = "confirmed" if hit else "nothing to hit"
-        elif result.evidence == "boots":
-            proof = "confirmed" if _hosts_with_event(fault, host_events, ("boot",)) else "not confirmed"
-        else:
-            proof = _link_proof(links)
-        found.append(replace(fault, links=tuple(links), proof=proof))
+        match result.evidence:
+            case "rules":
+                links = _rule_links(result, evidence)
+                effect = _describe_counts(fault, links)
+            case "ends":
+                ended = _hosts_with_event(fault, host_events, ENDS)
+                links = [LinkCount(host, "ended", 1, 0) for host in ended]
+                lost = _undelivered_links(replace(fault, targets=tuple(ended)), drops)
+                effect = describe_changes(links) or "no target was running"
+                effect += f"; {counted(sum(link.hit for link in lost), 'message')} not delivered" if lost else ""
+                links += lost
+            case "stops":
+                pauses = (r for r in host_events if r[4] == "pause" and r[2] in fault.targets and _during(fault, r[0]))
+                paused = {r[2]: r[0] for r in pauses}
+                links = _pause_links(fault, paused, deliveries)
+                effect = describe_changes(links) or "no target was running"
+                links += _undelivered_links(replace(fault, targets=tuple(paused)), drops)
+            case "boots":
+                booted = _hosts_with_event(fault, host_events, ("boot",))
+                links = [
+                    LinkCount(host, "booted", 1, 0) if host in booted else LinkCount(host, "did not boot", 0, 1)
+                    for host in fault.targets
+                ]
+                effect = describe_changes(links)
+            case "done":
+                links = [LinkCount(*row) for row in result.hits] or list(fault.links)
+                effect = describe_changes(links)
+        found.append(replace(fault, links=tuple(links), proof=proof_of(links), effect=effect))
     return found
 
 
@@ -67,20 +106,21 @@ def unexpected_ends(faults: Sequence[InjectedFault], records: Iterable[Record]) 
 
 
 def _rule_links(result: ActionResult, evidence: Mapping[str, Sequence[Count]]) -> list[LinkCount]:
-    """The counts of all rules of one fault, added up for each link."""
+    """The counts of all rules of one fault, added up for each link. What the run itself asked for is no evidence."""
     counts: dict[tuple[str, str], list[int]] = {}
     for rule in result.rules:
         for src, dst, hit, passed in evidence.get(rule, ()):
             pair = counts.setdefault((src, dst), [0, 0])
             pair[0], pair[1] = pair[0] + hit, pair[1] + passed
-    return [LinkCount(src, dst, hit, passed) for (src, dst), (hit, passed) in counts.items()]
+    return [LinkCount(src, dst, hit, passed) for (src, dst), (hit, passed) in counts.items() if src != OBSERVER]
 
 
-def _link_proof(links: Iterable[LinkCount]) -> Proof:
-    links = list(links)
-    if any(link.hit for link in links):
-        return "confirmed"
-    return "not confirmed" if any(link.passed for link in links) else "nothing to hit"
+def _describe_counts(fault: InjectedFault, links: Sequence[LinkCount]) -> str:
+    what = "watch event" if fault.args.get("way") == "missed" else COUNTED.get(fault.action, "message")
+    hit, passed = sum(link.hit for link in links), sum(link.passed for link in links)
+    if not hit and not passed:
+        return f"no {what} that it applies to came while it lasted"
+    return f"{counted(hit, what)} hit, {passed} let through"
 
 
 def _during(fault: InjectedFault, time: float) -> bool:

@@ -48,6 +48,9 @@ POLL_INTERVAL = 0.05
 """Seconds between two polls of what no watch reports."""
 SYNC_TIMEOUT = 5.0
 """Timeout, in seconds, of the first list of a kind."""
+QUIET = 1.5
+"""Seconds without any event after which the observer doubts its apiserver: Leases are renewed all the time."""
+PROBE_TIMEOUT = 0.5
 
 
 class Observer:
@@ -55,8 +58,13 @@ class Observer:
     def __init__(self, context: RunContext) -> None:
         self.context = context
         self.cache = Cache()
+        self.store_revision = 0
+        """The newest revision in an answer to a condition's own request."""
         self._informers: dict[str, RecordingInformer] = {}
         self._tasks: list[asyncio.Task[None]] = []
+        self._watchdog: asyncio.Task[None] | None = None
+        self._last_event = 0.0
+        self._newest_lease = 0
         self._waiting: list[asyncio.Future[None]] = []
         context.log.on_operation.append(self.notify)
 
@@ -67,16 +75,49 @@ class Observer:
         client = await self.context.client()
         self._informers = {k: RecordingInformer(client, k, self.context.log, OBSERVER, self.cache) for k in KINDS}
         for kind in KINDS:
-            self.cache.on_change(kind, lambda old, new: self.notify())
+            self.cache.on_change(kind, lambda old, new: self._on_event())
         self._watch()
+        self._watchdog = asyncio.get_running_loop().create_task(self._keep_up())
+
+    def _on_event(self) -> None:
+        self._last_event = self.context.log.now()
+        self.notify()
+
+    async def _keep_up(self) -> None:
+        while True:
+            await asyncio.sleep(QUIET / 3)
+            await self.catch_up()
+
+    async def catch_up(self) -> bool:
+        """An apiserver that is cut off from the store keeps its watches open and silent. After a silence, compare with
+        the store, and watch through the apiserver that reached it. Returns whether the cache was behind."""
+        if not self._informers or self.context.log.now() - self._last_event < QUIET:
+            return False
+        try:
+            listed = await (await self.context.client()).with_timeout(PROBE_TIMEOUT).list("Lease", "kube-system")
+        except StatusError:
+            return False  # no apiserver reaches the store, so no object changes
+        self._newest_lease = max(map(revision_of, listed["items"]), default=0)
+        if self._is_current(self._informers["Lease"]):
+            self._last_event = self.context.log.now()
+            return False
+        self._watch()
+        return True
 
     def _watch(self) -> None:
         loop = asyncio.get_running_loop()
+        for task in self._tasks:
+            task.cancel()
         self._tasks = [
             loop.create_task(informer.run(), name=f"observe {informer.kind}") for informer in self._informers.values()
         ]
 
     async def stop(self) -> None:
+        if self._watchdog is not None:
+            self._tasks.append(self._watchdog)
+        await self._cancel_tasks()
+
+    async def _cancel_tasks(self) -> None:
         tasks, self._tasks = self._tasks, []
         for task in tasks:
             task.cancel()
@@ -92,13 +133,32 @@ class Observer:
             listed = await (await self.context.client()).list(kind)
             self.cache.track(kind, Scope())
             self.cache.replace(kind, listed["items"], revision_of(listed))
-        elif not informer.has_synced:
+        elif not self._is_current(informer):
             try:
                 async with asyncio.timeout(SYNC_TIMEOUT):
                     await informer.wait_synced()
+                    while not self._is_current(informer):
+                        await self.wait_change(POLL_INTERVAL)
             except TimeoutError:
                 text = f"no apiserver has listed {kind} objects within {SYNC_TIMEOUT:g} s"
                 raise UsageError(text, remedy="wait until an apiserver answers", status=1) from None
+
+    def is_current(self) -> bool:
+        """Whether the cache has its first lists, and everything that the run itself has written."""
+        return all(self._is_current(informer) for informer in self._informers.values())
+
+    def _is_current(self, informer: Informer) -> bool:
+        return informer.has_synced and informer.revision >= self._needed(informer.kind)
+
+    def _needed(self, kind: str) -> int:
+        return max(self.context.written.get(kind, 0), self._newest_lease if kind == "Lease" else 0)
+
+    def missing_revision(self) -> int:
+        """The oldest revision that is known to exist and is not in the cache; 0 if there is none."""
+        return min((self._needed(i.kind) for i in self._informers.values() if not self._is_current(i)), default=0)
+
+    def saw_revision(self, revision: int) -> None:
+        self.store_revision = max(self.store_revision, revision)
 
     async def avoid_servers(self, servers: Sequence[Address]) -> None:
         """Watch through another apiserver, if there is one. Called before faults are injected into `servers`."""
@@ -106,7 +166,7 @@ class Observer:
         others = [name for name in client.servers.names if name not in servers]
         if not others or not servers or client.server not in servers:
             return
-        await self.stop()
+        await self._cancel_tasks()
         while client.server in servers:
             client.servers.fail_over(client.server)
         self._watch()
@@ -140,6 +200,7 @@ class Observer:
         for name, answer in zip(names, answers, strict=True):
             if not isinstance(answer, BaseException):
                 found[name] = answer
+                self.saw_revision(answer.revision)
             elif not isinstance(answer, StatusError):
                 raise answer
         return found

@@ -59,9 +59,10 @@ class RunLog:
             self.counting = self.counting or phase == "timeline"
             self.report_progress(f"phase {phase}")
 
-    def add_timeline_event(self, text: str, place: str = "", outcome: str = "") -> None:
-        self.timeline_events.append(TimelineEvent(self.now(), text, place, outcome))
-        self.report_progress(f"{text}{f': {outcome}' if outcome else ''}")
+    def add_timeline_event(self, text: str, place: str = "", outcome: str = "", revision: int = 0) -> None:
+        self.timeline_events.append(TimelineEvent(self.now(), text, place, outcome, revision))
+        seen = f" at revision {revision}" if revision else ""
+        self.report_progress(f"{text}{f': {outcome}' if outcome else ''}{seen}")
 
     def count_operation(self, workload: str, outcome: str) -> None:
         if self.counting:

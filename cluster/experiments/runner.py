@@ -22,7 +22,7 @@ from cluster.experiments.run_log import ProgressCallback, RunLog, ignore_progres
 from cluster.experiments.timeline import Timeline
 from cluster.experiments.workloads.runner import WorkloadRunner
 from cluster.history.run import Meta, Run
-from cluster.scenario.model import Scenario, Step
+from cluster.scenario.model import Condition, Scenario, Step
 from cluster.world.host import Address
 from cluster.world.interface import World
 from cluster.world.journal import Record
@@ -100,13 +100,15 @@ class Runner:
         within = self.scenario.steady.within
         end = loop.time() + within
         for condition in self.scenario.steady.conditions:
-            held = await self._timeline.conditions.wait(condition, max(0.0, end - loop.time()))
-            if not held:
-                self.log.add_timeline_event(
-                    f"steady state: {condition.text}", self.scenario.place, "violated" if held is False else "unknown"
-                )
+            if not await self._steady("steady state", condition, end - loop.time()):
                 raise TimeoutError(f"the steady state was not reached within {within:g} s: {condition.text}")
-            self.log.add_timeline_event(f"steady state: {condition.text}", self.scenario.place, "ok")
+
+    async def _steady(self, label: str, condition: Condition, within: float) -> bool | None:
+        conditions = self._timeline.conditions
+        held = await conditions.wait(condition, max(0.0, within))
+        outcome = "ok" if held else "violated" if held is False else "unknown"
+        conditions.record(condition, f"{label}: {condition.text}", condition.place or self.scenario.place, outcome)
+        return held
 
     async def _heal(self) -> None:
         """Undo all faults, whatever happened before. Then check the steady state again, if the run had no problem."""
@@ -117,17 +119,18 @@ class Runner:
             return
         try:
             await cluster_setup.wait_ready(self.context, self._observer)
-            await self._check_steady_again()
         except (StatusError, TimeoutError) as error:
             self.log.add_timeline_event(f"after healing: {error}")
+        try:
+            await self._check_steady_again()
+        except (StatusError, TimeoutError) as error:
+            self.log.add_timeline_event(f"after healing: {error}", outcome="unknown")
 
     async def _check_steady_again(self) -> None:
         loop = asyncio.get_running_loop()
         end = loop.time() + self.scenario.steady.after
         for condition in self.scenario.steady.conditions:
-            held = await self._timeline.conditions.wait(condition, max(0.0, end - loop.time()))
-            outcome = "ok" if held else "violated" if held is False else "unknown"
-            self.log.add_timeline_event(f"steady state again: {condition.text}", self.scenario.place, outcome)
+            await self._steady("steady state again", condition, end - loop.time())
 
     async def _settle(self) -> None:
         self.log.start_phase("settle")
@@ -251,7 +254,7 @@ def _estimated_duration(scenario: Scenario) -> float:
         for step in steps:
             wait = step.within if step.when is not None or step.action == "await" else 0.0
             seconds += wait + step.after + (step.at or 0.0) + step.lasting + float(step.args.get("for") or 0.0)
-            seconds += total(step.steps)
+            seconds += total(step.steps) + step.every * step.repeat + (step.within if step.until else 0.0)
         return seconds
 
     steady = scenario.steady

@@ -14,6 +14,7 @@ from cluster._moved import renamed_arguments
 from cluster.errors import StatusError, UsageError
 from cluster.experiments.conditions import ConditionEvaluator
 from cluster.experiments.context import RunContext
+from cluster.experiments.evidence import describe_changes, proof_of
 from cluster.experiments.nemesis.action import ActionContext, ActionResult
 from cluster.experiments.nemesis.registry import ACTION_FUNCTIONS
 from cluster.experiments.observer import Observer
@@ -23,7 +24,7 @@ from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import Condition, Step
 
 NON_FAULT_GROUPS = ("objects", "control")
-"""Groups of actions that are not faults: the run records them as events of the timeline."""
+"""Groups of actions that are not faults: the run records them as events of the timeline. `delete` is a fault."""
 BACKGROUND_ACTIONS = ("grow", "shrink", "replaceMember", "join", "leave", "drain")
 """Slow actions: the next entry begins while they are still going on."""
 UNDO_TIMEOUT = 30.0
@@ -83,16 +84,27 @@ class Timeline:
         """Begin one entry. Returns when the next one may begin."""
         if step.when is not None and not await self.conditions.wait(step.when, step.within):
             text = f"{step.action} was left out: not within {step.within:g} s: {step.when.text}"
-            self._log.add_timeline_event(text, step.place, "unknown")
+            self.conditions.record(step.when, text, step.place, "unknown")
             return
-        if step.every > 0:
+        if step.blocking:
+            await self._run_to_end(step, path)
+        elif step.every > 0:
             await self._run_once(step, f"{path}#0")
             ends = step.repeat > 0 or step.until is not None
-            self._spawn(self._repeat(step, path), self._tasks if ends else self._repeating)
+            self._spawn(self._repeat(step, path), self._tasks if ends else self._repeating, path)
         elif step.action in BACKGROUND_ACTIONS:
-            self._spawn(self._run_once(step, path), self._tasks)
+            self._spawn(self._run_once(step, path), self._tasks, path)
         else:
             await self._run_once(step, path)
+
+    async def _run_to_end(self, step: Step, path: str) -> None:
+        """Returns when the last repetition is over, and every fault of the entry that has a `for` is undone."""
+        await self._run_once(step, f"{path}#0" if step.every else path)
+        if step.every:
+            await self._repeat(step, path)
+        inside = (f"{path}/", f"{path}#")
+        while own := [task for task in self._tasks if f"{task.get_name()}/".startswith(inside)]:
+            await asyncio.wait(own)
 
     async def _repeat(self, step: Step, path: str) -> None:
         """Repeat an entry `repeat` times or `until` its condition holds. After `within` seconds without that, the
@@ -106,13 +118,13 @@ class Timeline:
                 return
             elif loop.time() >= end:
                 text = f"{step.action} is no longer repeated: not within {step.within:g} s: {step.until.text}"
-                self._log.add_timeline_event(text, step.place, "unknown")
+                self.conditions.record(step.until, text, step.place, "unknown")
                 return
             await self._run_once(step, f"{path}#{count}")
             count += 1
 
-    def _spawn(self, coroutine: Coroutine[Any, Any, None], group: set[asyncio.Task[None]]) -> None:
-        task = asyncio.get_running_loop().create_task(coroutine)
+    def _spawn(self, coroutine: Coroutine[Any, Any, None], group: set[asyncio.Task[None]], path: str) -> None:
+        task = asyncio.get_running_loop().create_task(coroutine, name=path)
         group.add(task)
         task.add_done_callback(lambda done: self._on_done(done, group))
 
@@ -143,7 +155,8 @@ class Timeline:
             case "parallel":
                 await asyncio.gather(*(self._run_sequence((s,), f"{path}/{i}") for i, s in enumerate(step.steps)))
             case _:
-                await self._run_action(step, ActionContext(self.context, self.resolver, self.observer, step, rng))
+                act = ActionContext(self.context, self.resolver, self.observer, step, rng)
+                await self._run_action(step, act, path)
 
     async def _await(self, step: Step) -> None:
         condition: Condition = step.args["condition"]
@@ -151,9 +164,9 @@ class Timeline:
         held = await self.conditions.wait(condition, step.within)
         outcome = "unknown" if held is None else "ok" if held is not never else "violated"
         expected = f"never within {step.within:g} s" if never else f"within {step.within:g} s"
-        self._log.add_timeline_event(f"await {condition.text} ({expected})", step.place, outcome)
+        self.conditions.record(condition, f"await {condition.text} ({expected})", step.place, outcome)
 
-    async def _run_action(self, step: Step, act: ActionContext) -> None:
+    async def _run_action(self, step: Step, act: ActionContext, path: str) -> None:
         action = ACTIONS[step.action]
         since, error = self._log.now(), ""
         if action.group not in NON_FAULT_GROUPS:
@@ -167,10 +180,8 @@ class Timeline:
             error = str(problem)
         if error:
             result = ActionResult(f"{step.action}", args=act.plain_args())
-        if action.group in NON_FAULT_GROUPS:
-            self._log.add_timeline_event(
-                f"{result.name}{f': {error}' if error else ''}", step.place, "unknown" if error else ""
-            )
+        if action.group in NON_FAULT_GROUPS and step.action != "delete":
+            self._log_write(step, result, error)
             return
         if error:
             self._log.add_timeline_event(f"{step.action} could not be carried out: {error}", step.place, "unknown")
@@ -196,7 +207,15 @@ class Timeline:
             fault = ActiveFault(number, step.name, result)
             self._active_faults.append(fault)
             if step.lasting > 0:
-                self._spawn(self._undo_at(fault, since + step.lasting), self._tasks)
+                self._spawn(self._undo_at(fault, since + step.lasting), self._tasks, path)
+
+    def _log_write(self, step: Step, result: ActionResult, error: str) -> None:
+        """A write that changed nothing leaves the run unknown, as a fault that hit nothing does."""
+        links = [LinkCount(*row) for row in result.hits]
+        if not error and (proof := proof_of(links)) != "confirmed":
+            error = f"{proof}: {describe_changes(links)}"
+        text = f"{result.name}: {error}" if error else result.name
+        self._log.add_timeline_event(text, step.place, "unknown" if error else "", result.revision)
 
     async def _undo_at(self, fault: ActiveFault, time: float) -> None:
         await asyncio.sleep(max(0.0, time - self._log.now()))

@@ -120,7 +120,9 @@ ACTIONS: Mapping[str, ActionSpec] = {
             **LINK_FIELDS,
             "by": FieldSpec("duration", "delay", required=True, short=True),
             "jitter": FieldSpec("duration", "standard deviation (normal) or half the width (uniform)", 0.0),
-            "distribution": FieldSpec("word", "distribution of the delay", "constant", choices=DISTRIBUTIONS),
+            "distribution": FieldSpec(
+                "word", "of the delay; with a jitter, constant means uniform", "constant", choices=DISTRIBUTIONS
+            ),
             "correlation": _CORRELATION,
         },
         reversible=True,

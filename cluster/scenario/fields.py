@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any
 
 from cluster import units
@@ -171,7 +172,7 @@ def _any_text(_: FieldSpec, part: YamlPart, __: ParseContext) -> str:
 
 
 def _condition(_: FieldSpec, part: YamlPart, reading: ParseContext) -> Condition:
-    found = condition.parse(_text(part, "a condition"))
+    found = replace(condition.parse(_text(part, "a condition")), place=part.place)
     reading.conditions.append((found, part))
     return found
 

@@ -31,7 +31,7 @@ class Target:
     """The target of a fault, resolved when the fault begins. `included` is a union, `excluded` what is taken out of
     it, `amount` how many of the rest: "all"; "one", "count" (`number`), "share" (`number` of 1), "up-to" (at least one
     and at most the share `number`), "some" (a random subset that is not empty), "minority", "majority", chosen at
-    random."""
+    random. "share-rounded-up" and "up-to-rounded-up" round as Chaos Mesh does."""
 
     text: str
     """As it was written, for reports."""
@@ -56,6 +56,7 @@ class Condition:
     value: Any = None
     negated: bool = False
     where: str = ""
+    place: str = field(default="", compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +67,8 @@ class Step:
 
     `lasting`: then it is undone (0: at the run's end at the latest). `when`: not before this holds (given up as unknown
     after `within`). `every`: struck again so often, until `repeat` times, or `until` holds, or the timeline is over.
-    `chance`: strikes at all. `steps`: of parallel and sequence."""
+    `chance`: strikes at all. `steps`: of parallel and sequence. `blocking`: the next entry begins when this one is
+    over, with all its repetitions and their `lasting`."""
 
     place: str
     """ "file.yaml:12": where it is written."""
@@ -83,6 +85,7 @@ class Step:
     until: Condition | None = None
     chance: float = 1.0
     steps: tuple[Step, ...] = ()
+    blocking: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -92,6 +92,7 @@ STEP: Mapping[str, FieldSpec] = {
     "repeat": FieldSpec("integer", "number of times in all (with `every`)", 0),
     "until": FieldSpec("condition", "condition that ends the repetition (with `every`)"),
     "chance": FieldSpec("share", "probability that the action happens at all", 1.0),
+    "blocking": FieldSpec("flag", "the next entry begins after the last repetition and its `for`", False),
 }
 """What every entry of a timeline may have beside its action."""
 

@@ -12,7 +12,7 @@ from cluster.program import program
 from cluster.scenario import target_semantics
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.condition_subjects import CLUSTER_ONLY
-from cluster.scenario.model import Scenario, Step
+from cluster.scenario.model import Scenario, Step, WorldName
 from cluster.scenario.parse_context import ParseContext
 from cluster.scenario.sections import CHECK_WORKLOADS, WORKLOADS
 from cluster.scenario.yaml_source import YamlPart, suggest
@@ -50,6 +50,13 @@ def validate_timeline(scenario: Scenario, reading: ParseContext) -> None:
     _times(scenario, reading)
 
 
+def possible_worlds(scenario: Scenario) -> tuple[WorldName, ...]:
+    """Those of its worlds in which all its workloads and actions can run."""
+    needs = [WORKLOADS[workload.type].worlds for workload in scenario.workloads]
+    needs += [ACTIONS[step.action].worlds for step in walk_steps(scenario.timeline)]
+    return tuple(world for world in scenario.worlds if all(world in worlds for worlds in needs))
+
+
 def walk_steps(steps: Iterable[Step]) -> Iterator[Step]:
     """All entries, those inside of others as well."""
     for step in steps:
@@ -62,7 +69,7 @@ def minimum_duration(steps: Sequence[Step], start: float = 0.0) -> float:
     last, end = start, start
     for step in steps:
         begins, ends = _step_interval(step, last)
-        last = ends if ACTIONS[step.action].blocking else begins
+        last = ends if step.blocking or ACTIONS[step.action].blocking else begins
         end = max(end, ends)
     return end
 
@@ -138,7 +145,7 @@ def _times(scenario: Scenario, reading: ParseContext) -> None:
     last = 0.0
     for step in scenario.timeline:
         begins, ends = _step_interval(step, last)
-        last = ends if ACTIONS[step.action].blocking else begins
+        last = ends if step.blocking or ACTIONS[step.action].blocking else begins
         if begins > scenario.seconds and id(step) in parts:
             text = f"{step.action} begins at {begins:g} s, and the timeline ends at {scenario.seconds:g} s"
             reading.problems.add(parts[id(step)], text, "a longer `duration`, or none")

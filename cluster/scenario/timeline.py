@@ -67,6 +67,7 @@ def _step(part: YamlPart, reading: ParseContext) -> Step | None:
         until=read.get("until"),
         chance=read.get("chance", 1.0),
         steps=children,
+        blocking=read.get("blocking", False),
     )
     _agree(step, common, action, reading)
     reading.steps.append((step, part))
@@ -152,6 +153,10 @@ def _agree(step: Step, common: Mapping[str, YamlPart], action: ActionSpec, readi
     for key in ("repeat", "until"):
         if key in common and not step.every:
             reading.problems.add(common[key], f"{key} without `every`", "every: 5s says how often")
+    if step.blocking and step.every and not step.repeat and step.until is None:
+        reading.problems.add(common["blocking"], "blocking, and repeated without an end", "add `repeat` or `until`")
+    if step.blocking and action.reversible and not step.lasting:
+        reading.problems.add(common["blocking"], f"blocking, and {step.action} lasts to the end", "add `for`")
     if "at" in common and "after" in common:
         reading.problems.add(common["after"], "at and after in one entry", "one of the two")
     if "for" in common and not action.reversible and step.action != "wait":

@@ -11,7 +11,9 @@ from fnmatch import fnmatchcase
 
 from cluster.checkers.checker import Check, Finding, nothing_to_check
 from cluster.checkers.fault_windows import DURING_OPTION, counted_windows, in_any_window, side_of
+from cluster.checkers.numbers import counted, percent
 from cluster.checkers.options import Option, Options
+from cluster.errors import REASONS
 from cluster.history.record import Operation
 from cluster.history.run import Run
 
@@ -40,9 +42,21 @@ def count_operations(run: Run, operations: Iterable[Operation]) -> list[Operatio
     ]
 
 
+def cut_off(run: Run) -> set[int]:
+    """The operations that the end of the run interrupted. One that has waited since the timeline counts as unanswered,
+    unless others took as long."""
+    if "timeline" not in run.meta.phases:
+        return set()
+    slowest = max((o.end - o.start for o in run.operations if o.outcome == "ok"), default=0.0)
+    since = run.meta.phases["timeline"][1] - slowest
+    return {n for n, o in enumerate(run.operations) if o.outcome == "unknown" and not o.error and o.start >= since}
+
+
 def _check_availability(run: Run, options: Options) -> Finding:
     chosen = counted_windows(run, options["during"])
     numbers = [n for n, o in enumerate(run.operations) if in_any_window(o.start, chosen) and _counts(run, o, options)]
+    unfinished = cut_off(run).intersection(numbers)
+    numbers = [n for n in numbers if n not in unfinished]
     if not numbers:
         return nothing_to_check("availability", "operations that match site, kind, mode and time")
     operations = [run.operations[n] for n in numbers]
@@ -53,11 +67,13 @@ def _check_availability(run: Run, options: Options) -> Finding:
         "unanswered": sum(o.outcome == "unknown" for o in operations) / len(operations),
     }
     sentences = [_describe_counts(counts) for counts in count_operations(run, operations)]
-    summary = (
-        f"{answered:.1%} of {len(operations)} operations were answered, {figures['refused']:.1%} were refused, "
-        f"{figures['unanswered']:.1%} got no answer"
-    )
+    if unfinished:
+        sentences.append(f"left out: {counted(len(unfinished), 'operation')} still open at the end of the run")
     least, most = options["atLeast"], options["atMost"]
+    summary = (
+        f"{percent(answered, least, most)} of {len(operations)} operations were answered, "
+        f"{percent(figures['refused'])} were refused, {percent(figures['unanswered'])} got no answer"
+    )
     if least is None and most is None:
         return Finding(
             "availability", "unknown", f"{summary}; no limit is set", len(operations), sentences, {}, figures
@@ -65,7 +81,11 @@ def _check_availability(run: Run, options: Options) -> Finding:
     low, high = least is not None and answered < least, most is not None and answered > most
     if not low and not high:
         return Finding("availability", "ok", summary, len(operations), sentences, {}, figures)
-    limit = f"at least {least:.1%} must be answered" if low else f"at most {most:.1%} may be answered"
+    limit = (
+        f"at least {percent(least, answered)} must be answered"
+        if low
+        else f"at most {percent(most, answered)} may be answered"
+    )
     evidence = {"operations": [n for n in numbers if (run.operations[n].outcome == "ok") is high][:50]}
     sentences += _frequent_errors(run, numbers) if low else []
     return Finding("availability", "violated", f"{summary}; {limit}", len(operations), sentences, evidence, figures)
@@ -91,7 +111,13 @@ def _frequent_errors(run: Run, numbers: Sequence[int]) -> list[str]:
         if run.operations[n].error:
             counts[run.operations[n].error] = counts.get(run.operations[n].error, 0) + 1
     ordered = sorted(counts.items(), key=lambda pair: (-pair[1], pair[0]))
-    return [f"{count} times {error}" for error, count in ordered[:5]]
+    return [f"{count} times {_explain(error)}" for error, count in ordered[:5]]
+
+
+def _explain(error: str) -> str:
+    if error == "StreamBroken":
+        return f"{error}: the connection broke before the answer came"
+    return f"{error}: {REASONS[error].doc}" if error in REASONS else error
 
 
 CHECKS: Mapping[str, Check] = {

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from cluster.checkers.checker import Check, Finding, nothing_to_check
 from cluster.checkers.fault_windows import DURING_OPTION, counted_windows, in_any_window
+from cluster.checkers.numbers import apart
 from cluster.checkers.options import Option, Options
 from cluster.history.record import Operation
 from cluster.history.run import Run
@@ -60,7 +61,8 @@ def _check_latency(run: Run, options: Options) -> Finding:
     value, percent = percentile(took, options["percentile"]), options["percentile"]
     names = ("p50", "p95", "p99", "max")
     figures = {**dict(zip(names, _percentiles(took), strict=True)), f"p{percent:g}": value}
-    summary = f"p{percent:g} of {len(took)} operations is {1000 * value:.1f} ms"
+    limit = 1000 * (value if options["atMost"] is None else options["atMost"])
+    summary = f"p{percent:g} of {len(took)} operations is {apart(1000 * value, limit)} ms"
     if options["atMost"] is None:
         return Finding("latency", "unknown", f"{summary}; no limit is set", len(took), figures=figures)
     if value <= options["atMost"]:
@@ -70,7 +72,7 @@ def _check_latency(run: Run, options: Options) -> Finding:
         f"{1000 * (run.operations[n].end - run.operations[n].start):.1f} ms: the {run.operations[n].sentence()}"
         for n in slowest
     ]
-    summary = f"{summary}, more than {1000 * options['atMost']:.1f} ms"
+    summary = f"{summary}, more than {apart(limit, 1000 * value)} ms"
     return Finding("latency", "violated", summary, len(took), because, {"operations": slowest}, figures)
 
 

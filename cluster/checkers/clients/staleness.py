@@ -16,6 +16,7 @@ from typing import Any
 from cluster.checkers.checker import Check, Finding, nothing_to_check
 from cluster.checkers.clients.sessions import written_value
 from cluster.checkers.fault_windows import DURING_OPTION, counted_windows, in_any_window, side_of
+from cluster.checkers.numbers import apart, percent
 from cluster.checkers.options import Option, Options
 from cluster.history.record import Operation
 from cluster.history.run import Run
@@ -111,7 +112,8 @@ def _check_staleness(run: Run, options: Options) -> Finding:
     limits = (options["atMost"], options["versions"], options["share"])
     sentences = _describe_groups(run, counted)
     stale = figures["stale"]
-    summary = f"{stale:.1%} of {len(counted)} reads were stale, by up to {worst.seconds:.3f} s"
+    seconds = apart(worst.seconds, options["atMost"] or 0.0, digits=3)
+    summary = f"{percent(stale, options['share'])} of {len(counted)} reads were stale, by up to {seconds} s"
     if all(limit is None for limit in limits):
         return Finding("staleness", "unknown", f"{summary}; no limit is set", len(counted), sentences, figures=figures)
     late = options["atMost"] is not None and figures["oldest"] > options["atMost"]

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
 from typing import Any
 
 from cluster.api import meta, views
 from cluster.checkers.checker import Check, Finding, Violation
 from cluster.checkers.kubernetes.scheduling import SchedulerView
+from cluster.checkers.numbers import counted
 from cluster.checkers.object_checks import (
     Object,
     RawWatchEvent,
@@ -86,7 +88,10 @@ def _check_daemonset_coverage(run: Run, options: Options) -> Finding:
         for sentence in _missing_pods(run, nodes, daemon_set, changed, run.meta.seconds - options["within"]):
             violations.add_violation(sentence, daemon_set)
         violations.looked_at += 1
-    return violations.finding("DaemonSets and their pods")
+    finding = violations.finding("DaemonSets and their pods")
+    seen = {meta.uid_of(event.object) for event in observer_events(run, "DaemonSet")}
+    summary = f"holds for {counted(len(seen), 'DaemonSet')} and {counted(len(pods), 'event')} of pods"
+    return replace(finding, summary=summary) if finding.outcome == "ok" else finding
 
 
 def _track_daemon_set(sets: dict[str, Object], changed: dict[str, float], event: ObjectEvent) -> None:

@@ -26,7 +26,7 @@ says that its targets ended, were paused or booted; "done": the action's own `hi
 @dataclass(slots=True)
 class ActionResult:
     """`name`: a short description that includes the targets. `hits`: evidence that the action itself gathered, as
-    (target, effect, hit, passed). `undo`: None if there is nothing to undo."""
+    (target, effect, hit, passed). `undo`: None if there is nothing to undo. `revision`: of its last write."""
 
     name: str
     targets: tuple[str, ...] = ()
@@ -36,6 +36,7 @@ class ActionResult:
     hits: list[tuple[str, str, int, int]] = field(default_factory=list)
     evidence: EvidenceKind = "rules"
     undo: Undo | None = None
+    revision: int = 0
 
 
 ActionResult.__init__ = renamed_arguments(proves="evidence")(ActionResult.__init__)  # type: ignore[method-assign]
@@ -118,6 +119,11 @@ def _plain(value: Any) -> Any:
     if isinstance(value, tuple | list):
         return [_plain(item) for item in value]
     return str(value) if is_dataclass(value) else value
+
+
+def change(thing: str, changed: bool, effect: str, otherwise: str) -> tuple[str, str, int, int]:
+    """One of `ActionResult.hits`: what happened to a thing, or why nothing did."""
+    return (thing, effect, 1, 0) if changed else (thing, otherwise, 0, 0)
 
 
 def join_names(words: Sequence[str]) -> str:

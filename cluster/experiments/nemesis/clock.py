@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from functools import partial
 
 from cluster.experiments.context import OBSERVER, RunContext
-from cluster.experiments.nemesis.action import ActionContext, ActionResult, join_names
+from cluster.experiments.nemesis.action import ActionContext, ActionResult, change, join_names
 
 MIN_SKEW = 0.02
 """Seconds. A smaller skew cannot be distinguished from the time that it takes to read two clocks."""
@@ -41,7 +41,10 @@ async def jump(act: ActionContext) -> ActionResult:
         await context.world.skew(machine, offset=by)
         moved = await _measure_skew(context, machine) - before
         hit = abs(moved - (by - before)) < max(MIN_SKEW, abs(by) / 2)
-        hits.append((machine, f"off by {by:+g} s", int(hit), int(not hit)))
+        if not by and abs(before) < MIN_SKEW:
+            hits.append((machine, "had the right time already", 0, 0))
+        else:
+            hits.append((machine, f"{'' if hit else 'not '}off by {by:+g} s", int(hit), int(not hit)))
     name = f"clock of {join_names(machines)} off by {by:+g} s"
     return ActionResult(
         name, machines, (), act.plain_args(), hits=hits, evidence="done", undo=partial(_reset_clocks, context, machines)
@@ -53,6 +56,7 @@ async def drift(act: ActionContext) -> ActionResult:
     context, rate = act.context, float(act.arg("rate"))
     if not 0.01 <= rate <= 100:
         raise act.usage_error(f"a rate of {rate:g} is not possible", "0.01 to 100, where 1.0 is true time")
+    skewed = tuple(context.skewed_machines)
     machines = await _skewed_targets(act)
     statuses = await context.world.host_statuses()
     hits = []
@@ -60,7 +64,9 @@ async def drift(act: ActionContext) -> ActionResult:
         await context.world.skew(machine, rate=rate)
         await context.world.drift(machine, rate)
         running = [name for name, s in statuses.items() if s.machine == machine and s.state == "running"]
-        hits += [(machine, f"{host} at {rate:g}", 1, 0) for host in running]
+        changed = rate != 1 or machine in skewed
+        hits += [change(host, changed, f"runs at {rate:g}", "keeps true time") for host in running]
+        hits += [] if running else [(machine, "runs no host", 0, 0)]
 
     async def undo() -> None:
         await _reset_clocks(context, machines)
@@ -94,14 +100,15 @@ async def strobe(act: ActionContext) -> ActionResult:
             await jump_all()
 
     await jump_all()
-    result.hits = [(m, "first jump", int(abs(await _measure_skew(context, m)) > abs(by) / 2), 0) for m in machines]
+    jumped = [m for m in machines if by and abs(await _measure_skew(context, m)) > abs(by) / 2]
+    result.hits = [change(m, m in jumped, "jumped", "did not jump") for m in machines]
     task = asyncio.get_running_loop().create_task(strobe_all())
 
     async def undo() -> None:
         task.cancel()
         await asyncio.gather(task, return_exceptions=True)
         await _reset_clocks(context, machines)
-        result.hits += [(machine, "jumps", count, 0) for machine, count in jumps.items()]
+        result.hits = [(m, effect, hit * jumps[m], 0) for m, effect, hit, _ in result.hits]
 
     result.undo = undo
     return result

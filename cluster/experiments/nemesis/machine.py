@@ -7,7 +7,7 @@ import asyncio
 from cluster.api.meta import controller_of, name_of, namespace_of
 from cluster.client.client import Client
 from cluster.errors import StatusError
-from cluster.experiments.nemesis.action import ActionContext, ActionResult, Undo, join_names
+from cluster.experiments.nemesis.action import ActionContext, ActionResult, Undo, change, join_names
 from cluster.topology import worker_hosts
 
 EVICTION_TIMEOUT = 30.0
@@ -37,7 +37,7 @@ async def poweron(act: ActionContext) -> ActionResult:
     down = tuple(h for h, s in (await world.host_statuses()).items() if s.machine in machines and s.state == "down")
     for machine in machines:
         await world.poweron(machine)
-    hits = [(machine, "hosts booted", len(down), 0) for machine in machines]
+    hits = [(host, "booted", 1, 0) for host in down] or [(machine, "was on already", 0, 0) for machine in machines]
     return ActionResult(
         f"power on {join_names(machines)}", (*machines, *down), (), act.plain_args(), hits=hits, evidence="done"
     )
@@ -70,7 +70,7 @@ async def leave(act: ActionContext) -> ActionResult:
             await context.world.remove(host)
         context.remove_worker(machine)
         try:
-            await client.delete("Node", machine)
+            context.wrote("Node", await client.delete("Node", machine))
         except StatusError as error:
             if error.reason != "NotFound":
                 raise
@@ -79,8 +79,10 @@ async def leave(act: ActionContext) -> ActionResult:
 
 
 async def cordon(act: ActionContext) -> ActionResult:
-    machines = await _cordon(act)
-    hits = [(machine, "unschedulable", 1, 0) for machine in machines]
+    machines, client = await act.targets("machines"), await act.context.client()
+    specs = {machine: (await client.get("Node", machine)).get("spec") or {} for machine in machines}
+    hits = [change(m, not specs[m].get("unschedulable"), "cordoned", "was cordoned already") for m in machines]
+    await _cordon(act, machines)
     return ActionResult(
         f"cordon {join_names(machines)}",
         machines,
@@ -92,11 +94,10 @@ async def cordon(act: ActionContext) -> ActionResult:
     )
 
 
-async def _cordon(act: ActionContext) -> tuple[str, ...]:
-    machines, client = await act.targets("machines"), await act.context.client()
+async def _cordon(act: ActionContext, machines: tuple[str, ...]) -> None:
+    client = await act.context.client()
     for machine in machines:
-        await client.patch("Node", machine, {"spec": {"unschedulable": True}}, type="merge")
-    return machines
+        act.context.wrote("Node", await client.patch("Node", machine, {"spec": {"unschedulable": True}}))
 
 
 def _uncordon(act: ActionContext, machines: tuple[str, ...]) -> Undo:
@@ -104,7 +105,7 @@ def _uncordon(act: ActionContext, machines: tuple[str, ...]) -> Undo:
         client = await act.context.client()
         for machine in machines:
             try:
-                await client.patch("Node", machine, {"spec": {"unschedulable": None}}, type="merge")
+                act.context.wrote("Node", await client.patch("Node", machine, {"spec": {"unschedulable": None}}))
             except StatusError as error:
                 if error.reason != "NotFound":
                     raise
@@ -114,14 +115,14 @@ def _uncordon(act: ActionContext, machines: tuple[str, ...]) -> Undo:
 
 async def drain(act: ActionContext) -> ActionResult:
     """Cordon the machine and evict its pods, except those of DaemonSets, which would be created there again."""
-    machines, client = await _cordon(act), await act.context.client()
+    machines, client = await act.targets("machines"), await act.context.client()
+    await _cordon(act, machines)
     hits = []
     for machine in machines:
         gone, left = await _evict(act, client, machine)
-        hits.append((machine, "pods evicted", gone, left))
+        effect = "lost a pod" if gone else "kept its pods" if left else "had no pod to evict"
+        hits.append((machine, effect, gone, left))
     name = f"drain {join_names(machines)}"
-    if not any(hit for _, _, hit, _ in hits):
-        hits += [(machine, "unschedulable", 1, 0) for machine in machines]
     return ActionResult(name, machines, (), act.plain_args(), hits=hits, evidence="done", undo=_uncordon(act, machines))
 
 
@@ -133,7 +134,7 @@ async def _evict(act: ActionContext, client: Client, machine: str) -> tuple[int,
         pods = (await client.list("Pod", fields=f"spec.nodeName={machine}"))["items"]
         pods = [p for p in pods if (controller_of(p) or {}).get("kind") != "DaemonSet"]
         if not pods or loop.time() >= end:
-            return len(seen) - len(pods), len(pods)
+            return len(seen.keys() - {str(pod["metadata"]["uid"]) for pod in pods}), len(pods)
         for pod in pods:
             uid = str(pod["metadata"]["uid"])
             if uid not in seen:

@@ -111,7 +111,7 @@ async def move_leader(act: ActionContext) -> ActionResult:
     to = (await act.targets("hosts", "to"))[0] if given else ""
     before = next(iter(await act.resolver.leader("store")), "")
     now = await admin.move_leader(to)
-    hits = [(now, f"leads after {before}", int(now != before), int(now == before))]
+    hits = [(now, f"leads after {before}" if now != before else "led already", int(now != before), int(now == before))]
     return ActionResult(
         f"{now} leads the store, after {before}", (now,), (), act.plain_args(), hits=hits, evidence="done"
     )

@@ -111,10 +111,16 @@ def _link_action(
     return run
 
 
+def _distribution(act: ActionContext) -> str:
+    """A delay with a jitter is not constant."""
+    given = str(act.arg("distribution"))
+    return "uniform" if given == "constant" and act.arg("jitter") else given
+
+
 def _delay_amount(act: ActionContext) -> str:
     """Such as "20ms" or "20ms normal, 5ms"."""
-    distribution, jitter = act.arg("distribution"), act.arg("jitter")
-    rest = "" if distribution == "constant" and not jitter else f" {distribution}"
+    distribution, jitter = _distribution(act), act.arg("jitter")
+    rest = "" if distribution == "constant" else f" {distribution}"
     return f"{format_duration(act.arg('by'))}{rest}{f', {format_duration(jitter)}' if jitter else ''}"
 
 
@@ -129,7 +135,7 @@ delay = _link_action(
         **link,
         seconds=act.arg("by"),
         jitter=act.arg("jitter"),
-        distribution=act.arg("distribution"),
+        distribution=_distribution(act),
         correlation=act.arg("correlation"),
     ),
 )

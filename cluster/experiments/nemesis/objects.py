@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from cluster.api.kinds import KINDS, Kind, lookup
-from cluster.api.meta import name_of, namespace_of
+from cluster.api.meta import deleting, name_of, namespace_of, revision_of
+from cluster.client.cache import is_removed
 from cluster.client.client import Client
 from cluster.errors import StatusError, UsageError
-from cluster.experiments.nemesis.action import ActionContext, ActionResult
+from cluster.experiments.nemesis.action import ActionContext, ActionResult, change
 from cluster.experiments.targets import select_amount
 from cluster.scenario.model import Target
 from cluster.scenario.target import parse_amount
@@ -17,57 +18,106 @@ from cluster.scenario.target import parse_amount
 Object = Mapping[str, Any]
 
 
+class Write(NamedTuple):
+    """An object before a request (None: it did not exist), and as the answer had it."""
+
+    kind: Kind
+    before: Object | None
+    after: Object
+
+    @property
+    def name(self) -> str:
+        return f"{self.kind.singular}/{name_of(self.after)}"
+
+    @property
+    def changed(self) -> bool:
+        return self.before is None or _content(self.before) != _content(self.after)
+
+
+def _content(obj: Object) -> Object:
+    """Without what controllers change all the time, and what a write without effect may change."""
+    metadata = {**obj["metadata"], "resourceVersion": None, "managedFields": None}
+    return {**obj, "metadata": metadata, "status": None, "removed": is_removed(dict(obj))}
+
+
+def _result(act: ActionContext, name: str, writes: Sequence[Write], effect: str = "changed") -> ActionResult:
+    for write in writes:
+        act.context.wrote(write.kind.kind, write.after)
+    otherwise = "was being deleted already" if effect == "deleted" else "was like that already"
+    return ActionResult(
+        name,
+        tuple(write.name for write in writes),
+        args=act.plain_args(),
+        hits=[change(w.name, w.changed, effect if w.before else "created", otherwise) for w in writes],
+        evidence="done",
+        revision=max((revision_of(write.after) for write in writes), default=0),
+    )
+
+
 async def apply_all(client: Client, objects: Sequence[Object], place: str) -> list[str]:
     """Create each object, or patch it if it exists. Returns "kind/name" of each."""
+    return [write.name for write in await write_all(client, objects, place)]
+
+
+async def write_all(client: Client, objects: Sequence[Object], place: str) -> list[Write]:
     done = []
     for obj in objects:
         kind = KINDS.get(str(obj.get("kind")))
         if kind is None:
             raise UsageError(f"unknown kind {obj.get('kind')!r}", place=place, remedy=f"one of {', '.join(KINDS)}")
         try:
-            await client.create(dict(obj))
+            done.append(Write(kind, None, await client.create(dict(obj))))
         except StatusError as error:
             if error.reason != "AlreadyExists":
                 raise
             namespace = (namespace_of(obj) or "default") if kind.namespaced else ""
-            await client.patch(kind.kind, name_of(obj), dict(obj), namespace=namespace, type="strategic")
-        done.append(f"{kind.singular}/{name_of(obj)}")
+            done.append(await _patch(client, kind, name_of(obj), namespace, obj))
     return done
+
+
+async def _patch(client: Client, kind: Kind, name: str, namespace: str, body: Object) -> Write:
+    before = await client.get(kind.kind, name, namespace)
+    return Write(kind, before, await client.patch(kind.kind, name, dict(body), namespace=namespace, type="strategic"))
 
 
 async def apply(act: ActionContext) -> ActionResult:
     given = act.arg("object")
     objects = [given] if isinstance(given, Mapping) else list(given)
-    done = await apply_all(await act.context.client(), objects, act.step.place)
-    return ActionResult(f"apply {', '.join(done)}")
+    done = await write_all(await act.context.client(), objects, act.step.place)
+    return _result(act, f"apply {', '.join(write.name for write in done)}", done)
 
 
 async def delete(act: ActionContext) -> ActionResult:
     kind, namespace, grace = lookup(act.arg("kind")), act.arg("namespace"), act.arg("grace")
     client, seconds = await act.context.client(), None if grace < 0 else round(grace)
     where = namespace if kind.namespaced else ""
-    if act.arg("name"):
-        await client.delete(kind.kind, act.arg("name"), where, grace=seconds)
-        return ActionResult(f"delete {kind.singular}/{act.arg('name')}")
-    if not act.arg("labels"):
+    name, labels = act.arg("name"), act.arg("labels")
+    if not name and not labels:
         raise act.usage_error("delete does not say which objects", "give a name, or labels")
-    if act.arg("amount") != "all":
-        return await _delete_some(act, client, kind, where, seconds)
-    gone = await client.delete_collection(kind.kind, where, labels=act.arg("labels"), grace=seconds)
-    return ActionResult(f"delete {len(gone)} {kind.plural} with {act.arg('labels')}")
+    chosen = [await client.get(kind.kind, name, where)] if name else await _choose(act, client, kind, where)
+    writes = []
+    for obj in chosen:
+        try:
+            writes.append(Write(kind, obj, await client.delete(kind.kind, name_of(obj), where, grace=seconds)))
+        except StatusError as error:
+            if error.reason != "NotFound" or name:
+                raise
+    named = ", ".join(write.name for write in writes) if name or act.arg("amount") != "all" else ""
+    result = _result(act, f"delete {named or f'{len(writes)} {kind.plural} with {labels}'}", writes, "deleted")
+    if not writes:
+        result.hits = [(f"namespace {where}" if where else "the cluster", f"has no {kind.plural} with {labels}", 0, 0)]
+    return result
 
 
-async def _delete_some(act: ActionContext, client: Client, kind: Kind, where: str, grace: int | None) -> ActionResult:
-    """Delete as many objects with the labels as `amount` says, chosen at random."""
+async def _choose(act: ActionContext, client: Client, kind: Kind, where: str) -> list[Any]:
+    """As many objects with the labels as `amount` says, at random among those whose deletion has not begun."""
     labels, word = act.arg("labels"), act.arg("amount")
-    names = sorted(name_of(obj) for obj in (await client.list(kind.kind, where, labels=labels))["items"])
-    if not names:
-        return ActionResult(f"delete 0 {kind.plural} with {labels}")
-    amount, number = parse_amount(word, word)
-    chosen = select_amount(names, Target(f"{word} of {kind.plural} with {labels}", (), (), amount, number), act.rng)
-    for name in chosen:
-        await client.delete(kind.kind, name, where, grace=grace)
-    return ActionResult(f"delete {', '.join(f'{kind.singular}/{name}' for name in chosen)}")
+    found = {name_of(obj): obj for obj in (await client.list(kind.kind, where, labels=labels))["items"]}
+    if word == "all" or not found:
+        return list(found.values())
+    names = sorted(name for name, obj in found.items() if not deleting(obj)) or sorted(found)
+    target = Target(f"{word} of {kind.plural} with {labels}", (), (), *parse_amount(word, word))
+    return [found[name] for name in select_amount(names, target, act.rng)]
 
 
 def _object(act: ActionContext) -> tuple[Kind, str]:
@@ -80,17 +130,18 @@ def _object(act: ActionContext) -> tuple[Kind, str]:
 
 async def scale(act: ActionContext) -> ActionResult:
     kind, name = _object(act)
-    replicas = act.arg("replicas")
-    await (await act.context.client()).scale(kind.kind, name, act.arg("namespace"), replicas)
-    return ActionResult(f"scale {kind.singular}/{name} to {replicas}")
+    client, replicas = await act.context.client(), act.arg("replicas")
+    before = await client.get_scale(kind.kind, name, act.arg("namespace"))
+    after = await client.scale(kind.kind, name, act.arg("namespace"), replicas)
+    return _result(act, f"scale {kind.singular}/{name} to {replicas}", [Write(kind, before, after)])
 
 
 async def patch(act: ActionContext) -> ActionResult:
     kind, name = _object(act)
     namespace = act.arg("namespace") if kind.namespaced else ""
     client = await act.context.client()
-    await client.patch(kind.kind, name, dict(act.arg("patch")), namespace=namespace, type="strategic")
-    return ActionResult(f"patch {kind.singular}/{name}")
+    write = await _patch(client, kind, name, namespace, act.arg("patch"))
+    return _result(act, f"patch {write.name}", [write])
 
 
 async def set_image(act: ActionContext) -> ActionResult:
@@ -105,6 +156,6 @@ async def set_image(act: ActionContext) -> ActionResult:
             f"{kind.singular}/{name} has no container {container!r}", f"one of {', '.join(containers)}"
         )
     pod: dict[str, Any] = {"spec": {"containers": [{"name": container, "image": image}]}}
-    change = pod if kind.kind == "Pod" else {"spec": {"template": pod}}
-    await client.patch(kind.kind, name, change, namespace=act.arg("namespace"), type="strategic")
-    return ActionResult(f"set image of {kind.singular}/{name} to {image}")
+    body = pod if kind.kind == "Pod" else {"spec": {"template": pod}}
+    after = await client.patch(kind.kind, name, body, namespace=act.arg("namespace"), type="strategic")
+    return _result(act, f"set image of {kind.singular}/{name} to {image}", [Write(kind, obj, after)])

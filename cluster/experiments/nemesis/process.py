@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 from cluster._moved import renamed_arguments
 from cluster.experiments.context import RunContext
-from cluster.experiments.nemesis.action import ActionContext, ActionResult, join_names
+from cluster.experiments.nemesis.action import ActionContext, ActionResult, change, join_names
 from cluster.world.faults import KillAfter
 
 
@@ -50,7 +50,7 @@ async def pause(act: ActionContext) -> ActionResult:
 async def resume(act: ActionContext) -> ActionResult:
     targets = await act.targets("hosts")
     statuses = await act.context.world.host_statuses()
-    hits = [(host, "resumed", int(statuses[host].state == "paused"), 0) for host in targets]
+    hits = [change(host, statuses[host].state == "paused", "resumed", "was not paused") for host in targets]
     for host in targets:
         await act.context.world.resume(host)
     return ActionResult(f"resume {join_names(targets)}", targets, (), act.plain_args(), hits=hits, evidence="done")

@@ -7,6 +7,8 @@ in Jepsen.
 from __future__ import annotations
 
 import asyncio
+import re
+import zlib
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from dataclasses import dataclass
 from random import Random
@@ -22,6 +24,19 @@ from cluster.topology import store_machines
 from cluster.world.host import Address
 from store.client.client import StoreClient
 from store.engines import Store
+
+
+def plain_name(name: str) -> str:
+    """A workload's name, which is any text, as a part of the names of hosts."""
+    if re.fullmatch(r"[a-zA-Z0-9][a-zA-Z0-9._-]{0,79}", name):
+        return name
+    return object_name(name)
+
+
+def object_name(name: str) -> str:
+    """The same with the stricter rules for API objects. The checksum keeps different names apart."""
+    words = "-".join(re.findall(r"[a-z0-9]+", name.lower()[:60]))
+    return name if words == name else f"{words or 'workload'}-{zlib.crc32(name.encode(errors='replace')):08x}"
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ from cluster._moved import renamed_arguments
 from cluster.api.meta import annotations_of, key_of, revision_of
 from cluster.client.client import Client
 from cluster.errors import StatusError
-from cluster.experiments.workloads.client import OperationResult, WorkloadClient, WorkloadType
+from cluster.experiments.workloads.client import OperationResult, WorkloadClient, WorkloadType, object_name
 from cluster.topology import apiservers
 
 KIND, NAMESPACE, LABEL = "ConfigMap", "default", "experiments"
@@ -49,7 +49,7 @@ async def run_client(client: WorkloadClient) -> None:
         await observe(client, collection)
     while True:
         await client.wait_turn()
-        await _perform_random(client, collection, client.random_key())
+        await _perform_random(client, collection, object_name(client.random_key()))
 
 
 async def _perform_random(client: WorkloadClient, collection: ObjectCollection, key: str) -> None:

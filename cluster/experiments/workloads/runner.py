@@ -11,7 +11,7 @@ from cluster.errors import StatusError, UsageError
 from cluster.experiments.context import CLIENTS, RunContext
 from cluster.experiments.observer import Observer
 from cluster.experiments.targets import TargetResolver
-from cluster.experiments.workloads.client import WorkloadClient
+from cluster.experiments.workloads.client import WorkloadClient, plain_name
 from cluster.experiments.workloads.registry import find_workload
 from cluster.scenario.model import Workload
 from cluster.world.host import Address
@@ -35,7 +35,7 @@ class WorkloadRunner:
             shared: dict[str, Any] = {}
             for number in range(workload.clients):
                 label = workload.name or (workload.type if index == 0 else f"{workload.type}-{index}")
-                name, site = f"{label}-client-{number}", sites[number % len(sites)] if sites else ""
+                name, site = f"{plain_name(label)}-client-{number}", sites[number % len(sites)] if sites else ""
                 rpc = await self.context.connect(name, site or CLIENTS)
                 self.machines[name] = site or CLIENTS
                 rng = self.context.rng(f"workload/{name}")

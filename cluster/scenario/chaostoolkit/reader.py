@@ -172,7 +172,7 @@ def _activity(part: YamlPart, named: Mapping[str, YamlPart], reading: ParseConte
 def _run_in_foreground(entry: Entry) -> list[Entry]:
     """A fault in the foreground: Chaos Toolkit goes on when it is over."""
     action = next((key for key in entry if key in ACTIONS), "")
-    lasting = entry.get("for")
+    lasting = None if entry.get("blocking") else entry.get("for")
     return [{"wait": lasting}] if action in ACTIONS and ACTIONS[action].reversible and lasting else []
 
 

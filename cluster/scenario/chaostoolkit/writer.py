@@ -150,13 +150,13 @@ class _MethodBuilder:
             activity["pauses"] = {"before": self.pause}
             self.pause = 0.0
         self.written.append(activity)
-        if ACTIONS[step.action].blocking:
+        if step.blocking or ACTIONS[step.action].blocking:
             self.clock += semantics.minimum_duration((inside,))
         if step.when is not None or _waits(step):
             self.exact = False
 
     def _activity(self, inside: Step, step: Step) -> dict[str, Any]:
-        waits = ACTIONS[step.action].blocking
+        waits = step.blocking or ACTIONS[step.action].blocking
         patience = semantics.minimum_duration((inside,)) + _condition_timeout(inside) + TIMEOUT_MARGIN
         kind = "probe" if step.action == "await" else "action"
         written = _nested(writer.step_to_dict(inside))

@@ -222,7 +222,7 @@ def test_objects_are_applied_scaled_changed_and_deleted() -> None:
         )
     )
     assert [m.outcome for m in run.moments if m.text.startswith("await")] == ["ok"] * 4
-    assert not run.strikes
+    assert [strike.effect for strike in run.strikes] == ["deployment/nginx deleted"]
     last = [e.object for e in run.events if e.kind == "Deployment" and e.type == "MODIFIED"][-1]
     assert name_of(last) == "nginx"
     assert last["metadata"]["labels"]["seen"] == "yes"

@@ -29,6 +29,14 @@ def test_up_to_a_share_is_sometimes_less() -> None:
     assert sizes == {1, 2, 3, 4}
 
 
+@pytest.mark.parametrize(("percent", "count", "wanted"), [(40, 3, 2), (21, 10, 3), (28, 25, 7), (1, 5, 1), (100, 4, 4)])
+def test_a_share_rounded_up(percent: int, count: int, wanted: int) -> None:
+    names = [f"worker-{i}" for i in range(count)]
+    assert len(select_amount(names, parse(f"{percent}% rounded up of workers"), Random(0))) == wanted
+    up_to = parse(f"up to {percent}% rounded up of workers")
+    assert {len(select_amount(names, up_to, Random(seed))) for seed in range(100)} == set(range(1, wanted + 1))
+
+
 SCENARIO = """\
 capstan: 1
 checks: [bound-once]
@@ -47,7 +55,7 @@ def deleted(entry: str) -> set[str]:
     run = simulate(read(SCENARIO.replace("ENTRY", entry), "scenario.yaml"), 3)
     assert run.meta.complete, run.meta.problem
     marked = {name_of(e.object) for e in run.events if e.kind == "Pod" and "deletionTimestamp" in e.object["metadata"]}
-    said = [m.text for m in run.moments if m.text.startswith("delete")]
+    said = [strike.effect for strike in run.strikes]
     assert len(said) == 1
     assert all(f"pod/{name}" in said[0] for name in marked)
     return marked

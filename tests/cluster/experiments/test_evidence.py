@@ -36,7 +36,7 @@ def test_a_kill_is_confirmed_by_a_crash_in_the_journal_while_it_lasts() -> None:
     given_up = (1.6, 9, "c", 1, "drop", "raft.append", "b", 4, "host is down")
     found = confirmed(result, (crash, lost, given_up))
     assert found.proof == "confirmed"
-    assert found.links == (LinkCount("a", "b", 1, 0), LinkCount("c", "b", 1, 0))
+    assert found.links == (LinkCount("b", "ended", 1, 0), LinkCount("a", "b", 1, 0), LinkCount("c", "b", 1, 0))
     assert confirmed(result, ((0.5, 7, "b", 1, "crash", {}),)).proof == "nothing to hit"
     assert confirmed(result, ((1.2, 7, "c", 1, "crash", {}),)).proof == "nothing to hit"
 

@@ -37,5 +37,5 @@ def test_availability_is_counted_per_side() -> None:
     assert low.outcome == "violated"
     assert "50.0% of 4 operations were answered" in low.summary
     assert "write (minority): 0 of 2 answered, 1 refused, 1 unanswered" in low.because
-    assert "2 times NoQuorum" in low.because
+    assert "2 times NoQuorum: a majority cannot be reached; a read was refused" in low.because
     assert run_check("availability", case, kind="read", atLeast=1).outcome == "unknown"

@@ -1,0 +1,23 @@
+"""Numbers in the sentences of findings."""
+
+from __future__ import annotations
+
+MAX_DIGITS = 9
+
+
+def counted(number: int, noun: str) -> str:
+    return f"{number} {noun}{'' if number == 1 else 's'}"
+
+
+def apart(value: float, *others: float, digits: int = 1) -> str:
+    """`value` with enough digits that it does not read like one of the others, unless it is the same."""
+    while digits < MAX_DIGITS and any(
+        other != value and round(other, digits) == round(value, digits) for other in others
+    ):
+        digits += 1
+    return f"{value:.{digits}f}"
+
+
+def percent(share: float, *limits: float | None) -> str:
+    """A share that is not rounded to none, to all, or to one of the limits."""
+    return apart(100 * share, 0, 100, *(100 * limit for limit in limits if limit is not None)) + "%"

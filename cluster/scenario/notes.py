@@ -1,0 +1,43 @@
+"""What is valid in a scenario but may not do what its author expects. `scenario check` prints it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+
+from cluster.scenario.actions import ACTIONS
+from cluster.scenario.model import Scenario, Step, Target
+from cluster.scenario.semantics import possible_worlds, walk_steps
+
+WORKER_ROLES = ("workers", "zone", "label", "node-of", "nodes-of")
+
+
+def notes(scenario: Scenario) -> Iterator[tuple[str, str]]:
+    """(place, sentence) of each."""
+    worlds = possible_worlds(scenario)
+    if worlds != scenario.worlds:
+        yield scenario.place, f"its workloads and actions run in {' and '.join(worlds)} only"
+    yield from _early_waits(scenario.timeline)
+    for step in walk_steps(scenario.timeline):
+        if step.action == "sequence":
+            yield from _early_waits(step.steps)
+        if ACTIONS[step.action].group == "network" and _between_workers(step):
+            text = f"{step.action} between workers can meet only connections of pods, as components talk to masters"
+            yield step.place, text + ("; the sim has none: use --world proc" if "sim" in worlds else "")
+        if step.action == "delay" and step.args.get("jitter") and step.args.get("distribution") == "exponential":
+            yield step.place, "an exponential delay has no jitter; leave it out, or use uniform or normal"
+
+
+def _early_waits(steps: Sequence[Step]) -> Iterator[tuple[str, str]]:
+    for before, step in pairwise(steps):
+        if before.every and not before.blocking and step.action == "await" and step.at is None and not step.after:
+            yield step.place, f"await begins with the first {before.action}; `blocking: true` there waits for the last"
+
+
+def _between_workers(step: Step) -> bool:
+    sides = step.args.get("between") or [step.args.get(name) for name in ("of", "from", "to") if name in step.args]
+    return bool(sides) and all(side and all(map(_is_workers, side)) for side in sides)
+
+
+def _is_workers(target: Target) -> bool:
+    return all(t.role in WORKER_ROLES or (t.role == "name" and t.arg.startswith("worker-")) for t in target.included)

@@ -1,0 +1,35 @@
+"""What `scenario check` says about valid files."""
+
+import pytest
+
+from cluster.scenario.notes import notes
+from cluster.scenario.reader import read
+from cluster.scenario.semantics import possible_worlds
+
+HEAD = "capstan: 1\ncluster: {zones: [a, b]}\nchecks: [faults-hit]\n"
+
+
+@pytest.mark.parametrize(
+    ("entries", "words"),
+    [
+        ("{delay: 1s, from: 'zone:a', to: 'zone:b'}", "only connections of pods"),
+        ("partition: worker-0 | worker-1", "the sim has none"),
+        ("partition: {shape: halves, of: workers}", "only connections of pods"),
+        ("partition: worker-0 | rest", ""),
+        ("partition: {shape: halves}", ""),
+        ("{delay: 1s, from: 'zone:a'}", ""),
+        ("isolate: worker-0", ""),
+        ("{delay: 1s, jitter: 1s, distribution: exponential}", "has no jitter"),
+        ("{restart: store-0, every: 1s, repeat: 2}, await: store is whole", "begins with the first restart"),
+        ("{restart: store-0, every: 1s, repeat: 2, blocking: true}, await: store is whole", ""),
+    ],
+)
+def test_notes(entries, words):
+    found = list(notes(read(f"{HEAD}timeline: [{entries}]", "s.yaml")))
+    assert [(place, words in text) for place, text in found] == ([("s.yaml:4", True)] if words else [])
+
+
+def test_http_clients_need_real_processes():
+    scenario = read(f"{HEAD}workload: http", "s.yaml")
+    assert possible_worlds(scenario) == ("proc",)
+    assert list(notes(scenario)) == [("s.yaml:1", "its workloads and actions run in proc only")]
