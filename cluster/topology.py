@@ -36,6 +36,8 @@ MODULES = (
     "cluster.scheduler.component",
     "nodes.kubelet.component",
     "nodes.proxy.component",
+    "nodes.proxy.programmer",
+    "nodes.datapath.component",
     "nodes.runtime.programs.nginx",
     "nodes.runtime.programs.redis",
     "nodes.runtime.programs.hello",
@@ -236,6 +238,7 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
         "node": machine,
         "node_ip": machine_ip(spec.subnet, machine),
         "forward": real,
+        "container_socket": kubelet.get("container_socket", ""),
     }
     return [
         Placement(f"kubelet-{i}", machine, Spec("nodes.kubelet.component:run", kubelet)),

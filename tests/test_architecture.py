@@ -137,7 +137,8 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "nodes.kubelet": ("nodes.network", "nodes.runtime", *REACH),
     "nodes.runtime": ("nodes.network", "nodes.kubelet", "cluster.images", *REACH),
     "nodes.proxy": ("nodes.network", *REACH),
-    "nodes.network": GROUND,
+    "nodes.datapath": ("nodes.network", "nodes.proxy", *REACH),
+    "nodes.network": ("cluster.world.proc.network.ports", *GROUND),
     "nodes": REACH,
 }
 
@@ -166,7 +167,7 @@ REAL_BY_NATURE = (
     "cluster/apiserver/rest/webhook_client.py",
     "nodes/runtime/",
     "nodes/proxy/forward.py",
-    "nodes/network/ports.py",
+    "nodes/datapath/",
     "store/engines/etcd/channel.py",  # sockets of a real etcd's: for the proc world only
     "store/engines/etcd/transport.py",
 )
@@ -267,6 +268,9 @@ PURE = (
     "nodes/kubelet/podstate.py",
     "nodes/kubelet/probes.py",
     "nodes/runtime/stages.py",
+    "nodes/datapath/routing.py",
+    "nodes/datapath/shaping.py",
+    "nodes/datapath/trace.py",
     "nodes/network/ipam.py",
     "nodes/proxy/balance.py",
     "nodes/proxy/table.py",

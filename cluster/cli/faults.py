@@ -13,6 +13,7 @@ import click
 from cluster.cli import output as out
 from cluster.cli.live_cluster import LiveCluster, PermanentAction
 from cluster.cli.session import Session, command
+from cluster.cli.traffic import warn_of_unreached
 from cluster.errors import UsageError
 from cluster.experiments.targets import select_amount
 from cluster.scenario.actions import DISTRIBUTIONS
@@ -20,6 +21,7 @@ from cluster.scenario.model import Target, TargetTerm
 from cluster.scenario.target import parse, parse_groups
 from cluster.units import parse_duration, parse_share
 from cluster.world.faults import Partition, Rule
+from cluster.world.ruleset import Count, is_traffic
 
 TARGETS = """
 A TARGET is one of these, as in scenario files (docs/scenarios.md has all roles):
@@ -27,6 +29,7 @@ A TARGET is one of these, as in scenario files (docs/scenarios.md has all roles)
 \b
 store-1, worker-2              a host, which is one process; a machine with all its hosts
 leader:store                   a role: also leader:scheduler, follower:store, node-of:POD, kind:proxy
+pod:web-0, pods:app=web        in network faults: the connections of pods
 "one of workers"               a random choice: also "2 of members", "50% of workers"
 "members except leader:store"  a set without some of it
 """
@@ -196,6 +199,7 @@ async def partition_command(groups: str, one_way: bool, lasting: str, kinds: tup
         for i in range(len(named) - 1 if one_way else 1):
             args = {"between": named[i:], "oneWay": one_way, "kinds": kinds}
             _print_rules("partition", await live.run("partition", args, seconds))
+        await warn_of_unreached(session)
 
 
 @click.command("isolate", help=f"Cut machines or hosts off from all others, until `heal`.\n{TARGETS}")
@@ -207,6 +211,7 @@ async def isolate_command(words: tuple[str, ...], lasting: str, kinds: tuple[str
     seconds = _lasting(lasting)
     async with Session(cluster) as session:
         _print_rules("isolation", await LiveCluster(session, "isolate").run("isolate", args, seconds))
+        await warn_of_unreached(session)
 
 
 def _link_options(function: Callable[..., Any]) -> Callable[..., Any]:
@@ -226,6 +231,7 @@ async def _fault_links(action: str, what: str, args: Mapping[str, Any], flags: M
     async with Session(flags["cluster"]) as session:
         fields = {**args, **ends, "both": flags["both"], "kinds": flags["kinds"]}
         _print_rules(what, await LiveCluster(session, action).run(action, fields, seconds))
+        await warn_of_unreached(session)
 
 
 @click.command("delay")
@@ -273,10 +279,18 @@ async def loss_command(share: str, **flags: Any) -> None:
 @out.as_json
 @command
 async def faults_command(output: str, cluster: str) -> None:
-    """List the network faults in force, with the number of messages that each hit and let through."""
+    """List the network faults in force, with the number of messages and connections that each hit and let through.
+
+    CONNECTIONS: of the TCP and UDP connections that it met, how many it hit."""
     async with Session(cluster) as session:
         status = await session.world.status()
-    rules = status["rules"]
+        evidence = await session.world.call("evidence")
+        rules = status["rules"]
+        if rules:
+            await warn_of_unreached(session)
+    for r in rules:
+        counts = evidence.get(r["id"], ())
+        r.update(_totals(counts), connections=_totals([count for count in counts if is_traffic(count[1])]))
     if output == "json":
         print(out.to_json(rules))
     elif not rules:
@@ -286,10 +300,13 @@ async def faults_command(output: str, cluster: str) -> None:
         for r in rules:
             left = f"{r['expires'] - status['now']:.1f} s" if r["expires"] else "until healed"
             links = f"{','.join(r['src']) or 'anyone'} {'<->' if r['both'] else '->'} {','.join(r['dst']) or 'anyone'}"
-            rows.append(
-                [r["id"], r["type"], links, ",".join(r["kinds"]) or "any", left, str(r["hit"]), str(r["passed"])]
-            )
-        print(out.render_table(["ID", "FAULT", "LINKS", "KINDS", "LASTS", "HIT", "PASSED"], rows))
+            totals = [str(r["hit"]), str(r["passed"]), f"{r['connections']['hit']}/{sum(r['connections'].values())}"]
+            rows.append([r["id"], r["type"], links, ",".join(r["kinds"]) or "any", left, *totals])
+        print(out.render_table(["ID", "FAULT", "LINKS", "KINDS", "LASTS", "HIT", "PASSED", "CONNECTIONS"], rows))
+
+
+def _totals(counts: Sequence[Count]) -> dict[str, int]:
+    return {"hit": sum(count[2] for count in counts), "passed": sum(count[3] for count in counts)}
 
 
 @click.command("heal")

@@ -62,6 +62,11 @@ SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
         "heal": ("faults", "Remove one network fault, or all."),
         "strike": ("strike", "Carry out any action of scenarios, and undo it when it is over."),
     },
+    "Traffic": {
+        "run-on": ("run_on", "Run a command of yours on a machine, so that its network faults hold for it."),
+        "trace": ("traffic", "Show the way of a connection: rule, endpoint, policies, faults."),
+        "policy": ("traffic", "Show what NetworkPolicies allow."),
+    },
     "Experiments": {
         "run": ("run", "Run a scenario, simulated or with real processes, and check what happened."),
         "replay": ("run", "Repeat a simulated run, and compare the two byte by byte."),
@@ -91,7 +96,7 @@ class LazyGroup(click.Group):
         if entry is None:
             return None
         module = importlib.import_module(f"cluster.cli.{entry[0]}")
-        command: click.Command = getattr(module, f"{cmd_name}_command")
+        command: click.Command = getattr(module, f"{cmd_name.replace('-', '_')}_command")
         return command
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:

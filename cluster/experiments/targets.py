@@ -10,7 +10,7 @@ import difflib
 import math
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from random import Random
-from typing import Literal
+from typing import Any, Literal
 
 from cluster._moved import renamed_arguments
 from cluster.api.meta import labels_of, name_of, namespace_of
@@ -18,10 +18,12 @@ from cluster.errors import UsageError
 from cluster.experiments.observer import Observer, leader_of
 from cluster.scenario.model import Target, TargetTerm
 from cluster.scenario.target import LEASES, describe, parse, selector
+from cluster.world.faults import POD
 from cluster.world.host import Address
 from cluster.world.interface import HostStatus
 
-TargetKind = Literal["hosts", "machines", "any"]
+TargetKind = Literal["hosts", "machines", "any", "ends"]
+"""`ends`: of links, which may be pods too."""
 Lookup = Callable[["TargetResolver", str], Awaitable[Sequence[str]]]
 """Finds the hosts or machines that have a role. The text is what follows the colon, as in `zone:a`."""
 
@@ -31,6 +33,7 @@ class TargetResolver:
         self.observer = observer
         self.context = observer.context
         self._hosts: Mapping[Address, HostStatus] = {}
+        self._pod_machines: dict[str, str] = {}
 
     @renamed_arguments(dice="rng")
     async def resolve(self, targets: Sequence[Target], rng: Random, want: TargetKind = "any") -> tuple[str, ...]:
@@ -41,6 +44,9 @@ class TargetResolver:
         for target in targets:
             names = await self._target(target, rng)
             self._reject_external_etcd(target, names)
+            if want != "ends" and any(name.startswith(POD) for name in names):
+                remedy = "`delete` it, or name its machine: node-of:POD"
+                raise UsageError("a pod is a target of network faults only", place=target.text, remedy=remedy)
             found.update(dict.fromkeys(self._convert(names, want)))
         return tuple(found)
 
@@ -49,8 +55,8 @@ class TargetResolver:
         """The sides of a partition: machines or hosts. `rest` means all machines that no other group names."""
         self._hosts = await self.context.world.host_statuses()
         rest = [all(t.included == (TargetTerm("rest"),) for t in group) and bool(group) for group in groups]
-        named = [() if r else await self.resolve(g, rng) for g, r in zip(groups, rest, strict=True)]
-        taken = {name for group in named for name in self._convert(group, "machines")}
+        named = [() if r else await self.resolve(g, rng, "ends") for g, r in zip(groups, rest, strict=True)]
+        taken = {self.machine(name) for group in named for name in group if not name.startswith(POD)}
         others = tuple(m for m in self._machines() if m not in taken)
         result = tuple(others if r else group for group, r in zip(named, rest, strict=True))
         for i, group in enumerate(result):
@@ -79,7 +85,7 @@ class TargetResolver:
         return tuple(self._convert([h for h in hosts if h in self._hosts], "machines"))
 
     def machine(self, host: str) -> str:
-        return self._hosts[host].machine if host in self._hosts else host
+        return self._hosts[host].machine if host in self._hosts else self._pod_machines.get(host, host)
 
     # ── one target ───────────────────────────────────────────────────────────────────────────────────────────
 
@@ -133,7 +139,7 @@ class TargetResolver:
     # ── roles ────────────────────────────────────────────────────────────────────────────────────────────────
 
     async def by_name(self, word: str) -> Sequence[str]:
-        if word in self._hosts or word in self._machines():
+        if word in self._hosts or word in self._pod_machines or word in self._machines():
             return [word]
         known = [*self._machines(), *self._hosts]
         near = difflib.get_close_matches(word, known, n=1)
@@ -196,6 +202,24 @@ class TargetResolver:
         pods = [pod for pod in found if namespace_of(pod) and where in ("", namespace_of(pod))]
         return list(dict.fromkeys(str(pod.get("spec", {}).get("nodeName") or "") for pod in pods))
 
+    async def pod(self, name: str) -> Sequence[str]:
+        await self.observer.load("Pod")
+        return [self._pod_name(self.observer.object("Pod", name) or {})]
+
+    async def pods(self, pair: str) -> Sequence[str]:
+        await self.observer.load("Pod")
+        where, wanted = selector(pair)
+        found = [p for p in self.observer.objects("Pod") if wanted.items() <= labels_of(p).items()]
+        return [self._pod_name(pod) for pod in found if where in ("", namespace_of(pod))]
+
+    def _pod_name(self, pod: Mapping[str, Any]) -> str:
+        """What rules call it; "" if it is on no node."""
+        if not (node := pod.get("spec", {}).get("nodeName")):
+            return ""
+        name = f"{POD}{namespace_of(pod)}/{name_of(pod)}"
+        self._pod_machines[name] = node
+        return name
+
     async def server_of(self, host: str, pattern: str) -> Sequence[str]:
         """The host that matches `pattern` and received the latest request of `host`, which may be a role."""
         host = await self.resolve_one(host) if ":" in host else host
@@ -219,6 +243,8 @@ NONE_FOUND: Mapping[str, str] = {
     "holder": "no host holds the Lease {} now",
     "apiserver-of": "{} has sent no request to an apiserver yet",
     "store-of": "{} has sent no request to the store yet",
+    "pod": "no pod {} is on a node now",
+    "pods": "no pod with these labels is on a node now",
     "node-of": "no pod {} is on a node now",
     "nodes-of": "no pod with these labels is on a node now",
 }
@@ -281,6 +307,8 @@ LOOKUPS: Mapping[str, Lookup] = {
     "holder": TargetResolver.holder,
     "apiserver-of": lambda resolver, host: resolver.server_of(host, "apiserver-*"),
     "store-of": lambda resolver, host: resolver.server_of(host, "store-*"),
+    "pod": TargetResolver.pod,
+    "pods": TargetResolver.pods,
     "node-of": TargetResolver.node_of,
     "nodes-of": TargetResolver.nodes_of,
     "minority-with-leader": TargetResolver.minority_with_leader,

@@ -9,7 +9,19 @@ from typing import Any
 from cluster.history.run import InjectedFault, Run
 
 FAMILIES: Mapping[str, tuple[str, ...]] = {
-    "network": ("partition", "isolate", "delay", "loss", "duplicate", "reorder", "corrupt", "bandwidth", "dropNth"),
+    "network": (
+        "partition",
+        "isolate",
+        "delay",
+        "loss",
+        "duplicate",
+        "reorder",
+        "corrupt",
+        "bandwidth",
+        "dropNth",
+        "reset",
+        "halfOpen",
+    ),
     "process": ("kill", "pause", "resume", "restart", "crashLoop", "killAfter"),
     "machine": ("poweroff", "poweron", "join", "leave", "cordon", "drain"),
     "clock": ("clockJump", "clockDrift", "clockStrobe"),

@@ -189,6 +189,22 @@ ACTIONS: Mapping[str, ActionSpec] = {
         },
         reversible=True,
     ),
+    "reset": ActionSpec(
+        "Reset TCP connections, open and new ones.",
+        "network",
+        {**LINK_FIELDS, "probability": FieldSpec("share", "probability for each connection", 1.0, short=True)},
+        reversible=True,
+        worlds=("proc",),
+        world_reason="simulated pods open no connections",
+    ),
+    "halfOpen": ActionSpec(
+        "End open TCP connections at `to`, unnoticed by `from`. New ones work.",
+        "network",
+        {**LINK_FIELDS, "probability": FieldSpec("share", "probability for each connection", 1.0, short=True)},
+        reversible=True,
+        worlds=("proc",),
+        world_reason="simulated pods open no connections",
+    ),
     # ── processes ──
     "kill": ActionSpec(
         "SIGKILL. The host stays dead until it is restarted, or until the end of `for`.",

@@ -21,7 +21,10 @@ def notes(scenario: Scenario) -> Iterator[tuple[str, str]]:
     for step in walk_steps(scenario.timeline):
         if step.action == "sequence":
             yield from _early_waits(step.steps)
-        if ACTIONS[step.action].group == "network" and _between_workers(step):
+        if ACTIONS[step.action].group == "network" and _names_pods(step):
+            text = f"{step.action} of pods can meet only their connections, and no message of a component"
+            yield step.place, text + ("; the sim has none: use --world proc" if "sim" in worlds else "")
+        elif ACTIONS[step.action].group == "network" and _between_workers(step):
             text = f"{step.action} between workers can meet only connections of pods, as components talk to masters"
             yield step.place, text + ("; the sim has none: use --world proc" if "sim" in worlds else "")
         if step.action == "delay" and step.args.get("jitter") and step.args.get("distribution") == "exponential":
@@ -32,6 +35,14 @@ def _early_waits(steps: Sequence[Step]) -> Iterator[tuple[str, str]]:
     for before, step in pairwise(steps):
         if before.every and not before.blocking and step.action == "await" and step.at is None and not step.after:
             yield step.place, f"await begins with the first {before.action}; `blocking: true` there waits for the last"
+
+
+def _names_pods(step: Step) -> bool:
+    sides = step.args.get("between") or [step.args.get(name) for name in ("targets", "from", "to")]
+    return any(
+        side and all(t.role in ("pod", "pods") and not t.machine for one in side for t in one.included)
+        for side in sides
+    )
 
 
 def _between_workers(step: Step) -> bool:

@@ -40,7 +40,7 @@ class Role:
     example: str
     argument: str = ""
     choices: tuple[str, ...] = ()
-    gives: Literal["hosts", "machines"] = "hosts"
+    gives: Literal["hosts", "machines", "pods"] = "hosts"
     needs: Needs = "shape"
 
 
@@ -80,6 +80,8 @@ ROLES: Mapping[str, Role] = {
         gives="machines",
         needs="pods",
     ),
+    "pod": Role("in network faults: the connections of a pod", "pod:web-0", "POD", gives="pods", needs="pods"),
+    "pods": Role("the same for pods with labels", "pods:app=nginx", "KEY=VALUE", gives="pods", needs="pods"),
     "minority-with-leader": Role(
         "the store's leader and as many followers as still make a minority", "minority-with-leader", needs="store"
     ),
@@ -219,8 +221,8 @@ def _argument(role: str, spec: Role, arg: str) -> str:
         return arg
     if spec.argument == "HOST" and arg.partition(":")[0] in ("leader", "holder"):
         return describe(_atom(arg, arg))
-    fits = (
-        _PODS if role == "nodes-of" else _LABEL if role == "label" else _POD if role in ("node-of", "holder") else _NAME
+    fits = {"nodes-of": _PODS, "pods": _PODS, "label": _LABEL, "node-of": _POD, "pod": _POD, "holder": _POD}.get(
+        role, _NAME
     )
     if role == "zone":
         fits = re.compile(r"[-a-zA-Z0-9_.]+", re.ASCII)

@@ -94,7 +94,7 @@ def _check_term(atom: TargetTerm, extent: ClusterExtent) -> Problem | None:
         return f"{describe(atom)} in a cluster of the store alone", alone
     if atom.role == "zone":
         return _zone(atom.arg, extent)
-    if atom.role in ("workers", "label", "node-of", "nodes-of") and not extent.workers:
+    if atom.role in ("workers", "label", "node-of", "nodes-of", "pod", "pods") and not extent.workers:
         return f"{describe(atom)} in a cluster without workers", "cluster.workers: 3"
     if shape.engine in LEADERLESS and role.needs == "store" and atom.arg in ("store", ""):
         return f"{describe(atom)}: engine {shape.engine} has no leader", "engine: raft, or `one of members`"

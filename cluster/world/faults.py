@@ -6,7 +6,7 @@ Rules are frozen dataclasses because they cross process boundaries. `ruleset.py`
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, fields, replace
+from dataclasses import asdict, dataclass, field, fields, replace
 from fnmatch import fnmatchcase
 from random import Random
 from typing import Any, ClassVar, NamedTuple
@@ -18,6 +18,10 @@ Deliveries = tuple[float, ...]
 entries repeat it."""
 
 DELIVER: Deliveries = (0.0,)
+POD = "pod/"
+"""In `src` and `dst`, "pod/NAMESPACE/NAME" means the connections of that pod."""
+OUTSIDE = "outside"
+"""The machine of programs that connect to the cluster's Services from beside it."""
 
 
 class Link(NamedTuple):
@@ -42,6 +46,8 @@ class Rule:
     both: bool = False
     id: str = ""
     expires: float = 0.0
+    outside: tuple[str, ...] = field(default=(), kw_only=True)
+    """Which of "src" and "dst" stand for all others, and so include connections from OUTSIDE."""
 
     TYPE: ClassVar[str] = ""
 
@@ -50,6 +56,15 @@ class Rule:
         return self._one_way(link.src, link.src_machine, link.dst, link.dst_machine) or (
             self.both and self._one_way(link.dst, link.dst_machine, link.src, link.src_machine)
         )
+
+    def matches_traffic(self, link: Link) -> bool:
+        """The same for TCP and UDP on the data path."""
+        return self._with_outside().matches_link(link)
+
+    def _with_outside(self) -> Rule:
+        src = (*self.src, OUTSIDE) if self.src and "src" in self.outside else self.src
+        dst = (*self.dst, OUTSIDE) if self.dst and "dst" in self.outside else self.dst
+        return replace(self, src=src, dst=dst)
 
     def _one_way(self, src: str, src_machine: str, dst: str, dst_machine: str) -> bool:
         if src_machine == dst_machine and not (src in self.src or dst in self.dst):
@@ -245,6 +260,40 @@ class DropNth(Rule):
 
 
 @dataclass(frozen=True)
+class ConnectionFault(Rule):
+    """Ends each TCP connection with `probability`. The bus has no connections."""
+
+    probability: float = 1.0
+
+    SPARES_NEW: ClassVar[bool] = False
+
+    def __post_init__(self) -> None:
+        _probability(self.probability)
+
+    def matches_link(self, link: Link) -> bool:
+        return False
+
+    def matches_traffic(self, link: Link) -> bool:
+        return Rule.matches_link(self._with_outside(), link)
+
+
+@dataclass(frozen=True)
+class Reset(ConnectionFault):
+    """Both ends get a RST: of connections that are open, and of new ones."""
+
+    TYPE: ClassVar[str] = "reset"
+
+
+@dataclass(frozen=True)
+class HalfOpen(ConnectionFault):
+    """`dst` loses the connections that are open, and `src` does not learn it: what it sends vanishes, and brings it a
+    RST only once the fault has ended. New connections work."""
+
+    TYPE: ClassVar[str] = "half-open"
+    SPARES_NEW: ClassVar[bool] = True
+
+
+@dataclass(frozen=True)
 class KillAfter(Rule):
     """A host of `src` is killed right after it has sent its n-th message (from 1, over all receivers) of these kinds.
     What it sent before goes out; what it would have done next never happens."""
@@ -257,6 +306,9 @@ class KillAfter(Rule):
 
     def apply(self, deliveries: Deliveries, size: int, state: LinkState, now: float, rng: Random) -> Deliveries:
         return deliveries
+
+    def matches_traffic(self, link: Link) -> bool:
+        return False
 
 
 @dataclass(frozen=True)
@@ -326,14 +378,14 @@ RULES: Mapping[str, type[Rule]] = {
     kind.TYPE: kind
     for kind in (
         *(Partition, Delay, Loss, Duplicate, Reorder, Corrupt, Bandwidth, DropNth),
-        *(KillAfter, DiskFault, ApiFault),
+        *(Reset, HalfOpen, KillAfter, DiskFault, ApiFault),
     )
 }
 
 
 def to_data(rule: Rule) -> dict[str, Any]:
     """A rule as plain data: {"type": "delay", "src": [...], ...}."""
-    return {"type": rule.TYPE, **asdict(rule)}
+    return {"type": rule.TYPE, **{key: value for key, value in asdict(rule).items() if value or key != "outside"}}
 
 
 def from_data(data: Mapping[str, Any]) -> Rule:
@@ -346,7 +398,7 @@ def from_data(data: Mapping[str, Any]) -> Rule:
     for key in rest:
         if key not in known:
             raise UsageError(f"fault {kind!r} has no field {key!r}", remedy=f"one of {', '.join(sorted(known))}")
-    for key in ("src", "dst", "kinds", "verbs", "users", "spares"):
+    for key in ("src", "dst", "kinds", "outside", "verbs", "users", "spares"):
         if key in known:
             rest[key] = tuple(rest.get(key) or ())
     return RULES[kind](**rest)

@@ -16,6 +16,11 @@ Count = tuple[str, str, int, int]
 faults by user and verb."""
 
 
+def is_traffic(dst: str) -> bool:
+    """Whether a count with this destination is of connections on the data path, and not of messages."""
+    return dst.startswith(("tcp:", "udp:"))
+
+
 @dataclass(frozen=True, slots=True)
 class MessageVerdict:
     """`rule`: id of the rule that dropped or changed the message, or "". `kill`: id of the rule by which its sender is
@@ -77,9 +82,10 @@ class RuleSet:
             for id, states in self._states.items()
         }
 
-    def count(self, rule_id: str, src: str, dst: str, hit: bool) -> None:
-        """Count for a rule that does not act on messages (disk and API faults)."""
+    def count(self, rule_id: str, src: str, dst: str, hit: bool, *, passed_before: bool = False) -> None:
+        """Count what is no message: a write, a request, a connection. `passed_before`: it was counted as passed."""
         state = self._state(rule_id, src, dst)
+        state.passed -= passed_before
         if hit:
             state.hit += 1
         else:

@@ -60,7 +60,7 @@ async def run(host: Host, config: Config) -> None:
 
 def _runtime(host: Host, config: Config) -> Runtime:
     if config.runtime == "process":
-        return ProcessRuntime(host.machine, config.container_socket, config.root, config.images)
+        return ProcessRuntime(host.machine, config.container_socket, config.root, config.images, config.node_ip)
     return SimulatedRuntime(host, parse_stages(config.stages), config.images)
 
 

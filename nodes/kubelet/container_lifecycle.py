@@ -78,10 +78,13 @@ async def _spec(context: KubeletContext, pod: Object, container: Object, attempt
         wanted = list(dict.fromkeys([*wanted, *references(pod)]))
     sources = await _fetch(context, namespace, wanted)
     services: list[Object] = []
-    if context.config.service_links and (pod.get("spec") or {}).get("enableServiceLinks", True):
+    linked = (pod.get("spec") or {}).get("enableServiceLinks", True)
+    if context.config.service_links and linked:
         answer = await context.client.list("Service", namespace, resource_version="0")
         services = answer["items"]
-    if context.config.service_links and namespace != HOME:  # every pod gets the address of the apiserver
+    if context.config.service_links and (
+        namespace != HOME or not linked
+    ):  # every pod gets the address of the apiserver
         answer = await context.client.list("Service", HOME, fields="metadata.name=kubernetes", resource_version="0")
         services = [*services, *answer["items"]]
     tokens = await _tokens(context, pod) if container.get("volumeMounts") else {}

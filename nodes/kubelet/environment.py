@@ -85,9 +85,8 @@ def references(pod: Object, container: Object | None = None) -> list[Source]:
 
 def environment(pod: Object, container: Object, around: EnvironmentSources) -> dict[str, str]:
     """Service links, then envFrom, then env; later ones win. MissingReference unless the reference is optional."""
-    result: dict[str, str] = {}
-    if (pod.get("spec") or {}).get("enableServiceLinks", True):
-        result.update(service_links(around.services))
+    linked = (pod.get("spec") or {}).get("enableServiceLinks", True)
+    result = service_links(s for s in around.services if linked or meta.key_of(s) == "default/kubernetes")
     for entry in container.get("envFrom") or ():
         for kind, word in (("ConfigMap", "configMapRef"), ("Secret", "secretRef")):
             if entry.get(word):

@@ -22,7 +22,7 @@ FIELDS: Mapping[Purpose, str] = {
 
 @dataclass(frozen=True, slots=True)
 class ProbeSpec:
-    """`action`: the manifest's httpGet, tcpSocket or exec, with this name as the only key. Times in seconds."""
+    """`action`: the manifest's httpGet, tcpSocket, grpc or exec, with this name as the only key. Times in seconds."""
 
     purpose: Purpose
     action: Mapping[str, Any]
@@ -40,7 +40,7 @@ def parse_probes(container: Mapping[str, Any]) -> dict[Purpose, ProbeSpec]:
         probe = container.get(FIELDS[purpose])
         if not probe:
             continue
-        action = {name: probe[name] for name in ("exec", "httpGet", "tcpSocket") if probe.get(name) is not None}
+        action = {name: probe[name] for name in ("exec", "httpGet", "tcpSocket", "grpc") if probe.get(name) is not None}
         if not action:
             continue
         found[purpose] = ProbeSpec(

@@ -1,26 +1,5 @@
-"""The ports that this machine lets the cluster bind."""
+"""The ports that this machine lets the programs of a node bind."""
 
-from __future__ import annotations
+from cluster.world.proc.network.ports import USUAL_LIMIT, local_port, unprivileged_start
 
-import os
-from functools import cache
-from pathlib import Path
-
-from cluster.addresses import real_port
-
-_LIMIT = Path("/proc/sys/net/ipv4/ip_unprivileged_port_start")
-USUAL_LIMIT = 1024
-
-
-@cache
-def unprivileged_start() -> int:
-    """The first port that any user may bind."""
-    try:
-        return int(_LIMIT.read_text())
-    except (OSError, ValueError):
-        return USUAL_LIMIT
-
-
-def local_port(port: int) -> int:
-    """The port to bind or dial on this machine for a pod's `port` (see `addresses.real_port`)."""
-    return real_port(port, unprivileged_start(), os.geteuid())
+__all__ = ["USUAL_LIMIT", "local_port", "unprivileged_start"]

@@ -9,8 +9,10 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from functools import partial
+from typing import TYPE_CHECKING, Any
 
+from cluster.api import meta, network_policy, views
 from cluster.client.client import Client
 from cluster.client.informer import InformerSet
 from cluster.config import Timing
@@ -19,6 +21,9 @@ from cluster.rpc import Rpc
 from cluster.world.host import Host
 from nodes.proxy.balance import MODES, EndpointBalancer
 from nodes.proxy.table import Changes, ServiceTable
+
+if TYPE_CHECKING:
+    from nodes.proxy.programmer import Programmer
 
 Object = dict[str, Any]
 
@@ -36,6 +41,8 @@ class Config:
     mode: str = "random"
     machines: Mapping[str, str] = field(default_factory=dict)
     """Node name to machine, if they differ."""
+    container_socket: str = ""
+    """With it the proxy programs the cluster's data path, policies included; without, it forwards TCP itself."""
 
     def __post_init__(self) -> None:
         if self.mode not in MODES:
@@ -61,8 +68,11 @@ async def run(host: Host, config: Config) -> None:
     try:
         async with asyncio.TaskGroup() as group:
             group.create_task(informers.run())
-            await informers.wait_synced()
-            proxy.start()
+            if config.forward and config.container_socket:
+                await proxy.program(informers)
+            else:
+                await informers.wait_synced()
+                proxy.start()
     finally:
         proxy.close()
 
@@ -78,6 +88,48 @@ class Proxy:
         self._apply: Callable[[], None] | None = None
         self._close: Callable[[], None] | None = None
         self._scheduled = False
+        self._policies = network_policy.PolicySet()
+        self._programmer: Programmer | None = None
+
+    async def program(self, informers: InformerSet) -> None:
+        """Keep this node's part of the data path up to date, for ever."""
+        from nodes.proxy.programmer import Programmer  # not in the simulator, which has no sockets
+
+        config = self._config
+        programmer = Programmer(config.container_socket, self._host.machine, config.mode, self.table, self._policies)
+        self._programmer = programmer
+        informers.add("Node", fields=f"metadata.name={config.node}").on_change(self._node_changed)
+        policies = informers.add("NetworkPolicy")
+        exists = asyncio.Event()
+        policies.on_change(lambda old, new: exists.set())
+        await programmer.start_data_path()
+        await informers.wait_synced()
+        async with asyncio.TaskGroup() as group:
+            following = group.create_task(self._follow_policies(informers, exists))
+            if exists.is_set():
+                await following  # or a restart would lift the policies for a moment
+            await programmer.run()
+
+    async def _follow_policies(self, informers: InformerSet, exists: asyncio.Event) -> None:
+        """All pods are watched only once there is a policy."""
+        await exists.wait()
+        for kind in ("Namespace", "Pod", "NetworkPolicy"):
+            await informers.add(kind).wait_synced()
+            informers.cache.on_change(kind, partial(self._policy_input_changed, kind))
+            for obj in informers.cache.list(kind):
+                self._policy_input_changed(kind, None, obj)
+
+    def _policy_input_changed(self, kind: str, old: Object | None, new: Object | None) -> None:
+        key = meta.key_of(new or old or {})
+        if self._policies.set(kind, key, None if new is None else network_policy.essentials(kind, new)):
+            assert self._programmer is not None
+            self._programmer.send([], [(kind, key)])
+            if kind == "NetworkPolicy":
+                self._host.note("policy", {"policy": key, "deleted": new is None})
+
+    def _node_changed(self, old: Object | None, new: Object | None) -> None:
+        if new is not None:
+            self._on_changes(self.table.zone(views.node_zone(new)))
 
     def start(self) -> None:
         """The table is complete: forward connections from now on, if configured."""
@@ -104,6 +156,11 @@ class Proxy:
     def _on_changes(self, changes: Changes) -> None:
         for service, ready in changes.ready.items():
             self._host.note("endpoints", {"service": service, "ready": ready})
+        for rule in changes.set.values():
+            if rule.scheduler and rule.scheduler not in MODES:
+                self._host.note("unknown-scheduler", {"service": rule.service, "known": list(MODES)})
+        if self._programmer is not None:
+            self._programmer.send([*changes.removed, *changes.set], [])
         for key in changes.removed:
             self._balancer.forget(key)
         if self._apply is not None and (changes.set or changes.removed) and not self._scheduled:

@@ -1,4 +1,4 @@
-"""Forwards TCP connections by the table's rules.
+"""Forwards TCP connections by the table's rules, for a proxy that runs on its own. Clusters use nodes/datapath.
 
 The proxies of all workers serve the same ClusterIPs on one kernel. So listeners share their port (SO_REUSEPORT), and
 the kernel distributes connections among the proxies. A rule without endpoints has no listener: the kernel refuses

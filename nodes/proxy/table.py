@@ -6,8 +6,8 @@ A Service's rules are computed again when it, or one of its slices, changes.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import astuple, dataclass, field, replace
 from typing import Any
 
 from cluster.api import meta, views
@@ -15,6 +15,8 @@ from cluster.api import meta, views
 Object = Mapping[str, Any]
 
 SERVICE_LABEL = "kubernetes.io/service-name"
+SCHEDULER = "capstan.dev/scheduler"
+"""The annotation by which a Service chooses one of `balance.MODES`."""
 AFFINITY_SECONDS = 10_800
 """The default of sessionAffinityConfig.clientIP.timeoutSeconds (Kubernetes: three hours)."""
 
@@ -47,6 +49,25 @@ class ForwardingRule:
     endpoints: tuple[Endpoint, ...]
     affinity_seconds: int = 0
     node_port: bool = False
+    local: bool = False
+    """Its traffic policy is Local."""
+    all_endpoints: tuple[Endpoint, ...] = ()
+    """Those of the whole cluster, if the traffic policy or hints leave some out of `endpoints`."""
+    scheduler: str = ""
+
+    def for_any_node(self) -> ForwardingRule:
+        return replace(self, endpoints=self.all_endpoints, all_endpoints=()) if self.all_endpoints else self
+
+    def to_data(self) -> list[Any]:
+        endpoints = [[(e.ip, e.port, e.node) for e in found] for found in (self.endpoints, self.all_endpoints)]
+        options = (self.affinity_seconds, self.node_port, self.local, self.scheduler)
+        return [astuple(self.key), self.service, self.port_name, endpoints, *options]
+
+    @classmethod
+    def from_data(cls, data: Sequence[Any]) -> ForwardingRule:
+        key, service, port_name, endpoints, affinity, node_port, local, scheduler = data
+        near, every = (tuple(Endpoint(*entry) for entry in found) for found in endpoints)
+        return cls(ServiceAddress(*key), service, port_name, near, affinity, node_port, local, every, scheduler)
 
 
 @dataclass(slots=True)
@@ -64,6 +85,7 @@ class _State:
     ready: bool
     serving: bool
     terminating: bool
+    hints: Object
 
 
 class ServiceTable:
@@ -71,6 +93,9 @@ class ServiceTable:
 
     def __init__(self, node: str, node_ip: str) -> None:
         self.rules: dict[ServiceAddress, ForwardingRule] = {}
+        self.revision = 0
+        """The highest resourceVersion that it has seen."""
+        self._zone = ""
         self._node = node
         self._node_ip = node_ip
         self._services: dict[str, Object] = {}
@@ -84,6 +109,7 @@ class ServiceTable:
         """A Service was added, changed or deleted (`new` is None)."""
         obj = new if new is not None else old
         assert obj is not None
+        self._note_revision(obj)
         name = meta.key_of(obj)
         if new is None:
             self._services.pop(name, None)
@@ -97,6 +123,7 @@ class ServiceTable:
         for obj in (old, new):
             if obj is None:
                 continue
+            self._note_revision(obj)
             service = service_of(obj)
             if service not in services:
                 services.append(service)
@@ -107,6 +134,16 @@ class ServiceTable:
             if not slices:
                 del self._slices[service]
         return self._update([service for service in services if service])
+
+    def zone(self, zone: str) -> Changes:
+        """The node's zone is known, or has changed."""
+        before, self._zone = self._zone, zone
+        return self._update(list(self._services) if before != zone else [])
+
+    def _note_revision(self, obj: Object) -> None:
+        version = str(obj["metadata"].get("resourceVersion", ""))
+        if version.isdecimal():
+            self.revision = max(self.revision, int(version))
 
     def _update(self, names: Iterable[str]) -> Changes:
         changes = Changes()
@@ -144,24 +181,28 @@ class ServiceTable:
         cluster_ip = spec.get("clusterIP") or ""
         if service is None or cluster_ip in ("", "None") or spec.get("type") == "ExternalName":
             return []
-        affinity = _affinity(spec)
+        affinity, scheduler = _affinity(spec), meta.annotations_of(service).get(SCHEDULER, "")
         rules = []
         for port in views.service_ports(service):
             states = self._endpoints(name, (port.name, port.protocol))
-            inside = self._usable(states, spec.get("internalTrafficPolicy") == "Local")
-            key = ServiceAddress(cluster_ip, port.port, port.protocol)
-            rules.append(ForwardingRule(key, name, port.name, inside, affinity))
-            if port.node_port:
-                outside = self._usable(states, spec.get("externalTrafficPolicy") == "Local")
-                key = ServiceAddress(self._node_ip, port.node_port, port.protocol)
-                rules.append(ForwardingRule(key, name, port.name, outside, affinity, node_port=True))
+            every = _usable(states)
+            for external, ip, number in ((False, cluster_ip, port.port), (True, self._node_ip, port.node_port)):
+                if not number:
+                    continue
+                local = spec.get("externalTrafficPolicy" if external else "internalTrafficPolicy") == "Local"
+                near = _usable([s for s in states if s.endpoint.node == self._node] if local else self._hinted(states))
+                key, others = ServiceAddress(ip, number, port.protocol), () if near == every else every
+                rules.append(ForwardingRule(key, name, port.name, near, affinity, external, local, others, scheduler))
         return rules
 
-    def _usable(self, states: list[_State], local: bool) -> tuple[Endpoint, ...]:
-        """Kubernetes: CategorizeEndpoints. `local`: only those on this node."""
-        here = [s for s in states if not local or s.endpoint.node == self._node]
-        chosen = [s for s in here if s.ready] or [s for s in here if s.serving and s.terminating]
-        return tuple(sorted({s.endpoint for s in chosen}))
+    def _hinted(self, states: list[_State]) -> list[_State]:
+        """Hints count only if every ready endpoint has one, and one of them is for this node or its zone."""
+        ready = [s for s in states if s.ready]
+        for scope, own in (("forNodes", self._node), ("forZones", self._zone)):
+            if all(s.hints.get(scope) for s in ready):
+                if near := [s for s in ready if {"name": own} in s.hints[scope]]:
+                    return near
+        return states
 
     def _endpoints(self, name: str, port: tuple[str, str] | None) -> list[_State]:
         """The endpoints of one port (name, protocol), or of any port. An unknown condition counts as ready (Kubernetes:
@@ -176,6 +217,12 @@ class ServiceTable:
         return states
 
 
+def _usable(states: list[_State]) -> tuple[Endpoint, ...]:
+    """Kubernetes: CategorizeEndpoints."""
+    chosen = [s for s in states if s.ready] or [s for s in states if s.serving and s.terminating]
+    return tuple(sorted({s.endpoint for s in chosen}))
+
+
 def service_of(slice: Object) -> str:
     """ "namespace/name" of the Service that a slice belongs to, or ""."""
     name = meta.labels_of(slice).get(SERVICE_LABEL, "")
@@ -186,7 +233,9 @@ def _port_numbers(slice: Object, port: tuple[str, str] | None) -> list[int]:
     ports = slice.get("ports") or ()
     if port is None:
         return [int(p.get("port") or 0) for p in ports][:1]
-    return [int(p["port"]) for p in ports if ((p.get("name") or ""), p.get("protocol") or "TCP") == port]
+    return [
+        int(p["port"]) for p in ports if p.get("port") and ((p.get("name") or ""), p.get("protocol") or "TCP") == port
+    ]
 
 
 def _states(entry: Object, port: int) -> list[_State]:
@@ -196,7 +245,8 @@ def _states(entry: Object, port: int) -> list[_State]:
     terminating = bool(conditions.get("terminating"))
     node = entry.get("nodeName") or ""
     return [
-        _State(Endpoint(address, port, node), ready, serving, terminating) for address in entry.get("addresses") or ()
+        _State(Endpoint(address, port, node), ready, serving, terminating, entry.get("hints") or {})
+        for address in entry.get("addresses") or ()
     ]
 
 

@@ -1,63 +1,96 @@
-"""Connections to the ports of containers: HTTP and TCP probes, and `SocketPipe` for port-forward.
+"""Connections to the ports of containers: HTTP, TCP and gRPC probes, and `SocketPipe` for port-forward.
 
-Kubernetes: a status from 200 to 399 is success; the certificates of https are not verified.
+Kubernetes: a status from 200 to 399 is success; redirects to the same host are followed, and others are a success; the
+certificates of https are not verified.
 """
 
 from __future__ import annotations
 
 import asyncio
+import socket
 import ssl
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import closing
+from pathlib import Path
 from typing import Any
+from urllib.parse import urljoin, urlsplit
 
+from cluster.world.proc.network.client import connect
 from nodes.kubelet.runtime import ProbeResult, RuntimeFailure
 from nodes.network.ports import local_port
 
+Dial = Callable[[int], Awaitable[socket.socket]]
+REDIRECTS = (301, 302, 303, 307, 308)
+MAX_REDIRECTS = 10
 
-async def probe(action: Mapping[str, Any], timeout: float) -> ProbeResult:
-    """`action` is {"httpGet": ...} or {"tcpSocket": ...} with host and port filled in."""
+
+async def probe(
+    action: Mapping[str, Any], timeout: float, node_ip: str = "", data_path: Path | None = None
+) -> ProbeResult:
+    """`action` is {"httpGet" | "tcpSocket" | "grpc": ...} with host and port filled in."""
     ((kind, detail),) = action.items()
     host, port = str(detail["host"]), int(detail["port"])
+
+    async def dial(port: int) -> socket.socket:
+        return await connect(host, port, node_ip, data_path)
+
     try:
         async with asyncio.timeout(timeout):
-            if kind == "tcpSocket":
-                return await _tcp(host, port)
-            return await _http(host, port, detail)
+            if kind == "httpGet":
+                return await _http(dial, host, port, detail)
+            reader, writer = await asyncio.open_connection(sock=await dial(port))
+            with closing(writer):
+                if kind == "tcpSocket":
+                    return ProbeResult(True)
+                from nodes.runtime.grpc_probe import check_health  # a slow import that few pods need
+
+                return await check_health(reader, writer, f"{host}:{port}", str(detail.get("service") or ""))
     except TimeoutError:
         return ProbeResult(False, f"{host}:{port}: context deadline exceeded (no answer within {timeout:g} s)")
-    except (OSError, ValueError, EOFError) as error:
+    except (OSError, ValueError, EOFError, RuntimeError) as error:  # uvloop: a write after a reset is a RuntimeError
         return ProbeResult(False, f"{host}:{port}: {error}")
 
 
-async def _tcp(host: str, port: int) -> ProbeResult:
-    _, writer = await asyncio.open_connection(host, local_port(port))
-    writer.close()
-    return ProbeResult(True)
+async def _http(dial: Dial, host: str, port: int, detail: Mapping[str, Any]) -> ProbeResult:
+    scheme = str(detail.get("scheme") or "HTTP").lower()
+    path = "/" + str(detail.get("path") or "").removeprefix("/")
+    for _ in range(MAX_REDIRECTS):
+        headers = {"Host": f"{host}:{port}", "User-Agent": "kube-probe/capstan", "Accept": "*/*", "Connection": "close"}
+        headers.update({h["name"]: h.get("value", "") for h in detail.get("httpHeaders") or ()})
+        lines = [f"GET {path} HTTP/1.1", *(f"{name}: {value}" for name, value in headers.items())]
+        if any("\r" in line or "\n" in line for line in lines):
+            return ProbeResult(False, "a header or the path contains a line break")
+        code, location = await _exchange(await dial(port), host if scheme == "https" else None, lines)
+        if not code:
+            return ProbeResult(False, "malformed HTTP response")
+        if not 200 <= code < 400:
+            return ProbeResult(False, f"HTTP probe failed with statuscode: {code}")
+        if not location or (url := urlsplit(urljoin(f"{scheme}://{host}:{port}{path}", location))).hostname != host:
+            return ProbeResult(True)
+        scheme, port = url.scheme, url.port or (443 if url.scheme == "https" else 80)
+        path = (url.path or "/") + (f"?{url.query}" if url.query else "")
+    return ProbeResult(False, f"stopped after {MAX_REDIRECTS} redirects")
 
 
-async def _http(host: str, port: int, detail: Mapping[str, Any]) -> ProbeResult:
+async def _exchange(sock: socket.socket, tls_name: str | None, lines: list[str]) -> tuple[int, str]:
+    """The status (0 if the answer is not HTTP), and where a redirect leads."""
     context = None
-    if str(detail.get("scheme") or "HTTP").upper() == "HTTPS":
+    if tls_name:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
-    reader, writer = await asyncio.open_connection(host, local_port(port), ssl=context, limit=64 * 1024)
-    try:
-        headers = {"Host": f"{host}:{port}", "User-Agent": "kube-probe/capstan", "Accept": "*/*", "Connection": "close"}
-        headers.update({h["name"]: h.get("value", "") for h in detail.get("httpHeaders") or ()})
-        path = str(detail.get("path") or "/")
-        lines = [f"GET {path if path.startswith('/') else '/' + path} HTTP/1.1"]
-        lines += [f"{name}: {value}" for name, value in headers.items()]
-        if any("\r" in line or "\n" in line for line in lines):
-            return ProbeResult(False, "a header or the path contains a line break")
+    reader, writer = await asyncio.open_connection(sock=sock, ssl=context, server_hostname=tls_name, limit=CHUNK)
+    with closing(writer):
         writer.write(("\r\n".join(lines) + "\r\n\r\n").encode())
         status = (await reader.readline()).decode("latin-1").split()
         if len(status) < 2 or not status[0].startswith("HTTP/") or not status[1].isdigit():
-            return ProbeResult(False, "malformed HTTP response")
+            return 0, ""
         code = int(status[1])
-        return ProbeResult(200 <= code < 400, "" if 200 <= code < 400 else f"HTTP probe failed with statuscode: {code}")
-    finally:
-        writer.close()
+        while code in REDIRECTS and (line := (await reader.readline()).decode("latin-1").strip()):
+            name, _, value = line.partition(":")
+            if name.lower() == "location":
+                return code, value.strip()
+        return code, ""
 
 
 CHUNK = 64 * 1024

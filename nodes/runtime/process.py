@@ -20,6 +20,8 @@ from pathlib import Path
 from typing import Any, Literal
 
 from cluster.images.catalogue import CATALOGUE, PATH
+from cluster.world.proc.layout import NETWORK_SOCKET
+from cluster.world.proc.network.interceptor import join_network
 from cluster.world.proc.supervisor.strays import MARK
 from nodes.kubelet.runtime import (
     EXEC_LIMIT,
@@ -57,7 +59,11 @@ GONE_WITHIN = 5.0
 class ProcessRuntime:
     """See `nodes.kubelet.runtime.Runtime`."""
 
-    def __init__(self, machine: str, socket: str, root: str, source: ImageSource | None = None) -> None:
+    def __init__(
+        self, machine: str, socket: str, root: str, source: ImageSource | None = None, node_ip: str = ""
+    ) -> None:
+        self._socket = socket
+        self._node_ip = node_ip
         self._machine = machine
         self._client = RuntimeClient(socket, machine, self._event)
         self._files = ContainerFiles(root)
@@ -205,6 +211,7 @@ class ProcessRuntime:
                 env=env,
                 cwd=home,
                 start_new_session=True,
+                preexec_fn=lambda: join_network(env),
             )
         except (OSError, ValueError) as error:
             return ExecResult(b"", f"exec: {argv[0]!r}: {_reason(error)}\n".encode(), 127)
@@ -223,7 +230,7 @@ class ProcessRuntime:
 
     async def probe(self, key: ContainerKey, action: Mapping[str, Any], timeout: float) -> ProbeResult:
         if "exec" not in action:
-            return await probe(action, timeout)
+            return await probe(action, timeout, self._node_ip, Path(self._socket).with_name(NETWORK_SOCKET))
         try:
             done = await self.execute(key, tuple(action["exec"].get("command") or ()), timeout)
         except RuntimeFailure as failure:
@@ -289,6 +296,9 @@ class ProcessRuntime:
             "POD_IP": spec.ip,
             "POD_NAME": spec.pod_name,
             "POD_NAMESPACE": spec.namespace,
+            "CAPSTAN_NETWORK": self._socket,
+            "CAPSTAN_MACHINE": self._machine,
+            "CAPSTAN_POD": f"{spec.namespace}/{spec.pod_name}",
         }
         return {**own, **spec.env, "CAPSTAN_POD_IP": spec.ip, MARK: str(self._files.of(spec.key))}
 

@@ -14,6 +14,7 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from cluster.world.proc.network.interceptor import join_network
 from nodes.kubelet.runtime import STDERR, STDOUT
 
 CHUNK = 64 * 1024
@@ -54,6 +55,7 @@ class ProcessSession:
             env=dict(env),
             cwd=folder,
             start_new_session=True,
+            preexec_fn=lambda: join_network(env),
         )
         return cls(process)
 
@@ -68,6 +70,7 @@ class ProcessSession:
                 stderr=theirs,
                 env={"TERM": "xterm", **env},
                 cwd=folder,
+                preexec_fn=lambda: join_network(env),
             )
         except BaseException:
             os.close(ours)

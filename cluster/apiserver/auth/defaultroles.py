@@ -195,6 +195,9 @@ CLUSTER_ROLES: Mapping[str, tuple[Object, ...]] = {
         rule(R, "-", "nodes"),
         rule("create patch update", "- events.k8s.io", "events"),
         rule("list watch", DISCOVERY, "endpointslices"),
+        # Here the proxy is the network plugin too.
+        rule("list watch", "networking.k8s.io", "networkpolicies"),
+        rule("list watch", "-", "namespaces pods"),
     ),
     "system:certificates.k8s.io:certificatesigningrequests:nodeclient": (
         rule("create", CERTIFICATES, "certificatesigningrequests/nodeclient"),

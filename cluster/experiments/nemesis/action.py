@@ -70,7 +70,8 @@ class ActionContext:
     async def optional_targets(self, name: str) -> tuple[str, ...]:
         """The hosts or machines of an argument; empty if the scenario does not give it."""
         given = _as_tuple(self.arg(name))
-        return self.mark_resolved(await self.resolver.resolve(given, self.rng) if given else ())
+        want: TargetKind = "ends" if ACTIONS[self.step.action].group == "network" else "any"
+        return self.mark_resolved(await self.resolver.resolve(given, self.rng, want) if given else ())
 
     async def machines(self) -> tuple[str, ...]:
         """All machines of the cluster."""

@@ -11,7 +11,19 @@ from typing import Any
 from cluster.experiments.nemesis import partitions
 from cluster.experiments.nemesis.action import ActionContext, ActionFunction, ActionResult, join_names
 from cluster.units import format_duration, format_share, format_size
-from cluster.world.faults import Bandwidth, Corrupt, Delay, DropNth, Duplicate, Loss, Partition, Reorder, Rule
+from cluster.world.faults import (
+    Bandwidth,
+    Corrupt,
+    Delay,
+    DropNth,
+    Duplicate,
+    HalfOpen,
+    Loss,
+    Partition,
+    Reorder,
+    Reset,
+    Rule,
+)
 
 Shape = Callable[[Sequence[str], Random], partitions.PartitionPlan]
 
@@ -66,15 +78,15 @@ async def _shaped(act: ActionContext, shape: str) -> partitions.PartitionPlan:
 
 
 async def isolate(act: ActionContext) -> ActionResult:
-    targets = await act.targets("any")
+    targets = await act.targets("ends")
     others = tuple(m for m in await act.machines() if m not in targets)
     kinds, direction = tuple(act.arg("kinds")), act.arg("direction")
     if not others:
         raise act.usage_error("the targets are all machines of the cluster", "fewer targets")
     if direction == "in":
-        rule = Partition(src=others, dst=targets, both=False, kinds=kinds)
+        rule = Partition(src=others, dst=targets, both=False, kinds=kinds, outside=("src",))
     else:
-        rule = Partition(src=targets, dst=others, both=direction == "both", kinds=kinds)
+        rule = Partition(src=targets, dst=others, both=direction == "both", kinds=kinds, outside=("dst",))
     rules = await act.install_rules([rule])
     words = _of(kinds) + {"both": "", "in": " (receives nothing)", "out": " (sends nothing)"}[direction]
     groups = (targets, others)
@@ -99,6 +111,7 @@ def _link_action(
         fields = {
             "src": src or any_machine,
             "dst": dst or any_machine,
+            "outside": tuple(side for side, named in (("src", src), ("dst", dst)) if not named),
             "both": act.arg("both"),
             "kinds": tuple(act.arg("kinds")),
         }
@@ -173,3 +186,5 @@ drop_nth = _link_action(
     lambda act: str(act.arg("n")) + (f" and each {act.arg('thenEvery')}" if act.arg("thenEvery") else ""),
     lambda act, link: DropNth(**link, n=act.arg("n"), then_every=act.arg("thenEvery")),
 )
+reset = _link_action("reset", _share, lambda act, link: Reset(**link, probability=act.arg("probability")))
+half_open = _link_action("half-open", _share, lambda act, link: HalfOpen(**link, probability=act.arg("probability")))

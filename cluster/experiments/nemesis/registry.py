@@ -17,6 +17,8 @@ ACTION_FUNCTIONS: Mapping[str, ActionFunction] = {
     "corrupt": network.corrupt,
     "bandwidth": network.bandwidth,
     "dropNth": network.drop_nth,
+    "reset": network.reset,
+    "halfOpen": network.half_open,
     "kill": process.kill,
     "pause": process.pause,
     "resume": process.resume,

@@ -80,12 +80,12 @@ def go_duration(text: str) -> float | None:
 def network_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     given = FieldReader(spec, mesh.reading)
     action = given.text("action")
-    source = parse_target(spec, mesh.namespace, mesh.reading)
+    source = parse_target(spec, mesh.namespace, mesh.reading, network=True)
     lasting = mesh.duration(given.optional("duration"))
     direction = given.text("direction", "to")
     other = given.optional("target")
     given.read_names |= {"selector", "mode", "value"}
-    target = parse_target(other, mesh.namespace, mesh.reading) if other is not None else None
+    target = parse_target(other, mesh.namespace, mesh.reading, network=True) if other is not None else None
     if other is not None:
         FieldReader(other, mesh.reading, {"selector", "mode", "value"}).reject_unread()
     details = {name: part for name in NETEM if (part := given.optional(name)) is not None}

@@ -4,6 +4,7 @@ Chaos Mesh strikes pods; our faults strike processes, machines and the links bet
 - pods of the control plane, by the labels that kubeadm gives them (component: etcd, k8s-app: kube-proxy, ...), are our
   hosts: kind:store, kind:apiserver, kind:controller-manager, kind:scheduler, kind:proxy; with `nodes` those on them;
 - any other pods are the machines that they run on when the fault strikes: nodes-of:app=nginx, node-of:default/web-0;
+  for NetworkChaos they are the pods themselves: pods:app=nginx;
 - `nodes` and `nodeSelectors` alone are these machines.
 Must not drop a field: what cannot be said is a problem with its place.
 """
@@ -79,7 +80,9 @@ class SelectedTargets:
     pods: tuple[tuple[str, str, str], ...] = ()
 
 
-def parse_target(part: YamlPart, namespace: str, reading: ParseContext) -> tuple[Target, SelectedTargets] | None:
+def parse_target(
+    part: YamlPart, namespace: str, reading: ParseContext, *, network: bool = False
+) -> tuple[Target, SelectedTargets] | None:
     """The target of a mapping with `selector`, `mode` and `value` (a spec, or its `target`); these are taken."""
     fields = part.fields()
     if "selector" not in fields:
@@ -90,6 +93,8 @@ def parse_target(part: YamlPart, namespace: str, reading: ParseContext) -> tuple
     if chosen is None or amount is None:
         return None
     words = ", ".join(chosen.words)
+    if network:
+        words = words.replace("nodes-of:", "pods:").replace("node-of:", "pod:")
     try:
         found = target.parse(words if amount == "all" else f"{amount} of {words}")
     except UsageError as error:

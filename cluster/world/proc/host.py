@@ -42,6 +42,11 @@ class ProcLinks:
     def __init__(self, network: NetworkState) -> None:
         self._network = network
 
+    @property
+    def network(self) -> NetworkState:
+        """For the data path, which applies every rule itself."""
+        return self._network
+
     def connected(self, machine: str) -> bool:
         return self._network.connected(machine)
 

@@ -3,7 +3,7 @@
 Below the folder DIR:
 
     VERSION   lock   log/NAME.log   data/NAME/...   boots/NAME   journal/NAME.BOOT   pki/bus/NAME.key
-    run/{control,containers}.sock
+    run/{control,containers,network}.sock
     run/rules.page   run/socket-folder (only if the path of DIR is too long for unix sockets: where they are instead)
 """
 
@@ -24,7 +24,8 @@ VERSION = "capstan 1"
 MAX_SOCKET_PATH = 100
 """Bytes; Linux allows 107, macOS 103."""
 FOLDERS = ("log", "data", "boots", "journal", "run")
-SOCKETS = ("control.sock", "containers.sock")
+CONTROL_SOCKET, NETWORK_SOCKET = "control.sock", "network.sock"
+SOCKETS = (CONTROL_SOCKET, "containers.sock", NETWORK_SOCKET)
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +78,11 @@ class Layout:
 
     @property
     def control(self) -> Path:
-        return self.sockets / "control.sock"
+        return self.sockets / CONTROL_SOCKET
+
+    @property
+    def network(self) -> Path:
+        return self.sockets / NETWORK_SOCKET
 
     @property
     def containers(self) -> Path:

@@ -11,6 +11,7 @@ from cluster.experiments.register import Plan, RegisterRun
 from cluster.experiments.runner import simulate
 from cluster.report.summary import summary
 from cluster.report.verdict import from_data, to_data
+from cluster.scenario.actions import ACTIONS
 from cluster.scenario.reader import read
 from cluster.world.sim import SimWorld
 
@@ -80,7 +81,7 @@ def said():
     return {action: by_place[f"s.yaml:{line}"] for line, action in enumerate(MISSES, 14)}
 
 
-@pytest.mark.parametrize("action", [action for action in ACTION_FUNCTIONS if action not in CANNOT_MISS])
+@pytest.mark.parametrize("action", [a for a in ACTION_FUNCTIONS if a not in CANNOT_MISS and "sim" in ACTIONS[a].worlds])
 def test_an_action_that_changed_nothing_says_so(said, action):
     hit, text = said[action]
     assert not hit

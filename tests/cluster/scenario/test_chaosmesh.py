@@ -94,15 +94,15 @@ NETWORK: list[tuple[dict[str, Any], list[Any]]] = [
     ({"action": "partition", "direction": "both", "duration": "1m"}, [{"isolate": "one of kind:store", "for": "60s"}]),
     (
         {"action": "partition", "direction": "both", "target": PODS},
-        [{"partition": ["one of kind:store", "nodes-of:default/app=web"]}],
+        [{"partition": ["one of kind:store", "pods:default/app=web"]}],
     ),
     (
         {"action": "partition", "target": PODS},
-        [{"partition": {"between": ["one of kind:store", "nodes-of:default/app=web"], "oneWay": True}}],
+        [{"partition": {"between": ["one of kind:store", "pods:default/app=web"], "oneWay": True}}],
     ),
     (
         {"action": "partition", "direction": "from", "target": PODS},
-        [{"partition": {"between": ["nodes-of:default/app=web", "one of kind:store"], "oneWay": True}}],
+        [{"partition": {"between": ["pods:default/app=web", "one of kind:store"], "oneWay": True}}],
     ),
     (
         {"action": "delay", "delay": {"latency": "10ms", "jitter": "2ms", "correlation": "25"}},
@@ -120,7 +120,7 @@ NETWORK: list[tuple[dict[str, Any], list[Any]]] = [
     ),
     (
         {"action": "loss", "direction": "from", "target": PODS, "loss": {"loss": "30", "correlation": "0"}},
-        [{"loss": {"from": "nodes-of:default/app=web", "to": "one of kind:store", "probability": "30%"}}],
+        [{"loss": {"from": "pods:default/app=web", "to": "one of kind:store", "probability": "30%"}}],
     ),
     (
         {"action": "duplicate", "direction": "both", "duplicate": {"duplicate": "5"}},

@@ -36,6 +36,7 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from typing import Any, NoReturn
 
+from cluster.world.proc.network.interceptor import join_network
 from cluster.world.proc.supervisor.container_logs import ContainerLog
 from cluster.world.proc.supervisor.control_protocol import Message, SelectorConnection
 from cluster.world.proc.supervisor.log_timestamps import LogTimestamps
@@ -205,6 +206,7 @@ class Containers:
             os.dup2(log.output, 1)
             os.dup2(log.output, 2)
             os.close(log.output)
+            join_network(start.env)
             os.chdir(start.cwd)
             function = _import(start.builtin) if start.builtin else None
             for number, limits in start.rlimits.items():

@@ -2,7 +2,7 @@
 
 Operations, each {op, req, ...} -> ok:
 
-    configure {name, target, config} -> {}, for its next boot
+    configure {name, target, config} -> {}, for its next boot        daemon {name, target, config} -> {}
     start {name, machine, target, config} -> {pid, boot}     crash | restart | remove | pause | resume {name} -> {}
     (restart {wipe}: with an empty disk)                     ended {name} -> {}, once it does not run
     poweroff | poweron {machine} -> {}                       skew {machine, offset, rate} -> {}
@@ -79,6 +79,7 @@ class ControlServer:
         s = supervisor
         self.verbs: dict[str, Handler] = {
             "start": self._start,
+            "daemon": lambda c, m: s.daemon(m["name"], m["target"], m["config"]),
             "configure": self._configure,
             "crash": lambda c, m: s.crash(m["name"]),
             "restart": lambda c, m: s.restart(m["name"], wipe=bool(m.get("wipe"))),
@@ -182,7 +183,7 @@ class ControlServer:
     async def end(self) -> None:
         """End every process of the cluster."""
         s = self.supervisor
-        for record in s.registry.sorted():
+        for record in s.registry.records.values():
             record.killed = True
         await s.fork.call("shutdown")
         s.event_log.close()

@@ -26,6 +26,7 @@ from dataclasses import dataclass
 from typing import Any, NoReturn
 
 from cluster.world.proc.layout import Layout
+from cluster.world.proc.network.interceptor import Interceptor, Origin
 from cluster.world.proc.supervisor.containers import Containers, kill_group
 from cluster.world.proc.supervisor.control_protocol import Message, SelectorConnection, error_body
 from cluster.world.proc.supervisor.log_timestamps import LogTimestamps
@@ -58,6 +59,7 @@ class ForkServer:
         self._wake, self._woken = socket.socketpair()
         self._listener = listener
         self._timestamps = LogTimestamps(self._selector)
+        self._interceptor = Interceptor(self._selector, context.layout.network)
         self._containers = Containers(self._in_child, self._report, self._timestamps)
         self._supervisor = SelectorConnection(self._selector, context.link, self._handle, self._on_supervisor_end)
 
@@ -92,7 +94,16 @@ class ForkServer:
             sock, _ = self._listener.accept()
         except BlockingIOError:
             return
-        self._peers.append(SelectorConnection(self._selector, sock, self._containers.handle, self._on_client_end))
+        self._peers.append(SelectorConnection(self._selector, sock, self._on_client_message, self._on_client_end))
+
+    def _on_client_message(self, peer: SelectorConnection, message: Message) -> None:
+        match message:
+            case {"op": "intercept", "origin": [str(), str(), str(), str(), str()] as origin}:
+                self._interceptor.add(Origin(*origin), peer.fds.popleft() if peer.fds else None)
+            case {"op": "announce-pods"}:
+                self._interceptor.announce_pods()
+            case _:
+                self._containers.handle(peer, message)
 
     def _on_client_end(self, peer: SelectorConnection) -> None:
         self._peers.remove(peer)
@@ -154,6 +165,7 @@ class ForkServer:
             sock.close()
         self._timestamps.close()
         self._containers.close()
+        self._interceptor.close()
         os.close(self._context.lock)
 
     def _signal(self, message: Message) -> bool:
@@ -163,6 +175,7 @@ class ForkServer:
         return True
 
     def _poweroff(self, message: Message) -> int:
+        self._interceptor.poweroff(message["machine"])
         return self._containers.kill(message["machine"], forget=message["forget"])
 
     def _shutdown(self, message: Message) -> bool:

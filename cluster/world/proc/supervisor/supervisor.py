@@ -76,6 +76,13 @@ class Supervisor:
             raise UsageError(record.failure, place=name, remedy=f"see {self.layout.log(name)}", status=1)
         return record
 
+    async def daemon(self, name: str, target: str, config: Mapping[str, Any]) -> None:
+        """Boot a process that is part of the world, unless it runs. Like a client it is no target of faults."""
+        record = self.registry.records.get(name) or self.registry.add(name, name, client=True)
+        if not record.lives:
+            record.target, record.config = target, config
+            await self.boot(record)
+
     async def boot(self, record: HostRecord) -> None:
         """The next incarnation of a host that does not run."""
         loop = asyncio.get_running_loop()

@@ -1,0 +1,45 @@
+"""Connections over the data path for the cluster's own processes, which are not intercepted: probes and workloads."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import socket
+from pathlib import Path
+
+from cluster.errors import UsageError
+from cluster.world.proc.network.ports import bind_source, local_port
+from cluster.world.proc.supervisor.control_protocol import ControlClient, Message
+
+
+async def ask(path: Path, op: str, request: Message | None = None) -> Message:
+    """One request to the data path at `path`; {} if none runs."""
+    try:
+        client = await ControlClient.open(path)
+        try:
+            return dict(await client.call(op, **request or {}))
+        finally:
+            client.close()
+    except UsageError:
+        return {}
+
+
+async def connect(ip: str, port: int, source: str = "", path: Path | None = None) -> socket.socket:
+    """A TCP connection from the address `source`. Without `path` only a Service's address leads over the data path."""
+    answer: Message = {}
+    local = ip.startswith("127.")
+    if path is not None and source and local:
+        answer = await ask(path, "open", {"protocol": "TCP", "from": source, "to": [ip, port]})
+    if "errno" in answer:
+        raise OSError(answer["errno"], os.strerror(answer["errno"]))
+    sock = socket.socket(socket.AF_INET6 if ":" in ip else socket.AF_INET)
+    try:
+        sock.setblocking(False)
+        if source and local:
+            bind_source(sock, source)
+        await asyncio.get_running_loop().sock_connect(sock, (ip, answer.get("port") or local_port(port)))
+        await asyncio.sleep(answer.get("handshake", 0))
+    except BaseException:
+        sock.close()
+        raise
+    return sock

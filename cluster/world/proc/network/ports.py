@@ -1,0 +1,34 @@
+"""The ports that this machine lets the cluster bind."""
+
+from __future__ import annotations
+
+import os
+import socket
+from functools import cache
+from pathlib import Path
+
+from cluster.addresses import real_port
+
+_LIMIT = Path("/proc/sys/net/ipv4/ip_unprivileged_port_start")
+USUAL_LIMIT = 1024
+_IP_BIND_ADDRESS_NO_PORT = 24
+
+
+@cache
+def unprivileged_start() -> int:
+    """The first port that any user may bind."""
+    try:
+        return int(_LIMIT.read_text())
+    except (OSError, ValueError):
+        return USUAL_LIMIT
+
+
+def local_port(port: int) -> int:
+    """The port to bind or dial on this machine for a pod's `port` (see `addresses.real_port`)."""
+    return real_port(port, unprivileged_start(), os.geteuid())
+
+
+def bind_source(sock: socket.socket, ip: str) -> None:
+    """Give a client its address. The port is chosen at connect, which can reuse those of closed connections."""
+    sock.setsockopt(socket.IPPROTO_IP, _IP_BIND_ADDRESS_NO_PORT, 1)
+    sock.bind((ip, 0))

@@ -1,0 +1,193 @@
+"""The process of the data path, and its requests on run/network.sock (frames of `control_protocol.py`).
+
+    program {node, mode, revision, whole, set, removed, objects}    from a proxy (nodes/proxy/programmer.py)
+    pods {pods: [origin]}   poweroff {machine}   unreached {why}    from the interceptor
+    open {protocol, from: ip, to: [ip, port], port?} -> {port, handshake} to connect to at that ip, or {errno}
+    trace {protocol, from, to} -> see trace.py                      status {} -> {connections, unreached, ...}
+
+The first proxy has the supervisor start it. It is no target of faults.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import errno
+import os
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+
+from cluster.addresses import BALANCER, PORT_SHIFT
+from cluster.api.network_policy import PolicySet
+from cluster.world.faults import OUTSIDE
+from cluster.world.host import Host
+from cluster.world.proc.host import ProcLinks
+from cluster.world.proc.network import seccomp
+from cluster.world.proc.supervisor.control_protocol import FrameProtocol, Message, encode_frame, error_body
+from nodes.datapath.datagrams import Datagrams
+from nodes.datapath.relay import Readers
+from nodes.datapath.routing import End, Router
+from nodes.datapath.shaping import TrafficFaults
+from nodes.datapath.streams import Streams
+from nodes.datapath.trace import trace
+from nodes.network.ports import local_port
+from nodes.proxy.table import ForwardingRule, ServiceAddress
+
+TIDY_SECONDS = 2.0
+MAX_REASONS = 10
+
+
+@dataclass(frozen=True, slots=True)
+class Config:
+    socket: str
+    container_socket: str
+
+
+async def run(host: Host, config: Config) -> None:
+    """Runs for ever."""
+    path = DataPath(host)
+    os.umask(0o177)
+    await asyncio.get_running_loop().create_unix_server(path.serve, config.socket, backlog=1024)
+    _, fork_server = await asyncio.open_unix_connection(config.container_socket)
+    fork_server.write(encode_frame({"op": "announce-pods"}))
+    fork_server.close()
+    while True:
+        await asyncio.sleep(TIDY_SECONDS)
+        path.tidy()
+
+
+class DataPath:
+    def __init__(self, host: Host) -> None:
+        assert isinstance(host.links, ProcLinks)
+        self._host = host
+        self._network = host.links.network
+        self._router = Router(host.rng, enforces=not seccomp.unavailable())
+        self._faults = TrafficFaults(self._network.rules, host.rng)
+        readers = Readers()
+        self._streams = Streams(readers, self._router, self._faults)
+        self._datagrams = Datagrams(readers, self._router, self._faults)
+        self._unreached = {seccomp.unavailable()} - {""}
+        self._unpublished: dict[ServiceAddress, str] = {}
+        self._verbs: dict[str, Callable[[Message], Message | None]] = {
+            "program": self._program,
+            "pods": self._pods,
+            "poweroff": self._poweroff,
+            "unreached": lambda message: self._note_unreached(message["why"]),
+            "open": self._open,
+            "trace": self._trace,
+            "status": self._status,
+        }
+        self._network.on_rules(self._rules_changed)
+        self._network.on_peers(self._peer_changed)
+        for name in self._network.peers:
+            self._peer_changed(name)
+
+    def serve(self) -> FrameProtocol:
+        def answer(message: Message) -> None:
+            try:
+                result = {"ok": self._verbs[message["op"]](message)}
+            except (KeyError, TypeError, ValueError) as error:
+                result = {"error": error_body(error)}
+            protocol.send({"req": message.get("req", 0), **result})
+
+        protocol = FrameProtocol(answer, lambda: None)
+        return protocol
+
+    def tidy(self) -> None:
+        self._streams.expire()
+        self._datagrams.expire()
+        self._publish(list(self._unpublished))
+
+    def _rules_changed(self) -> None:
+        self._faults.rules_changed()
+        self._streams.rules_changed()
+        self._datagrams.rules_changed()
+
+    def _peer_changed(self, name: str) -> None:
+        peer = self._network.peers.get(name)
+        if peer is not None and peer.machine.startswith(("master-", "worker-", BALANCER)):
+            self._router.machines[peer.ip] = End(peer.ip, peer.machine)
+        if name.startswith("apiserver-"):
+            self._faults.masters = [p.machine for n, p in self._network.peers.items() if n.startswith("apiserver-")]
+
+    def _program(self, message: Message) -> None:
+        node = self._router.node(message["node"], message["mode"])
+        node.revision = message["revision"]
+        rules = {rule.key: rule for rule in map(ForwardingRule.from_data, message["set"])}
+        removed = [ServiceAddress(*key) for key in message["removed"]]
+        if message["whole"]:
+            removed, node.policies = [key for key in node.rules if key not in rules], PolicySet()
+        for key in removed:
+            node.rules.pop(key, None)
+            node.balancer.forget(key)
+        node.rules.update(rules)
+        for kind, name, value in message["objects"]:
+            node.policies.set(kind, name, value)
+        self._publish([*removed, *rules])
+        self._streams.routes_changed()
+
+    def _poweroff(self, message: Message) -> None:
+        node = self._router.nodes.pop(message["machine"], None)
+        if node is not None:
+            self._publish(node.rules)
+
+    def _publish(self, addresses: Iterable[ServiceAddress]) -> None:
+        """A Service without endpoints has no listener, so that the kernel refuses its clients."""
+        for address in addresses:
+            if address.protocol not in ("TCP", "UDP") or not address.ip.startswith("127."):
+                continue
+            listeners = (self._streams if address.protocol == "TCP" else self._datagrams).listeners
+            rules = (node.rules[address] for node in self._router.nodes.values() if address in node.rules)
+            failed_before = self._unpublished.pop(address, "")
+            try:
+                if any(rule.endpoints or rule.all_endpoints for rule in rules):
+                    listeners.publish(address)
+                else:
+                    listeners.withdraw(address)
+            except OSError as error:
+                self._unpublished[address] = str(error)
+                if not failed_before:
+                    self._host.note("listen-failed", {"ip": address.ip, "port": address.port, "error": str(error)})
+
+    def _pods(self, message: Message) -> None:
+        for pod in message["pods"]:
+            self._router.pods[pod["ip"]] = End(pod["ip"], pod["machine"], pod["pod"])
+            self._note_unreached(pod["unreached"])
+
+    def _note_unreached(self, why: str) -> None:
+        if why and len(self._unreached) < MAX_REASONS:
+            self._unreached.add(why)
+
+    def _ends(self, message: Message) -> tuple[End, ServiceAddress]:
+        ip, port = message["to"]
+        to = ServiceAddress(ip, port, message["protocol"])
+        if port > PORT_SHIFT and local_port(port - PORT_SHIFT) == port and not self._router.is_service(to):
+            to = ServiceAddress(ip, port - PORT_SHIFT, to.protocol)  # the client knows which port stands for it
+        return self._router.end(message["from"]), to
+
+    def _open(self, message: Message) -> Message:
+        source, to = self._ends(message)
+        foreign = self._router.end(to.ip).machine == OUTSIDE
+        reply = to.protocol == "UDP" and (to.ip, to.port) in self._datagrams.reply_addresses
+        if reply or ((foreign or to.ip == source.ip) and not self._router.is_service(to)):
+            return {"port": local_port(to.port)}
+        try:
+            if to.protocol == "TCP":
+                listener, handshake = self._streams.open(source, to)
+            else:
+                listener, handshake = self._datagrams.listeners.to(to), 0.0
+        except OSError as error:
+            return {"errno": error.errno or errno.ECONNREFUSED}
+        if "port" in message:
+            listener.origins[message["port"]] = source.ip
+        return {"port": listener.port, "handshake": handshake}
+
+    def _trace(self, message: Message) -> Message:
+        return trace(self._router, self._faults, *self._ends(message), asyncio.get_running_loop().time())
+
+    def _status(self, message: Message) -> Message:
+        return {
+            "pid": os.getpid(),
+            "connections": len(self._streams.relays),
+            "unreached": sorted(self._unreached),
+            "nodes": sorted(self._router.nodes),
+        }

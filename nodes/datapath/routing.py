@@ -1,0 +1,155 @@
+"""Where a connection goes: its two ends, the Service's endpoint, the links that it crosses, and what policies say.
+
+Each node decides by what its own proxy has last programmed.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from random import Random
+
+from cluster.api.network_policy import Decision, Direction, Peer, PolicySet
+from cluster.world.faults import OUTSIDE, POD
+from nodes.proxy.balance import EndpointBalancer
+from nodes.proxy.table import Endpoint, ForwardingRule, ServiceAddress
+
+
+@dataclass(frozen=True, slots=True)
+class End:
+    """A pod ("namespace/name"), a machine itself, or with the machine OUTSIDE any other program."""
+
+    ip: str
+    machine: str
+    pod: str = ""
+
+    @property
+    def name(self) -> str:
+        """What fault rules and their counts call it."""
+        return POD + self.pod if self.pod else self.machine
+
+
+@dataclass(slots=True)
+class NodeState:
+    """`revision`: of the latest change that its proxy has seen."""
+
+    name: str
+    balancer: EndpointBalancer
+    rules: dict[ServiceAddress, ForwardingRule] = field(default_factory=dict)
+    policies: PolicySet = field(default_factory=PolicySet)
+    revision: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Route:
+    """`hops`: from the client to the server. `seen_as`: the client as the server sees it. `port`: the server's.
+    `node`, `rule`, `endpoint`: for a Service, which node chose what."""
+
+    hops: tuple[End, ...]
+    seen_as: End
+    port: int
+    protocol: str
+    node: NodeState | None = None
+    rule: ForwardingRule | None = None
+    endpoint: Endpoint | None = None
+
+    def count_open(self, change: int) -> None:
+        if self.node is not None and self.rule is not None and self.endpoint is not None:
+            self.node.balancer.count_open(self.rule.key, self.endpoint, change)
+
+
+@dataclass(frozen=True, slots=True)
+class NoRoute:
+    """`refused`: the client learns it at once; else its packets are dropped. `hops`: the way to the place of that."""
+
+    reason: str
+    refused: bool
+    hops: tuple[End, ...] = ()
+
+
+class Router:
+    """`enforces`: whether policies apply; they cannot where pods are not recognised as clients."""
+
+    def __init__(self, rng: Random, enforces: bool = True) -> None:
+        self.nodes: dict[str, NodeState] = {}
+        self.machines: dict[str, End] = {}
+        self.pods: dict[str, End] = {}
+        """Both by address."""
+        self._rng = rng
+        self._enforces = enforces
+        self._outside = NodeState(OUTSIDE, EndpointBalancer("random", rng))
+
+    def node(self, name: str, mode: str = "random") -> NodeState:
+        if name not in self.nodes:
+            self.nodes[name] = NodeState(name, EndpointBalancer(mode, self._rng))
+        return self.nodes[name]
+
+    def end(self, ip: str, machine: str = "") -> End:
+        return self.machines.get(ip) or self.pods.get(ip) or End(ip, machine or OUTSIDE)
+
+    def is_service(self, address: ServiceAddress) -> bool:
+        return any(address in node.rules for node in self.nodes.values())
+
+    def route(self, source: End, to: ServiceAddress, now: float, *, peek: bool = False) -> Route | NoRoute:
+        """`peek`: the choice of an endpoint has no effect on later ones."""
+        target = self.end(to.ip)
+        if target.machine == OUTSIDE:
+            return self._to_cluster_ip(source, to, now, peek)
+        entry = self.nodes.get(target.machine)
+        if entry is None or to not in entry.rules:
+            return Route((source, target), source, to.port, to.protocol)
+        rule = entry.rules[to]
+        if source.machine == target.machine:
+            return self._to_endpoint((source,), source, entry, rule.for_any_node(), now, peek)
+        return self._to_endpoint((source, target), source if rule.local else target, entry, rule, now, peek)
+
+    def is_current(self, route: Route) -> bool:
+        """Whether its endpoint is still one of its Service, and its addresses are still those of the same pods."""
+        if any(self.end(end.ip, end.machine) != end for end in route.hops):
+            return False
+        if route.node is None or route.rule is None:
+            return True
+        rule = self._rule(route.node, route.rule.key)
+        return rule is not None and (route.endpoint in rule.endpoints or route.endpoint in rule.all_endpoints)
+
+    def _rule(self, node: NodeState, to: ServiceAddress) -> ForwardingRule | None:
+        """A client without a proxy of its own gets the newest rules."""
+        if node is not self._outside:
+            return node.rules.get(to)
+        newest = max(self.nodes.values(), key=lambda n: (n.revision, to in n.rules), default=node)
+        return newest.rules[to].for_any_node() if to in newest.rules else None
+
+    def _to_cluster_ip(self, source: End, to: ServiceAddress, now: float, peek: bool) -> Route | NoRoute:
+        node = self.nodes.get(source.machine, self._outside)
+        rule = self._rule(node, to)
+        if rule is None:
+            return NoRoute(f"{node.name} has no rule for {to.ip}:{to.port}", node is self._outside)
+        return self._to_endpoint((source,), source, node, rule, now, peek)
+
+    def _to_endpoint(
+        self, hops: tuple[End, ...], seen_as: End, node: NodeState, rule: ForwardingRule, now: float, peek: bool
+    ) -> Route | NoRoute:
+        endpoint = (node.balancer.peek if peek else node.balancer.pick)(rule, hops[0].ip, now)
+        if endpoint is None and rule.all_endpoints:
+            return NoRoute(f"{rule.service} has the traffic policy Local, and no endpoint on {node.name}", False, hops)
+        if endpoint is None:
+            return NoRoute(f"{rule.service} has no ready endpoint", True, hops)
+        protocol = rule.key.protocol
+        if not endpoint.ip.startswith("127."):
+            return NoRoute(f"the endpoint {endpoint.ip} is not in 127.0.0.0/8", True, hops)
+        if self.is_service(ServiceAddress(endpoint.ip, endpoint.port, protocol)):
+            return NoRoute(f"the endpoint {endpoint.ip} is a Service itself", True, hops)
+        target = self.end(endpoint.ip, endpoint.node)
+        return Route((*hops, target), seen_as, endpoint.port, protocol, node, rule, endpoint)
+
+    def decide(self, route: Route, direction: Direction) -> Decision:
+        source, target = route.hops[0] if direction == "Egress" else route.seen_as, route.hops[-1]
+        own = source if direction == "Egress" else target
+        node = self.nodes.get(own.machine)
+        from_own_node = not route.hops[0].pod and route.hops[0].machine == target.machine
+        if not self._enforces or node is None or not own.pod or source == target or from_own_node:
+            return Decision(True)
+        peers = Peer(source.ip, source.pod), Peer(target.ip, target.pod)
+        return node.policies.decide(direction, *peers, route.port, route.protocol)
+
+    def allows(self, route: Route) -> bool:
+        return self.decide(route, "Egress").allowed and self.decide(route, "Ingress").allowed

@@ -1,0 +1,74 @@
+"""Keeps a node's rules and policies in the data path, as kube-proxy does in a kernel: they outlast the proxy."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import astuple
+from functools import partial
+from pathlib import Path
+
+from cluster.api.network_policy import PolicySet
+from cluster.backoff import Backoff
+from cluster.errors import UsageError
+from cluster.world.proc.layout import CONTROL_SOCKET, NETWORK_SOCKET
+from cluster.world.proc.supervisor.control_protocol import ControlClient, FrameProtocol
+from nodes.proxy.table import ServiceAddress, ServiceTable
+
+RETRY = Backoff(0.01, 2.0)
+
+
+class Programmer:
+    """`container_socket`: the fork server's; the cluster's other sockets are beside it."""
+
+    def __init__(
+        self, container_socket: str, machine: str, mode: str, table: ServiceTable, policies: PolicySet
+    ) -> None:
+        self._container_socket = Path(container_socket)
+        self._socket = str(self._container_socket.with_name(NETWORK_SOCKET))
+        self._header = {"op": "program", "node": machine, "mode": mode}
+        self._table = table
+        self._policies = policies
+        self._connection: FrameProtocol | None = None
+
+    async def run(self) -> None:
+        """For ever: starts the data path whenever there is none, and gives it everything."""
+        loop = asyncio.get_running_loop()
+        failures = 0
+        while True:
+            lost = asyncio.Event()
+            try:
+                connect = partial(FrameProtocol, lambda answer: None, lost.set)
+                _, self._connection = await loop.create_unix_connection(connect, self._socket)
+            except OSError:
+                failures += 1
+                await self.start_data_path()
+                await asyncio.sleep(RETRY.delay(failures))
+                continue
+            failures = 0
+            objects = [(kind, key) for kind, known in self._policies.objects.items() for key in known]
+            self.send(list(self._table.rules), objects, whole=True)
+            await lost.wait()
+
+    def send(self, keys: list[ServiceAddress], objects: Iterable[tuple[str, str]], *, whole: bool = False) -> None:
+        """The present state of these rules, and of these objects of the policies (kind, key)."""
+        if self._connection is None:
+            return
+        rules = self._table.rules
+        changes = {
+            "set": [rules[key].to_data() for key in keys if key in rules],
+            "removed": [astuple(key) for key in keys if key not in rules],
+            "objects": [(kind, key, self._policies.objects[kind].get(key)) for kind, key in objects],
+        }
+        self._connection.send({**self._header, "revision": self._table.revision, "whole": whole, **changes})
+
+    async def start_data_path(self) -> None:
+        """Unless it runs."""
+        config = {"socket": self._socket, "container_socket": str(self._container_socket)}
+        with suppress(UsageError):  # the cluster is going down
+            supervisor = await ControlClient.open(self._container_socket.with_name(CONTROL_SOCKET))
+            try:
+                await supervisor.call("daemon", name="network", target="nodes.datapath.component:run", config=config)
+            finally:
+                supervisor.close()

@@ -1,0 +1,276 @@
+"""The data path as programs in pods see it. Pods a and b are on worker-0, c on worker-1; Services select b and c.
+
+A time is only ever a lower limit, and a short timeout stands only where no answer may come."""
+
+import json
+import os
+import signal
+import socket
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from cluster.addresses import machine_ip
+from cluster.world import faults
+from cluster.world.proc.layout import Layout
+from cluster.world.proc.network import seccomp
+from cluster.world.proc.supervisor.control_protocol import call_blocking
+from nodes.network.ports import local_port
+from tests.proc.test_cli import LAUNCH, Shell
+from tests.subnets import SUBNET
+
+pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason=seccomp.unavailable())]
+
+NEVER = 0.2
+ACROSS = {"src": ("worker-0",), "dst": ("worker-1",)}
+WORKERS = [machine_ip(SUBNET, f"worker-{i}") for i in range(2)]
+NAMESERVER = f"127.{SUBNET}.240.53"
+
+
+def pod(name, node, app):
+    container = {
+        "name": "main",
+        "image": "python",
+        "command": [sys.executable, "-IS", "-c", Path(__file__).with_name("traffic_agent.py").read_text()],
+        "env": [{"name": "CAPSTAN_NAMESERVER", "value": NAMESERVER}],
+        "startupProbe": {"tcpSocket": {"port": 80}, "periodSeconds": 1, "failureThreshold": 100},
+    }
+    metadata = {"name": name, "labels": {"app": app, "name": name}}
+    spec = {"nodeName": node, "containers": [container], "terminationGracePeriodSeconds": 0}
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
+
+
+def service(name, port=80, **spec):
+    ports = [{"name": p.lower(), "port": port, "targetPort": 80, "protocol": p} for p in ("TCP", "UDP")]
+    spec = {"selector": {"app": "web"}, "ports": ports, **spec}
+    return {"apiVersion": "v1", "kind": "Service", "metadata": {"name": name}, "spec": spec}
+
+
+class Cluster(Shell):
+    def apply(self, *objects):
+        self.run("apply", "-f", "-", stdin="\n---\n".join(map(json.dumps, objects)))
+
+    def control(self, op, **fields):
+        return call_blocking(Layout.of(self.folder / ".capstan/cli").control, op, **fields)
+
+    def data_path(self, op, **fields):
+        return call_blocking(Layout.of(self.folder / ".capstan/cli").network, op, **fields)
+
+    def fault(self, rule):
+        return self.control("fault", rules=[faults.to_data(rule)])["ids"][0]
+
+    def timed(self, name, verb, *args, **options):
+        with socket.create_connection((self.ip[name], 9000), 60) as sock, sock.makefile() as answer:
+            sock.sendall(json.dumps([verb, args, options]).encode() + b"\n")
+            return json.load(answer)
+
+    def do(self, name, verb, *args, **options):
+        return self.timed(name, verb, *args, **options)[0]
+
+    def servers(self, name, service):
+        return {self.do(name, "ask", self.ip[service]).split()[0] for _ in range(30)}
+
+    def outcome(self, source, target):
+        ends = {"from": self.ip[source], "to": [self.ip[target], 80]}
+        return self.data_path("trace", protocol="TCP", **ends)["outcome"]
+
+    def learn_addresses(self):
+        items = json.loads(self.run("get", "pods,services", "-o", "json"))["items"]
+        self.specs = {i["metadata"]["name"]: i["spec"] for i in items}
+        self.ip = {i["metadata"]["name"]: i["spec"].get("clusterIP") or i["status"].get("podIP") for i in items}
+        pods = [i for i in items if i["kind"] == "Pod"]
+        return all(p["status"].get("containerStatuses", [{}])[0].get("ready") for p in pods)
+
+
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory):
+    cluster = Cluster(tmp_path_factory.mktemp("traffic"))
+    try:
+        # Slow timings: a cut must not make a node NotReady.
+        cluster.run("up", "--masters", "1", "--workers", "2", "--subnet", str(SUBNET), "--profile", "kubernetes")
+        cluster.apply(service("dns", 53, selector={"name": "c"}, clusterIP=NAMESERVER))
+        cluster.apply(
+            *(pod("a", "worker-0", "client"), pod("b", "worker-0", "web"), pod("c", "worker-1", "web")),
+            service("web"),
+            service("far", selector={"name": "c"}, type="NodePort"),
+            service("sticky", sessionAffinity="ClientIP"),
+            service("local", internalTrafficPolicy="Local", externalTrafficPolicy="Local", type="NodePort"),
+            service("empty", selector={"app": "none"}),
+        )
+        cluster.until(cluster.learn_addresses, 90)
+        cluster.until(lambda: cluster.servers("a", "web") == {"b", "c"}, 60)
+        cluster.until(lambda: {cluster.outcome(p, s) for p in "ac" for s in ("far", "sticky", "local")} == {"open"}, 60)
+        yield cluster
+    finally:
+        cluster.run("down", "--wipe")
+
+
+@pytest.fixture
+def cluster(shared):
+    yield shared
+    shared.control("heal")
+
+
+def from_outside(ip, port, timeout=20):
+    with socket.create_connection((ip, local_port(port)), timeout) as sock, sock.makefile() as answer:
+        sock.sendall(b"\n")
+        return answer.readline().strip()
+
+
+@pytest.mark.parametrize("target", ["c", "far"])
+def test_a_server_on_port_80_sees_the_clients_pod(cluster, target):
+    ip, expected = cluster.ip[target], f"c {cluster.ip['a']}"
+    assert cluster.do("a", "ask", ip) == expected
+    assert cluster.do("a", "ask", ip, timeout=None) == expected, "a blocking socket"
+    assert cluster.do("a", "ask", f"::ffff:{ip}") == expected
+    assert cluster.do("a", "ask", ip, local_port(80)) == expected
+    assert cluster.do("a", "udp", ip) == cluster.do("a", "udp", ip, connected=True) == f"{expected} x"
+
+
+def test_localhost_is_the_own_pod_and_port_53_its_name_server(cluster):
+    assert [cluster.do(name, "ask", "127.0.0.1")[0] for name in "ab"] == ["a", "b"]
+    assert cluster.do("a", "udp", "127.0.251.1", 53, connected=True) == f"c {cluster.ip['a']} x"
+
+
+def test_connect_itself_is_refused(cluster):
+    assert cluster.do("a", "connect", cluster.ip["c"], 81) == "ConnectionRefusedError"
+    assert cluster.do("a", "connect", cluster.ip["empty"]) == "ConnectionRefusedError"
+
+
+@pytest.mark.parametrize("rule", [faults.Partition(**ACROSS), faults.Loss(**ACROSS)], ids=["cut", "loss"])
+def test_a_cut_holds_open_and_new_connections_until_it_heals(cluster, rule):
+    cluster.do("a", "connect", cluster.ip["c"])
+    id = cluster.fault(rule)
+    assert cluster.do("a", "say", "held\n", timeout=NEVER) == "TimeoutError"
+    assert cluster.do("a", "connect", cluster.ip["far"], timeout=NEVER) == "TimeoutError"
+    assert cluster.do("a", "udp", cluster.ip["far"], timeout=NEVER) == "TimeoutError"
+    assert cluster.do("a", "ask", cluster.ip["b"]).startswith("b ")
+    expected = [
+        ["pod/default/a", "tcp:pod/default/c", 2, 0],
+        ["pod/default/a", "udp:pod/default/c", 1, 0],
+        ["pod/default/b", "tcp:pod/default/c", 1, 0],
+    ]
+    with ThreadPoolExecutor() as pool:
+        waiting = pool.submit(cluster.do, "b", "ask", cluster.ip["c"], timeout=None)
+        cluster.until(lambda: sorted(map(list, cluster.control("evidence")[id])) == expected)
+        cluster.control("heal")
+        assert waiting.result() == f"c {cluster.ip['b']}"
+    assert cluster.do("a", "say", "").endswith(" held")
+
+
+@pytest.mark.parametrize(
+    ("rule", "size", "at_least"),
+    [
+        (faults.Delay(**ACROSS, seconds=0.1, both=True), 1, 0.19),
+        (faults.Bandwidth(**ACROSS, bytes_per_second=200_000), 10_000, 0.2),
+        (faults.DropNth(**ACROSS, n=1), 1, 0.19),
+        (faults.Reorder(**ACROSS, both=True, window=0.02), 300_000, 0.02),
+    ],
+    ids=lambda value: getattr(value, "TYPE", ""),
+)
+def test_an_open_connection_gets_slow_and_loses_nothing(cluster, rule, size, at_least):
+    cluster.do("a", "connect", cluster.ip["far"])
+    cluster.do("a", "say")
+    cluster.fault(rule)
+    text = ",".join(map(str, range(size)))
+    answer, seconds = cluster.timed("a", "say", text + "\n")
+    assert answer.split()[2] == text
+    assert seconds >= at_least
+
+
+def test_datagrams_come_twice(cluster):
+    cluster.fault(faults.Duplicate(**ACROSS))
+    assert cluster.do("a", "udp", cluster.ip["far"], answers=2).count("x") == 2
+
+
+def test_reset_and_half_open(cluster):
+    cluster.do("a", "connect", cluster.ip["c"])
+    cluster.run("strike", "{reset: 100%, from: 'pod:a', for: 100ms}")
+    assert cluster.do("a", "say") == "ConnectionResetError"
+    cluster.do("a", "connect", cluster.ip["c"])
+    cluster.do("a", "say")
+    cluster.fault(faults.HalfOpen(**ACROSS))
+    assert cluster.do("a", "say", timeout=NEVER) == "TimeoutError"
+    assert cluster.do("a", "ask", cluster.ip["c"]).startswith("c ")
+    cluster.control("heal")
+    assert cluster.do("a", "say") == "ConnectionResetError"
+
+
+def test_a_fault_on_one_pod_in_faults_and_trace(cluster):
+    cluster.run("delay", "100ms", "--from", "pods:name=b")
+    assert cluster.timed("a", "ask", cluster.ip["b"])[1] >= 0.19, "handshake and answer, on one machine"
+    cluster.do("a", "ask", cluster.ip["c"])
+    way = json.loads(cluster.run("trace", "pod/a", "svc/local", "-o", "json"))
+    steps = [(hop["step"], hop["seconds"], len(hop["faults"])) for hop in way["hops"]]
+    assert steps == [("service", 0, 0), ("link", 0, 0), ("server", 0, 0), ("link", 0.1, 1)]
+    assert cluster.run("faults").split()[-3:] == ["1", "0", "1/1"]
+
+
+def test_an_isolation_holds_for_clients_outside_and_for_run_on(cluster):
+    script = (
+        "import socket, sys\nfor ip, port in {}: s = socket.socket(); s.settimeout({}); print(s.connect_ex((ip, port)))"
+    )
+    targets = [(cluster.ip["b"], 80), (machine_ip(SUBNET, "balancer"), 6443)]
+    run_on = ("run-on", "worker-1", "--", sys.executable, "-IS", "-c")
+    assert cluster.run(*run_on, script.format(targets, 20) + "\nsys.exit(7)", status=7).split() == ["0", "0"]
+    assert from_outside(cluster.ip["far"], 80) == "c 127.0.0.1"
+    cluster.run("isolate", "worker-1", "--kind", "tcp.*")
+    assert cluster.run(*run_on, script.format(targets, NEVER)).split() == ["11", "11"]
+    with pytest.raises(TimeoutError):
+        from_outside(cluster.ip["far"], 80, NEVER)
+
+
+def test_exec_is_in_the_pods_network(cluster):
+    script = (
+        f"import socket; s = socket.create_connection(('{cluster.ip['far']}', 80)); s.send(b'\\n'); print(s.recv(99))"
+    )
+    assert f"c {cluster.ip['b']} " in cluster.run("exec", "b", "--", sys.executable, "-IS", "-c", script)
+
+
+def test_affinity_and_traffic_policies(cluster):
+    assert len(cluster.servers("a", "sticky")) == 1
+    assert len({from_outside(cluster.ip["sticky"], 80) for _ in range(30)}) == 1
+    assert (cluster.servers("a", "local"), cluster.servers("c", "local")) == ({"b"}, {"c"})
+    far, local = (cluster.specs[name]["ports"][0]["nodePort"] for name in ("far", "local"))
+    assert from_outside(WORKERS[0], far) == f"c {WORKERS[0]}"
+    assert [from_outside(ip, local) for ip in WORKERS] == ["b 127.0.0.1", "c 127.0.0.1"]
+
+
+def test_rules_outlast_their_proxy_which_applies_a_policy_when_it_is_back(cluster):
+    cluster.control("crash", name="proxy-1")
+    spec = {
+        "podSelector": {"matchLabels": {"app": "web"}},
+        "ingress": [{"from": [{"podSelector": {"matchLabels": {"app": "web"}}}], "ports": [{"port": 80}]}],
+    }
+    cluster.apply(
+        {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "p"}, "spec": spec}
+    )
+    cluster.until(lambda: cluster.outcome("a", "b") == "denied", 60)
+    assert cluster.do("a", "connect", cluster.ip["b"], timeout=NEVER) == "TimeoutError"
+    assert cluster.servers("c", "web") == {"b", "c"}
+    assert cluster.do("a", "ask", cluster.ip["far"]).startswith("c "), "worker-1 does not know the policy"
+    cluster.control("restart", name="proxy-1")
+    cluster.until(lambda: cluster.outcome("a", "far") == "denied", 60)
+    assert cluster.do("a", "connect", cluster.ip["far"], timeout=NEVER) == "TimeoutError"
+    assert cluster.do("b", "udp", cluster.ip["c"], timeout=NEVER) == "TimeoutError"
+    command = [sys.executable, LAUNCH, "policy", "table", "--name", "cli"]
+    table = subprocess.check_output(command, cwd=cluster.folder, text=True).splitlines()[1:]
+    assert [row.split()[1:] for row in table] == [["yes", "no", "no"], ["yes"] * 3, ["yes"] * 3]
+    cluster.run("delete", "networkpolicy", "p")
+    assert [cluster.do("a", "ask", cluster.ip[name])[0] for name in "bc"] == ["b", "c"]
+
+
+def test_a_data_path_that_was_killed_comes_back_and_knows_the_pods(cluster):
+    cluster.fault(faults.Partition(src=("pod/default/a",), dst=("pod/default/b",)))
+    os.kill(cluster.data_path("status")["pid"], signal.SIGKILL)
+    cluster.until(lambda: cluster.do("a", "ask", cluster.ip["far"], timeout=2) == f"c {cluster.ip['a']}", 60)
+    cluster.until(lambda: cluster.do("a", "connect", cluster.ip["b"], timeout=NEVER) == "TimeoutError")
+
+
+def test_node_ports_end_with_their_machine(cluster):
+    cluster.control("poweroff", machine="worker-0")
+    with pytest.raises(ConnectionRefusedError):
+        from_outside(WORKERS[0], cluster.specs["far"]["ports"][0]["nodePort"])
