@@ -499,6 +499,7 @@ MOVED: dict[str, tuple[str, str]] = {
     "nodes.runtime.programs.redis": ("nodes.runtime.programs.redis", "Refused=CommandError"),
     "nodes.runtime.reach": ("nodes.runtime.network_probes", ""),
     "nodes.runtime.said": ("nodes.runtime.simulated_io", "Echo=EchoPipe Overheard=AttachedLog Said=CannedSession"),
+    "nodes.runtime.simulated": ("nodes.runtime.simulated cluster.world.host", "FOLDER=VOLATILE"),
     "store.admin": ("store.server.admin_service", "LOOK=POLL_INTERVAL Admin=AdminService Backup=BackupSession"),
     "store.administrator": ("store.client.admin", "Administrator=AdminClient Backup=BackupDownload CAUGHT_UP=MAX_PROMOTION_LAG Seat=MemberInfo Membership.seats=members Membership.__new__:seats=members Administrator.__init__:roster=router"),
     "store.client": ("store.client.client", "Lease=LeaseInfo StoreClient.roster=router"),

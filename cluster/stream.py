@@ -75,6 +75,28 @@ class Sender:
         self._host.bus.send(self.to, self._kind, body, corr=self._id)
 
 
+class ItemBundler:
+    """Sends the items that streams get in one turn of the loop as one message of `kind` to each host."""
+
+    def __init__(self, host: Host, kind: str) -> None:
+        self._host = host
+        self._kind = kind + ITEMS
+        self._items: dict[Address, list[tuple[int, int, Any]]] = {}
+
+    def send(self, sender: Sender, body: Any) -> None:
+        loop = asyncio.get_running_loop()
+        if not self._items:
+            loop.call_soon(self._flush)
+        sender._seq += 1
+        sender.last_sent = loop.time()
+        self._items.setdefault(sender.to, []).append((sender._id, sender._seq, body))
+
+    def _flush(self) -> None:
+        bundles, self._items = self._items, {}
+        for to, items in bundles.items():
+            self._host.bus.send(to, self._kind, (items, None), corr=items[0][0])
+
+
 @dataclass(slots=True)
 class StreamMultiplexer:
     """All streams that one host reads: `readers` by the id of the request that opened each."""
@@ -104,14 +126,14 @@ class StreamMultiplexer:
         asyncio.get_running_loop().call_later(self.keepalive, self._ping, server)
 
     def deliver_shared(self, body: Any, boot: int) -> None:
-        """One item for several streams, whose readers must not change it."""
+        """One item for several streams, whose readers must not change it; or an item of its own for each."""
         if type(body) is not list or len(body) != 2 or type(body[0]) is not list:
             return
         for place in body[0]:
-            if type(place) is list and len(place) == 2 and type(place[0]) is int:
+            if type(place) is list and len(place) in (2, 3) and type(place[0]) is int:
                 reader = self.readers.get(place[0])
                 if reader is not None:
-                    reader.deliver([place[1], body[1]], boot)
+                    reader.deliver(place[1:] if len(place) == 3 else [place[1], body[1]], boot)
 
 
 class Stream:

@@ -24,6 +24,7 @@ from cluster.apiserver.registry.reads import WatchSink
 from cluster.apiserver.rest.review_kinds import METRIC_KINDS, ReviewKind
 from cluster.errors import StatusError
 from cluster.rpc import Request, Sender
+from cluster.stream import ItemBundler
 from cluster.wire import pack
 
 if TYPE_CHECKING:
@@ -135,6 +136,7 @@ class BusHandlers:
 
     def __init__(self, server: Apiserver) -> None:
         self._server = server
+        self._bookmarks = ItemBundler(server.host, "unused.watch")
 
     def register(self) -> None:
         server, rpc = self._server, self._server.rpc
@@ -178,7 +180,15 @@ class BusHandlers:
     async def _watch(self, kind: Kind, message: Request, sender: Sender) -> None:
         """Until the reader leaves, or the events that it would need are no longer kept."""
         server = self._server
-        sink = WatchSink(sender.send, timeout=server.config.timing.request_timeout, user=sender.to)
+
+        def send(events: list[bytes]) -> None:
+            # Most kinds that controllers watch have no objects; their bookmarks would keep an idle cluster busy.
+            if kind is not ANY_KIND and server.cache.is_unused(kind.key):
+                self._bookmarks.send(sender, events)
+            else:
+                sender.send(events)
+
+        sink = WatchSink(send, timeout=server.config.timing.request_timeout, user=sender.to)
 
         async def open_watch(kind: Kind, call: Call) -> Callable[[], Awaitable[None]]:
             if kind is ANY_KIND:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import pytest
 
 from cluster.api.meta import condition
@@ -27,3 +29,16 @@ def test_boot(rng: int) -> None:
         assert len(c.world.hosts()) == 18
 
     run_scenario(scenario, seed=rng)
+
+
+def test_watches_of_unused_kinds_share_their_bookmarks():
+    async def scenario(c):
+        await asyncio.sleep(1)
+        since = c.world.time()
+        await asyncio.sleep(3)
+        sent = [r for r in c.world.notes("send") if r[0] > since and "controller-manager-0" in (r[2], r[6])]
+        kinds = [record[5] for record in sent]
+        assert kinds.count("unused.watch.items") == kinds.count("node.watch.item") == 6
+        assert not {"job.watch.item", "job.watch"} & set(kinds), "no bookmark of its own, and the watch goes on"
+
+    run_scenario(scenario, masters=1, workers=1)

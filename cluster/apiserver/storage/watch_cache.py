@@ -236,6 +236,11 @@ class WatchCache:
         """All objects of a kind, in any order."""
         return self._kind_cache(kind).objects.values()
 
+    def is_unused(self, kind: str) -> bool:
+        """Whether the kind has neither objects nor recent changes."""
+        cached = self._kind_cache(kind)
+        return not cached.objects and not cached.window
+
     def version(self, kind: str) -> int:
         """Changes with every change of the kind: values computed from its objects are valid as long as this is the
         same."""
