@@ -148,6 +148,20 @@ def _base64(value: Any, path: Path, errors: Errors) -> None:
         errors.invalid(path, "...", "illegal base64 data")
 
 
+def _without_line_breaks(value: Any) -> Any:
+    return value.replace("\n", "").replace("\r", "") if type(value) is str else value
+
+
+def utf8_size(text: str) -> int:
+    """Go counts a string in bytes."""
+    return len(text) if text.isascii() else len(text.encode(errors="replace"))
+
+
+def base64_size(text: str) -> int:
+    """Bytes of the data."""
+    return len(text.rstrip("=")) * 3 // 4
+
+
 def _formatted(form: Format) -> Check:
     """Strings of a format. An empty string counts as absent: only required fields refuse it."""
 
@@ -187,7 +201,7 @@ def _annotations(value: Any, path: Path, errors: Errors) -> None:
         if type(key) is not str or type(text) is not str:
             errors.wrong_type((path, MapKey(key)), text, "string")
             continue
-        size += len(key) + len(text)
+        size += len(key) + utf8_size(text)
         if wrong := formats.qualified_name(key.lower()):
             errors.invalid(path, key, wrong)
     if size > ANNOTATIONS_LIMIT:
@@ -228,7 +242,7 @@ SCALARS: Mapping[str, Scalar] = {
     "port": Scalar("integer", _port),
     "port-or-name": Scalar("integer or string", _port_or_name),
     "time": Scalar("string", _time),
-    "base64": Scalar("string", _base64),
+    "base64": Scalar("string", _base64, _without_line_breaks),
     "labels": Scalar("map of string", _labels),
     "annotations": Scalar("map of string", _annotations),
     "dns-label": Scalar("string", _formatted(formats.dns_label)),

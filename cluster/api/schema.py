@@ -4,7 +4,8 @@
       name!       type = default    Description, which goes on
                                     in lines that are indented further.
 
-Columns are two blanks or more apart; default and description are optional. `!` marks a required field.
+Columns are two blanks or more apart; default and description are optional. `!` marks a required field. `?` marks one
+whose empty value ("", 0, []) counts as absent, because Go cannot tell the two apart.
 
     string, int, bool, number, quantity, time, port ...    scalars, see `scalars.py`
     int(0..), int(1..100)     an integer within bounds
@@ -13,7 +14,7 @@ Columns are two blanks or more apart; default and description are optional. `!` 
     {T}                       a map with values of type T
     [T], [T] set              a list that is replaced as a whole, a list without repeats that is merged
     [T] by key,key            a list that is merged by the first key and unique by all keys; with `repeats` behind the
-                              keys it need not be unique
+                              keys or `set` it need not be unique
     Struct                    a struct of any table
     T retain                  a patch may list the keys that stay ($retainKeys)
 """
@@ -34,6 +35,7 @@ Fill = Callable[[Any], Any]
 Defaulter = Callable[[dict[str, Any]], None]
 """Completes a value in place. It must accept any shape: defaults come before validation."""
 CONTINUATION = " " * 8
+_CLASSES = {"string": str, "integer": int, "array": list}
 COMMON_FIELDS = {
     "apiVersion": "The API group and version of this object, such as apps/v1.",
     "kind": "The kind of this object.",
@@ -81,6 +83,7 @@ class Field:
     """None: no default (null means absent in this API)."""
     doc: str
     retain: bool = False
+    empty_is_absent: bool = False
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -130,20 +133,20 @@ class Registry:
         if len(row) < 2:
             raise ValueError(f"{struct}: {row[0]!r} needs a name and a type")
         name, text, *docs = row
-        doc = " ".join(docs) or common.get(name.rstrip("!"), "")
+        doc = " ".join(docs) or common.get(name.rstrip("!?"), "")
         text, equals, literal = text.partition(" = ")
         retain = text.endswith(" retain")
         type = self._type(text.removesuffix(" retain").strip())
         default = _literal(literal) if equals else None
-        return Field(name.rstrip("!"), type, name.endswith("!"), default, doc, retain)
+        return Field(name.rstrip("!?"), type, name.endswith("!"), default, doc, retain, "?" in name)
 
     def _type(self, text: str) -> Type:
         if text.startswith("["):
             inner, _, tail = text[1:].rpartition("]")
             words = tail.split()
             keys = tuple(words[1].split(",")) if words[:1] == ["by"] else ()
-            is_set = words == ["set"]
-            return _list(self._type(inner), keys, is_set, unique=is_set or (bool(keys) and "repeats" not in words))
+            is_set = words[:1] == ["set"]
+            return _list(self._type(inner), keys, is_set, unique=bool(words) and "repeats" not in words)
         if text.startswith("{"):
             return _map(self._type(text[1:-1]))
         if "|" in text:
@@ -275,6 +278,7 @@ def _struct(name: str, fields: dict[str, Field], defaulter: Defaulter | None, do
 def _struct_fill(fields: dict[str, Field], defaulter: Defaulter | None) -> Fill:
     """Always a function: even without defaults, nulls are dropped (Kubernetes: null means absent)."""
     fills = {field.name: field.type.fill for field in fields.values() if field.type.fill is not None}
+    absent_if_empty = {f.name: _CLASSES[f.type.name] for f in fields.values() if f.empty_is_absent}
     constants = tuple((f.name, f.default) for f in fields.values() if f.default is not None)
     fresh = tuple(
         (name, fields[name].type.fill or deep_copy, default)
@@ -288,7 +292,7 @@ def _struct_fill(fields: dict[str, Field], defaulter: Defaulter | None) -> Fill:
             return deep_copy(value)
         result = {}
         for key, item in value.items():
-            if item is None:
+            if not item and (item is None or type(item) is absent_if_empty.get(key)):
                 continue
             found = fills.get(key)
             if found is not None:

@@ -29,6 +29,7 @@ def validate(obj: Object, old: Object | None = None, *, subresource: str = "") -
     if obj.get("apiVersion") != kind.api_version:
         errors.unsupported(at(ROOT, "apiVersion"), obj.get("apiVersion", ""), [kind.api_version])
     REGISTRY.struct(kind.kind).check(obj, ROOT, errors)
+    _excuse_old_errors(old, errors)
     if any(error.reason != UNKNOWN_FIELD for error in errors.found):  # the rules below rely on the shape
         named = Errors()
         if not any(error.path.partition(".")[0] == "metadata" for error in errors.found):
@@ -38,11 +39,19 @@ def validate(obj: Object, old: Object | None = None, *, subresource: str = "") -
     if not subresource:
         if kind.validate is not None:
             kind.validate(obj, errors)
+            _excuse_old_errors(old, errors)
         if old is not None and kind.validate_update is not None:
             kind.validate_update(obj, old, errors)
     elif old is not None and kind.validate_status_update is not None:
         kind.validate_status_update(obj, old, errors)
     return errors.found
+
+
+def _excuse_old_errors(old: Object | None, errors: Errors) -> None:
+    """An object that was stored under more lenient rules can still be changed and deleted (Kubernetes: ratcheting)."""
+    if old is not None and 0 < len(errors.found) < MAX_ERRORS:
+        had = set(validate(old))
+        errors.found = [error for error in errors.found if error not in had]
 
 
 def invalid_error(kind: Kind, name: str, errors: Sequence[FieldError]) -> StatusError:

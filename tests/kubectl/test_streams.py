@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import asyncio
+import base64
 import re
 import urllib.request
 from collections.abc import Iterator
 
+import aiohttp
 import pytest
 
 from tests.kubectl.kubectl import Kubectl, cluster, minor_of
+from tests.kubectl.restclients import connection
 from tests.kubectl.row import row
 from tests.kubectl.rows_streams import STREAMS
 from tests.subnets import SUBNET
@@ -66,3 +70,23 @@ def test_a_port_of_a_service_is_forwarded(kubectl: Kubectl) -> None:
         assert "connect: connection refused" in error
     finally:
         nobody.kill()
+
+
+def test_large_output_comes_in_messages_that_common_clients_take(kubectl: Kubectl) -> None:
+    inside = kubectl.inside("large")
+    inside.check(row("run idle --image=busybox -- sleep 600", "created"))
+    inside.check(row("wait --for=condition=Ready pod/idle --timeout=60s", "condition met"))
+    server, tls = connection(kubectl.folder / ".capstan" / kubectl.name / "kubeconfig", kubectl.folder)
+    url = f"{server}/api/v1/namespaces/large/pods/idle"
+    command = f"{url}/exec?stdout=1&command=head&command=-c1000000&command=/dev/zero"
+
+    async def read() -> None:
+        async with aiohttp.ClientSession() as session:
+            async with session.get(url, ssl=tls) as answer:
+                assert (await answer.read()).endswith(b"}\n")
+            for protocol, stdout, decode in (("v4", 1, bytes), ("v4.base64", "1", base64.b64decode)):
+                protocols = [f"{protocol}.channel.k8s.io"]
+                async with session.ws_connect(command, ssl=tls, protocols=protocols, max_msg_size=65536) as socket:
+                    assert sum([len(decode(m.data[1:])) async for m in socket if m.data[0] == stdout]) == 1_000_000
+
+    asyncio.run(read())

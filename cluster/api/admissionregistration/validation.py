@@ -93,7 +93,7 @@ def _rule(rule: Map, path: Path, errors: Errors) -> None:
         words, place = rule.get(name) or (), at(path, name)
         if not words:
             errors.required(place)
-        if "*" in words and len(words) > 1:
+        if "*" in words and sum(name != "resources" or "/" not in word for word in words) > 1:
             text = "if '*' is present, must not specify other " + _OTHERS[name]
             errors.invalid(place, list(words), text)
     for index, word in enumerate(rule.get("operations") or ()):

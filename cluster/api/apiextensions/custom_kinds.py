@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from cluster.api import jsonpath
@@ -30,6 +30,35 @@ def storage_kind(definition: Object) -> Kind:
     """The kind of the version in which objects are stored, even if it is not served."""
     version = next(version for version in definition["spec"]["versions"] if version["storage"])
     return kind_of(definition, version)
+
+
+def key_of_kind(definition: Object) -> str:
+    """`Kind.key`, without the cost of parsing a schema."""
+    spec, accepted = definition["spec"], (definition.get("status") or {}).get("acceptedNames") or {}
+    return f"{accepted.get('kind') or spec['names']['kind']}.{spec['group']}"
+
+
+class ParsedDefinitions:
+    """Keeps the kinds of definitions until these change: a large schema takes a tenth of a second to parse."""
+
+    def __init__(self) -> None:
+        self._parsed: dict[str, tuple[object, Kind, list[Kind]]] = {}
+
+    def kinds(self, definition: Object) -> tuple[Kind, list[Kind]]:
+        """(`storage_kind`, `kinds_of`)."""
+        source = (definition["spec"], (definition.get("status") or {}).get("acceptedNames"), deleting(definition))
+        known = self._parsed.get(name_of(definition))
+        if known is not None and known[0] == source:
+            _, stored, served = known
+        else:
+            served = kinds_of(definition)
+            same = [kind for kind in served if kind.model is not None and kind.model.storage == kind.version]
+            stored = same[0] if same else storage_kind(definition)
+        self._parsed[name_of(definition)] = (source, stored, served)
+        return stored, served
+
+    def keep_only(self, names: Iterable[str]) -> None:
+        self._parsed = {name: self._parsed[name] for name in names if name in self._parsed}
 
 
 def kind_of(definition: Object, version: Mapping[str, Any]) -> Kind:

@@ -8,9 +8,11 @@ from __future__ import annotations
 import base64
 import ipaddress
 import json
+import math
 import re
 from collections.abc import Callable
 from datetime import date, datetime
+from fractions import Fraction
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -156,7 +158,7 @@ def _number(node: StructuralSchema, value: float, path: Path, errors: Errors) ->
                 _in_body(path, value, f"should be greater than {least}", errors)
         elif value < least:
             _in_body(path, value, f"should be greater than or equal to {least}", errors)
-    if judged.get("multipleOf") and value % judged["multipleOf"]:
+    if judged.get("multipleOf") and not _is_multiple(value, judged["multipleOf"]):
         _in_body(path, value, f"should be a multiple of {judged['multipleOf']}", errors)
     for bits in (32, 64):
         if judged.get("format") == f"int{bits}" and not -(2 ** (bits - 1)) <= value < 2 ** (bits - 1):
@@ -248,3 +250,8 @@ FORMATS: dict[str, Callable[[str], bool]] = {
     "uuid": _matches(r"(?i)[0-9a-f]{8}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{12}"),
 }
 """Formats of strings. Other formats are not checked (Kubernetes: supportedVersionedFormats)."""
+
+
+def _is_multiple(value: float, factor: float) -> bool:
+    """By their decimal digits: in binary 0.3 is no multiple of 0.1."""
+    return math.isfinite(value) and math.isfinite(factor) and not Fraction(str(value)) % Fraction(str(factor))

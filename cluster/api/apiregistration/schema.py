@@ -1,7 +1,7 @@
 """The fields of the group apiregistration.k8s.io."""
 
 FIELDS = """
-APIService                       Which server handles an API group and version. Computed at each read.
+APIService                       Which server handles an API group and version.
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta

@@ -21,7 +21,7 @@ DeploymentSpec
                                                        failed.
   paused                         bool                  While true, changes of the template are not rolled out.
 DeploymentStrategy
-  type                           Recreate|RollingUpdate = RollingUpdate
+  type?                          Recreate|RollingUpdate = RollingUpdate
                                                        RollingUpdate replaces the pods step by step; Recreate stops all
                                                        old pods before it creates new ones.
   rollingUpdate                  RollingUpdateDeployment  The size of the steps.
@@ -81,7 +81,7 @@ StatefulSetSpec
   volumeClaimTemplates           [PersistentVolumeClaim]
                                                        Every pod gets a PersistentVolumeClaim of its own from each of
                                                        these. Cannot be changed.
-  podManagementPolicy            OrderedReady|Parallel = OrderedReady
+  podManagementPolicy?           OrderedReady|Parallel = OrderedReady
                                                        OrderedReady starts and stops the pods one after the other,
                                                        Parallel all at once.
   updateStrategy                 StatefulSetUpdateStrategy = {}  How changes of the template reach the pods.
@@ -92,7 +92,7 @@ StatefulSetSpec
                                                        What happens to the claims when pods are removed for good.
   ordinals                       StatefulSetOrdinals   The numbers of the pods.
 StatefulSetUpdateStrategy
-  type                           OnDelete|RollingUpdate = RollingUpdate
+  type?                          OnDelete|RollingUpdate = RollingUpdate
                                                        RollingUpdate replaces the pods from the highest number down;
                                                        OnDelete waits until each pod is deleted.
   rollingUpdate                  RollingUpdateStatefulSetStrategy  Settings of RollingUpdate.
@@ -101,8 +101,8 @@ RollingUpdateStatefulSetStrategy
   maxUnavailable                 int-or-percent        How many pods may be unavailable during the update, as a number
                                                        or a percentage.
 StatefulSetPersistentVolumeClaimRetentionPolicy
-  whenDeleted                    Delete|Retain = Retain  When the StatefulSet is deleted: keep or delete the claims.
-  whenScaled                     Delete|Retain = Retain
+  whenDeleted?                   Delete|Retain = Retain  When the StatefulSet is deleted: keep or delete the claims.
+  whenScaled?                    Delete|Retain = Retain
                                                        When the number of replicas is reduced: keep or delete the claims
                                                        of the removed pods.
 StatefulSetOrdinals
@@ -135,7 +135,7 @@ DaemonSetSpec
                                                        available.
   revisionHistoryLimit           int(0..) = 10         The number of old ControllerRevisions to keep for a rollback.
 DaemonSetUpdateStrategy
-  type                           OnDelete|RollingUpdate = RollingUpdate
+  type?                          OnDelete|RollingUpdate = RollingUpdate
                                                        RollingUpdate replaces the pods step by step; OnDelete waits
                                                        until each pod is deleted.
   rollingUpdate                  RollingUpdateDaemonSet  The size of the steps.

@@ -50,7 +50,7 @@ PodFailurePolicyOnExitCodesRequirement
   values                         [int]                 Exit codes in ascending order.
 PodFailurePolicyOnPodConditionsPattern
   type!                          qualified-name        The type of the condition.
-  status                         False|True|Unknown = "True"  The status of the condition.
+  status?                        False|True|Unknown = "True"  The status of the condition.
 SuccessPolicy
   rules!                         [SuccessPolicyRule]   The Job is successful as soon as one rule holds.
 SuccessPolicyRule
@@ -84,7 +84,7 @@ CronJobSpec
   timeZone                       string                The time zone of the schedule, such as Europe/Berlin; that of the
                                                        controller if it is missing.
   jobTemplate!                   JobTemplateSpec       Describes the Jobs to create.
-  concurrencyPolicy              Allow|Forbid|Replace = Allow
+  concurrencyPolicy?             Allow|Forbid|Replace = Allow
                                                        What to do if the last Job still runs: Allow starts another one,
                                                        Forbid skips it, Replace stops the old one.
   suspend                        bool = false          While true, no Jobs are created.

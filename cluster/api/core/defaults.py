@@ -26,7 +26,7 @@ def _container(container: Object) -> None:
 
 def _pod_spec(spec: Object) -> None:
     if spec.get("hostNetwork") is True:
-        for container in list_or_empty(spec.get("containers")):
+        for container in (*list_or_empty(spec.get("containers")), *list_or_empty(spec.get("initContainers"))):
             for port in list_or_empty(dict_or_empty(container).get("ports")):
                 if isinstance(port, dict) and "containerPort" in port:
                     port.setdefault("hostPort", port["containerPort"])

@@ -17,13 +17,13 @@ PodSpec
   ephemeralContainers            [Container] by name   Containers for debugging that were added to the running pod, for
                                                        example by `kubectl debug`.
   volumes                        [Volume] by name retain  Volumes that the containers can mount.
-  restartPolicy                  Always|OnFailure|Never = Always
+  restartPolicy?                 Always|OnFailure|Never = Always
                                                        When ended containers are started again: always, only after a
                                                        failure, or never.
   terminationGracePeriodSeconds  int(0..) = 30         Seconds that containers have to end after the stop signal. Then
                                                        they are killed.
   activeDeadlineSeconds          int(1..2147483647)    Seconds after its start at which the pod is stopped and fails.
-  dnsPolicy                      ClusterFirst|ClusterFirstWithHostNet|Default|None = ClusterFirst
+  dnsPolicy?                     ClusterFirst|ClusterFirstWithHostNet|Default|None = ClusterFirst
                                                        How the containers resolve names. Has no effect in this cluster,
                                                        which serves no DNS.
   dnsConfig                      PodDNSConfig          Name servers and search domains. Has no effect in this cluster,
@@ -55,7 +55,7 @@ PodSpec
                                                        cluster.
   affinity                       Affinity              Rules for choosing a node by its labels and by the pods that run
                                                        there.
-  schedulerName                  string = default-scheduler  The scheduler that chooses the node.
+  schedulerName?                 string = default-scheduler  The scheduler that chooses the node.
   tolerations                    [Toleration]          Allow the pod to run on nodes with matching taints.
   hostAliases                    [HostAlias] by ip repeats
                                                        Additional lines for /etc/hosts. Has no effect in this cluster.
@@ -122,7 +122,7 @@ Container
   name!                          dns-label             Unique in the pod. Cannot be changed.
   image                          string                The image, as NAME or NAME:TAG. This cluster pulls no images: it
                                                        runs a built-in program for some of them, otherwise `command`.
-  imagePullPolicy                Always|IfNotPresent|Never
+  imagePullPolicy?               Always|IfNotPresent|Never
                                                        When the image is pulled. Defaults to Always for the tag `latest`
                                                        and for images without a tag, otherwise to IfNotPresent. Has no
                                                        effect in this cluster, which pulls no images.
@@ -155,10 +155,10 @@ Container
   securityContext                SecurityContext       Security settings of the container. They take precedence over
                                                        those of the pod. Pod Security checks them, but this cluster does
                                                        not apply them.
-  terminationMessagePath         string = /dev/termination-log
+  terminationMessagePath?        string = /dev/termination-log
                                                        A file in the container with its last message, for the
                                                        container's status. Has no effect in this cluster.
-  terminationMessagePolicy       File|FallbackToLogsOnError = File
+  terminationMessagePolicy?      File|FallbackToLogsOnError = File
                                                        FallbackToLogsOnError uses the end of the log after a failure
                                                        without a message. Has no effect in this cluster.
   stdin                          bool                  Keep a standard input open, to which `kubectl attach` can write.
@@ -179,8 +179,8 @@ ContainerPort
   containerPort!                 port                  The port number.
   name                           port-name             Unique in the pod. Probes and Services can use it instead of the
                                                        number.
-  protocol                       SCTP|TCP|UDP = TCP    The transport protocol.
-  hostPort                       port                  A port of the node. Two pods with the same one cannot share a
+  protocol?                      SCTP|TCP|UDP = TCP    The transport protocol.
+  hostPort?                      port                  A port of the node. Two pods with the same one cannot share a
                                                        node. This cluster does not open the port.
   hostIP                         ip                    The address of the node to use with hostPort.
 ContainerResizePolicy
@@ -217,7 +217,7 @@ FileKeySelector
 ObjectFieldSelector
   fieldPath!                     string                The path of the field, such as metadata.name,
                                                        metadata.labels['app'], spec.nodeName or status.podIP.
-  apiVersion                     string = v1           The API version of the path.
+  apiVersion?                    string = v1           The API version of the path.
 ResourceFieldSelector
   resource!                      string                Such as limits.cpu or requests.memory.
   containerName                  string                The container; required for volumes.
@@ -242,20 +242,20 @@ Probe
   tcpSocket                      TCPSocketAction       Opens a TCP connection.
   grpc                           GRPCAction            Calls the gRPC health service. Has no effect in this cluster.
   initialDelaySeconds            int(0..)              Seconds between the start of the container and the first probe.
-  timeoutSeconds                 int(1..) = 1          Seconds after which a probe without an answer has failed.
-  periodSeconds                  int(1..) = 10         Seconds between two probes.
-  successThreshold               int(1..) = 1          Successes in a row after which a failed probe counts as
+  timeoutSeconds?                int(1..) = 1          Seconds after which a probe without an answer has failed.
+  periodSeconds?                 int(1..) = 10         Seconds between two probes.
+  successThreshold?              int(1..) = 1          Successes in a row after which a failed probe counts as
                                                        successful again.
-  failureThreshold               int(1..) = 3          Failures in a row after which the probe counts as failed.
+  failureThreshold?              int(1..) = 3          Failures in a row after which the probe counts as failed.
   terminationGracePeriodSeconds  int(1..)              Used instead of the pod's value when this probe stops the
                                                        container. Has no effect in this cluster.
 ExecAction
   command!                       [string]              The program and its arguments. No shell is involved.
 HTTPGetAction
   port!                          port-or-name          The number or the name of a container port.
-  path                           string = /            The path of the request.
+  path?                          string = /            The path of the request.
   host                           string                The host to connect to; the pod if it is missing.
-  scheme                         HTTP|HTTPS = HTTP     HTTP or HTTPS. Certificates are not verified.
+  scheme?                        HTTP|HTTPS = HTTP     HTTP or HTTPS. Certificates are not verified.
   httpHeaders                    [HTTPHeader]          Headers of the request.
   protocol                       string                The version of HTTP. Has no effect in this cluster.
 HTTPHeader
@@ -368,10 +368,10 @@ PodAffinityTerm
 Toleration
   key                            qualified-name        The key of the taint. If it is empty and the operator is Exists,
                                                        every taint matches.
-  operator                       Equal|Exists          Equal compares the value of the taint, Exists matches every
+  operator?                      Equal|Exists          Equal compares the value of the taint, Exists matches every
                                                        value.
   value                          string                The value of the taint, for the operator Equal.
-  effect                         NoExecute|NoSchedule|PreferNoSchedule
+  effect?                        NoExecute|NoSchedule|PreferNoSchedule
                                                        The effect of the taint; every effect if it is empty.
   tolerationSeconds              int                   How long the pod stays on a node after a NoExecute taint appears;
                                                        for ever if it is missing.
@@ -505,7 +505,7 @@ PersistentVolumeClaimVolumeSource
   readOnly                       bool                  Mount the volume for reading only.
 
 PodStatus
-  phase                          Failed|Pending|Running|Succeeded|Unknown
+  phase?                         Failed|Pending|Running|Succeeded|Unknown
                                                        Pending until the containers have started, then Running; at the
                                                        end Succeeded, or Failed if a container has failed.
   conditions                     [Condition] by type   Whether the pod is scheduled, initialized and ready.
@@ -517,7 +517,7 @@ PodStatus
   podIP                          string                The address of the pod.
   podIPs                         [PodIP] by ip         All addresses of the pod.
   startTime                      time                  When the kubelet accepted the pod.
-  qosClass                       BestEffort|Burstable|Guaranteed
+  qosClass?                      BestEffort|Burstable|Guaranteed
                                                        Follows from requests and limits. If memory runs short,
                                                        BestEffort pods are evicted first and Guaranteed ones last.
   observedGeneration             int                   The metadata.generation that this status is about.

@@ -38,7 +38,8 @@ def containers_and_volumes(spec: Map, path: Path, errors: Errors) -> None:
                 errors.forbidden(at(place, "restartPolicy"), "may not be set for non-init containers")
             _container(container, place, errors)
             _mounts(container, volumes, place, errors)
-            _ports(container, host_ports, bool(spec.get("hostNetwork")), place, errors)
+            taken = host_ports if which == "containers" else {}  # init containers run one after the other
+            _ports(container, taken, bool(spec.get("hostNetwork")), place, errors)
     if spec.get("resources"):
         _pod_level_resources(spec, at(path, "resources"), errors)
 
@@ -98,8 +99,15 @@ def _container(container: Map, path: Path, errors: Errors) -> None:
         if handler is not None:
             handlers = ("exec", "httpGet", "tcpSocket", "sleep")
             _one_of(handler, handlers, at(path, "lifecycle", which), "handler type", errors)
-    if container.get("terminationMessagePath") == "":
-        errors.required(at(path, "terminationMessagePath"))
+    resizable = ["cpu", "memory"]
+    for index, policy in enumerate(container.get("resizePolicy") or ()):
+        name, place = policy["resourceName"], at(path, "resizePolicy", index)
+        if name in resizable:
+            resizable.remove(name)
+        elif name in ("cpu", "memory"):
+            errors.duplicate(place, name)
+        else:
+            errors.unsupported(place, name, ("cpu", "memory"))
 
 
 def _one_of(value: Map, names: tuple[str, ...], path: Path, what: str, errors: Errors) -> None:
@@ -159,11 +167,19 @@ def _resources(resources: Map, path: Path, errors: Errors) -> None:
 
 
 def _mounts(container: Map, volumes: Map, path: Path, errors: Errors) -> None:
+    devices = {(key, each[key]) for each in container.get("volumeDevices") or () for key in ("name", "devicePath")}
     for index, mount in enumerate(container.get("volumeMounts") or ()):
         place = at(path, "volumeMounts", index)
         if mount["name"] not in volumes:
             errors.not_found(at(place, "name"), mount["name"])
         sub = mount.get("subPath") or ""
+        if sub and mount.get("subPathExpr"):
+            errors.invalid(
+                at(place, "subPathExpr"), mount["subPathExpr"], "subPathExpr and subPath are mutually exclusive"
+            )
+        for own, theirs, word in (("name", "name", ""), ("mountPath", "devicePath", "as a path ")):
+            if (theirs, mount[own]) in devices:
+                errors.invalid(at(place, own), mount[own], f"must not already exist {word}in volumeDevices")
         if sub.startswith("/"):
             errors.invalid(at(place, "subPath"), sub, "must be a relative path")
         if ".." in sub.split("/"):
@@ -321,15 +337,49 @@ def pod_update(new: Object, old: Object, errors: Errors) -> None:
         errors.invalid(
             at(path, "activeDeadlineSeconds"), deadline, f"must be less than or equal to previous value ({before})"
         )
-    if any(toleration not in (spec.get("tolerations") or ()) for toleration in was.get("tolerations") or ()):
+    if not _tolerated(was) <= _tolerated(spec):
         errors.forbidden(
             at(path, "tolerations"), "existing toleration can not be modified except its tolerationSeconds"
         )
     if any(gate not in (was.get("schedulingGates") or ()) for gate in spec.get("schedulingGates") or ()):
         errors.forbidden(at(path, "schedulingGates"), "only deletion is allowed, but found new scheduling gates")
+    if was.get("schedulingGates"):
+        _narrowed_placement(spec, was, errors)
+        spec, was = _without_placement(spec), _without_placement(was)
     if _fixed(spec) != _fixed(was):
         changed = [name for name in {**was, **spec} if _fixed(spec).get(name) != _fixed(was).get(name)]
         errors.forbidden(path, f"{_POD_UPDATES}; changed: {', '.join(sorted(changed))}")
+
+
+def _tolerated(spec: Map) -> set[tuple[str, ...]]:
+    names = ("key", "operator", "value", "effect")
+    return {tuple(each.get(name) or "" for name in names) for each in spec.get("tolerations") or ()}
+
+
+def _narrowed_placement(spec: Map, was: Map, errors: Errors) -> None:
+    """While a pod is gated, its choice of nodes may shrink."""
+    selector = spec.get("nodeSelector") or {}
+    if not (was.get("nodeSelector") or {}).items() <= selector.items():
+        why = "only additions to spec.nodeSelector are allowed (no mutations or deletions)"
+        errors.invalid(at(ROOT, "spec", "nodeSelector"), selector, why)
+    way = ("affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution", "nodeSelectorTerms")
+    terms: Any = spec
+    before: Any = was
+    for name in way:
+        terms, before = terms.get(name) or {}, before.get(name) or {}
+    if before and len(terms) != len(before):
+        errors.invalid(
+            at(ROOT, "spec", *way), terms, "no additions/deletions to non-empty NodeSelectorTerms list are allowed"
+        )
+    for index, (term, had) in enumerate(zip(terms, before, strict=False)):
+        if any(term.get(name, [])[: len(old)] != old for name, old in had.items()):
+            errors.invalid(
+                at(ROOT, "spec", *way, index), term, "only additions are allowed (no mutations or deletions)"
+            )
+
+
+def _without_placement(spec: Map) -> Map:
+    return {**spec, "nodeSelector": None, "affinity": {**(spec.get("affinity") or {}), "nodeAffinity": None}}
 
 
 def _fixed(spec: Map) -> dict[str, Any]:

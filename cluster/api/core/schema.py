@@ -21,9 +21,10 @@ ObjectMeta
                                                        is deleted.
   deletionGracePeriodSeconds     int                   Seconds that the object has for a graceful end. Set when it is
                                                        deleted.
-  finalizers                     [qualified-name] set  Cleanup that must happen first: a deleted object stays until
+  finalizers                     [qualified-name] set repeats
+                                                       Cleanup that must happen first: a deleted object stays until
                                                        every controller has removed its own entry.
-  ownerReferences                [OwnerReference] by uid
+  ownerReferences                [OwnerReference] by uid repeats
                                                        The objects that this one depends on. It is deleted when none of
                                                        them exists any more.
   managedFields                  [object]              Which client or controller set which field, for server-side
@@ -83,7 +84,7 @@ NamespaceSpec
   finalizers                     [qualified-name]      Entries that must be removed before the namespace disappears.
                                                        `kubernetes` stands for deleting its objects.
 NamespaceStatus
-  phase                          Active|Terminating    Active, or Terminating while its objects are being deleted.
+  phase?                         Active|Terminating    Active, or Terminating while its objects are being deleted.
   conditions                     [Condition] by type   Problems that hold up the deletion of the namespace.
 
 Node                             A machine that runs pods.
@@ -152,7 +153,7 @@ Service                          One stable address and name for a set of pods.
   spec!                          ServiceSpec
   status                         ServiceStatus
 ServiceSpec
-  type                           ClusterIP|ExternalName|LoadBalancer|NodePort = ClusterIP
+  type?                          ClusterIP|ExternalName|LoadBalancer|NodePort = ClusterIP
                                                        How clients reach the Service: ClusterIP inside the cluster,
                                                        NodePort also at a port of every node, LoadBalancer also through
                                                        a load balancer, if the cluster has one. ExternalName is only an
@@ -164,11 +165,11 @@ ServiceSpec
   clusterIP                      string                The virtual address of the Service. Assigned by the server if it
                                                        is missing; "None" makes a headless Service, which clients use by
                                                        the addresses of its pods.
-  clusterIPs                     [string]              The same, one address for each IP family.
+  clusterIPs?                    [string]              The same, one address for each IP family.
   externalIPs                    [ip]                  Addresses of nodes at which the Service is reachable too. Has no
                                                        effect in this cluster.
   externalName                   dns-subdomain         The DNS name that a Service of type ExternalName stands for.
-  externalTrafficPolicy          Cluster|Local         Cluster sends requests from outside to any pod; Local only to
+  externalTrafficPolicy?         Cluster|Local         Cluster sends requests from outside to any pod; Local only to
                                                        pods on the node that received them.
   internalTrafficPolicy          Cluster|Local         Cluster sends requests from pods to any pod; Local only to pods
                                                        on the same node.
@@ -176,7 +177,7 @@ ServiceSpec
                                                        this cluster.
   healthCheckNodePort            int(0..65535)         The port at which a load balancer checks whether a node has pods
                                                        of the Service, for the policy Local.
-  ipFamilies                     [IPv4|IPv6]           IPv4, IPv6 or both, in the order of clusterIPs.
+  ipFamilies?                    [IPv4|IPv6]           IPv4, IPv6 or both, in the order of clusterIPs.
   ipFamilyPolicy                 PreferDualStack|RequireDualStack|SingleStack
                                                        Whether the Service has addresses of one IP family or of two.
   allocateLoadBalancerNodePorts  bool                  False: a Service of type LoadBalancer gets no ports on the nodes.
@@ -188,7 +189,7 @@ ServiceSpec
                                                        is empty. Has no effect in this cluster.
   publishNotReadyAddresses       bool                  Include pods that are not ready, for example to let them find
                                                        each other while they start.
-  sessionAffinity                ClientIP|None = None  ClientIP sends all connections from one client to the same pod.
+  sessionAffinity?               ClientIP|None = None  ClientIP sends all connections from one client to the same pod.
   sessionAffinityConfig          SessionAffinityConfig  Settings of the session affinity.
 SessionAffinityConfig
   clientIP                       ClientIPConfig        Settings of ClientIP affinity.
@@ -198,7 +199,7 @@ ClientIPConfig
 ServicePort
   port!                          port                  The port of the Service.
   name                           dns-label             Required if the Service has several ports.
-  protocol                       SCTP|TCP|UDP = TCP    The transport protocol.
+  protocol?                      SCTP|TCP|UDP = TCP    The transport protocol.
   targetPort                     port-or-name          The port of the pods, by number or by name; the same as `port` if
                                                        it is missing.
   nodePort                       int(0..65535)         The port on every node for the types NodePort and LoadBalancer,
@@ -233,9 +234,9 @@ EndpointAddress
   nodeName                       string                The node of the pod.
   targetRef                      ObjectReference       The pod.
 EndpointPort
-  port                           port                  The port number.
+  port?                          port                  The port number.
   name                           dns-label             The name of the Service's port.
-  protocol                       SCTP|TCP|UDP = TCP    The transport protocol.
+  protocol?                      SCTP|TCP|UDP = TCP    The transport protocol.
   appProtocol                    qualified-name        The application protocol, from the Service's port.
 
 ConfigMap                        Configuration that pods read as environment variables or files.
@@ -251,7 +252,7 @@ Secret                           Confidential data, such as passwords and keys, 
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta
-  type                           string = Opaque       What the Secret is for. Some types require certain keys, such as
+  type?                          string = Opaque       What the Secret is for. Some types require certain keys, such as
                                                        kubernetes.io/tls. Cannot be changed.
   data                           {base64}              Values by key, base64 encoded.
   stringData                     {string}              Values as plain text. For writing only: the server moves them to
@@ -273,7 +274,7 @@ Event                            Something that happened to an object. Events ar
   involvedObject!                ObjectReference       The object that the event is about.
   reason                         string                What happened, as one CamelCase word.
   message                        string                What happened, for people.
-  type                           Normal|Warning        Normal, or Warning for a possible problem.
+  type?                          Normal|Warning        Normal, or Warning for a possible problem.
   source                         EventSource = {}      The component that reported the event.
   count                          int(0..)              How many times it has happened.
   firstTimestamp                 time                  When it happened first.

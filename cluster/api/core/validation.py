@@ -6,6 +6,8 @@ Unlike Kubernetes, loopback addresses are valid endpoints: every machine of this
 
 from __future__ import annotations
 
+import base64
+import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -13,8 +15,9 @@ from cluster.api import formats
 from cluster.api.core.pod_validation import pod_spec, pod_template_spec
 from cluster.api.field_errors import ROOT, Errors, MapKey, Path, at
 from cluster.api.field_validation import IMMUTABLE, check_immutable
-from cluster.api.meta import Object, deleting, labels_of, namespace_of
+from cluster.api.meta import Object, annotations_of, deleting, labels_of, namespace_of
 from cluster.api.quantity import parse
+from cluster.api.scalars import base64_size, utf8_size
 
 Map = Mapping[str, Any]
 _SPEC = at(ROOT, "spec")
@@ -80,12 +83,12 @@ def event(obj: Object, errors: Errors) -> None:
 def config_map(obj: Object, errors: Errors) -> None:
     data, binary = obj.get("data") or {}, obj.get("binaryData") or {}
     size = 0
-    for name, entries in (("data", data), ("binaryData", binary)):
+    for name, entries, size_of in (("data", data, utf8_size), ("binaryData", binary, base64_size)):
         for key, value in entries.items():
             place = (at(ROOT, name), MapKey(key))
             if wrong := formats.config_key(key):
                 errors.invalid(place, key, wrong)
-            size += len(value)
+            size += size_of(value)
     for key in binary:
         if key in data:
             errors.invalid((at(ROOT, "data"), MapKey(key)), key, "duplicate of key present in binaryData")
@@ -102,17 +105,38 @@ def secret(obj: Object, errors: Errors) -> None:
     for key, value in (obj.get("data") or {}).items():
         if wrong := formats.config_key(key):
             errors.invalid((at(ROOT, "data"), MapKey(key)), key, wrong)
-        size += len(value) * 3 // 4
+        size += base64_size(value)
     if size > DATA_LIMIT:
         errors.too_long(at(ROOT, "data"), f"may not be more than {DATA_LIMIT} bytes")
-    for type, keys in _SECRET_KEYS.items():
-        if obj.get("type") == type:
-            for key in keys:
-                if key not in (obj.get("data") or {}):
-                    errors.required((at(ROOT, "data"), MapKey(key)))
+    _secret_type(obj, errors)
 
 
-_SECRET_KEYS = {
+def _secret_type(obj: Object, errors: Errors) -> None:
+    type, data = obj.get("type", ""), obj.get("data") or {}
+    keys = _SECRET_KEYS.get(type, ())
+    if type == "kubernetes.io/basic-auth" and any(key in data for key in keys):
+        return
+    for key in keys:
+        place = (at(ROOT, "data"), MapKey(key))
+        if key not in data:
+            errors.required(place)
+        elif key.startswith(".docker") and not _is_json_object(data[key]):
+            errors.invalid(place, "<secret contents redacted>", "must be a JSON object")
+    if type == "kubernetes.io/service-account-token" and not annotations_of(obj).get(_ACCOUNT_NAME):
+        errors.required((at(ROOT, "metadata", "annotations"), MapKey(_ACCOUNT_NAME)))
+
+
+def _is_json_object(encoded: str) -> bool:
+    try:
+        return isinstance(json.loads(base64.b64decode(encoded)), dict | None)
+    except (ValueError, RecursionError):
+        return False
+
+
+_ACCOUNT_NAME = "kubernetes.io/service-account.name"
+_SECRET_KEYS: dict[str, tuple[str, ...]] = {
+    "kubernetes.io/basic-auth": ("username", "password"),
+    "kubernetes.io/dockercfg": (".dockercfg",),
     "kubernetes.io/dockerconfigjson": (".dockerconfigjson",),
     "kubernetes.io/tls": ("tls.crt", "tls.key"),
     "kubernetes.io/ssh-auth": ("ssh-privatekey",),

@@ -12,7 +12,7 @@ PersistentVolumeSpec
   accessModes                    [ReadOnlyMany|ReadWriteMany|ReadWriteOnce|ReadWriteOncePod]
                                                        How the volume can be mounted: by one node or many, for reading
                                                        only or also for writing, or by a single pod.
-  persistentVolumeReclaimPolicy  Delete|Recycle|Retain = Retain
+  persistentVolumeReclaimPolicy?  Delete|Recycle|Retain = Retain
                                                        What happens to the volume when its claim is deleted: Retain
                                                        keeps it with its data, Delete removes it, Recycle (deprecated)
                                                        empties it.
@@ -69,7 +69,7 @@ SecretReference
 VolumeNodeAffinity
   required                       NodeSelector          Conditions that a node must meet.
 PersistentVolumeStatus
-  phase                          Available|Bound|Failed|Pending|Released
+  phase?                         Available|Bound|Failed|Pending|Released
                                                        Available for claims, Bound to a claim, or Released after its
                                                        claim was deleted; Failed if cleaning up did not work.
   message                        string                Why the volume is in this phase, for people.
@@ -103,7 +103,7 @@ TypedObjectReference
   name!                          string                The name of the object.
   namespace                      string                The namespace of the object.
 PersistentVolumeClaimStatus
-  phase                          Bound|Lost|Pending = Pending
+  phase?                         Bound|Lost|Pending = Pending
                                                        Pending until a volume is found, then Bound; Lost if the volume
                                                        no longer exists.
   accessModes                    [ReadOnlyMany|ReadWriteMany|ReadWriteOnce|ReadWriteOncePod]

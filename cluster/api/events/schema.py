@@ -15,7 +15,7 @@ EventV1                          Something that happened to an object. Events ar
   regarding                      ObjectReference       The object that the event is about.
   related                        ObjectReference       A second object that the event is about.
   note                           string                What happened, for people.
-  type                           Normal|Warning        Normal, or Warning for a possible problem.
+  type?                          Normal|Warning        Normal, or Warning for a possible problem.
   deprecatedSource               EventSource           The field `source` of the core group's Event.
   deprecatedFirstTimestamp       time                  The field `firstTimestamp` of the core group's Event.
   deprecatedLastTimestamp        time                  The field `lastTimestamp` of the core group's Event.

@@ -10,7 +10,7 @@ FlowSchema                       Assigns requests to a priority level of the API
   status                         FlowSchemaStatus
 FlowSchemaSpec
   priorityLevelConfiguration!    PriorityLevelConfigurationReference  The priority level.
-  matchingPrecedence             int = 1000            Of all FlowSchemas that match a request, the one with the lowest
+  matchingPrecedence?            int = 1000            Of all FlowSchemas that match a request, the one with the lowest
                                                        number applies; 1 to 10000.
   distinguisherMethod            FlowDistinguisherMethod
                                                        How requests are grouped into flows, between which the server is
@@ -76,9 +76,9 @@ LimitResponse
                                                        429.
   queuing                        QueuingConfiguration  The queues of the type Queue.
 QueuingConfiguration
-  queues                         int = 64              The number of queues.
-  handSize                       int = 8               How many queues a flow is spread over.
-  queueLengthLimit               int = 50              The number of requests that can wait in a queue.
+  queues?                        int = 64              The number of queues.
+  handSize?                      int = 8               How many queues a flow is spread over.
+  queueLengthLimit?              int = 50              The number of requests that can wait in a queue.
 PriorityLevelConfigurationStatus
   conditions                     [Condition] by type   The latest observations of the controller.
 """

@@ -37,7 +37,7 @@ IngressServiceBackend
   port                           ServiceBackendPort    The port of the Service.
 ServiceBackendPort
   name                           port-name             The name of the port. Cannot be combined with `number`.
-  number                         port                  The number of the port.
+  number?                        port                  The number of the port.
 IngressStatus
   loadBalancer                   LoadBalancerStatus    The addresses at which the Ingress is reachable.
 

@@ -54,7 +54,7 @@ CSIDriverSpec
   attachRequired                 bool = true           Volumes must be attached to a node before they are mounted.
                                                        Cannot be changed.
   podInfoOnMount                 bool = false          The driver gets the name, namespace and uid of the pod.
-  volumeLifecycleModes           [Ephemeral|Persistent] set = ["Persistent"]
+  volumeLifecycleModes?          [Ephemeral|Persistent] set = ["Persistent"]
                                                        Persistent for volumes with a claim, Ephemeral for volumes that
                                                        live as long as their pod. Cannot be changed.
   storageCapacity                bool = false          The scheduler considers how much storage the driver has left.

@@ -146,7 +146,7 @@ class AdmissionController:
                 await self._call(hook, review, call)
 
     async def _call(self, hook: Webhook, review: Review, call: Call) -> None:
-        uid, body = webhooks.build_admission_review(review, self._host.rng)
+        uid, body = webhooks.build_admission_review(review, self._host.rng, hook.review_version)
         try:
             endpoint = webhooks.resolve_endpoint(hook, self._chain.sources)
             answer = await self._caller(endpoint, body, min(hook.timeout, call.time_left()))

@@ -22,6 +22,7 @@ from cluster.apiserver.admission.rules import EXEMPT, CelVariables, admission_re
 from cluster.errors import StatusError
 
 MUTATING, VALIDATING = "MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"
+REVIEW_V1 = "admission.k8s.io/v1"
 NO_EFFECT = ("None", "NoneOnDryRun")
 TIMEOUT = 10.0
 """Seconds, of a webhook without timeoutSeconds."""
@@ -62,6 +63,12 @@ class Webhook:
         return bool(self.spec.get("failurePolicy", "Fail") == "Ignore")
 
     @property
+    def review_version(self) -> str:
+        """The first of its versions of AdmissionReview that the server knows."""
+        known = [each for each in self.spec.get("admissionReviewVersions") or () if each in ("v1", "v1beta1")]
+        return f"admission.k8s.io/{known[0]}" if known else REVIEW_V1
+
+    @property
     def reinvocable(self) -> bool:
         return bool(self.spec.get("reinvocationPolicy") == "IfNeeded")
 
@@ -88,11 +95,11 @@ def matching_webhooks(review: Review, sources: Sources, kind: str) -> Iterator[W
             yield hook
 
 
-def build_admission_review(review: Review, rng: Random) -> tuple[str, Object]:
+def build_admission_review(review: Review, rng: Random, version: str = REVIEW_V1) -> tuple[str, Object]:
     """(uid, AdmissionReview) of a request."""
     uid = new_uid(rng)
     request = {"uid": uid, **admission_request(review), "object": review.obj, "oldObject": review.old}
-    return uid, {"kind": "AdmissionReview", "apiVersion": "admission.k8s.io/v1", "request": request}
+    return uid, {"kind": "AdmissionReview", "apiVersion": version, "request": request}
 
 
 def apply_response(hook: Webhook, uid: str, answer: Any, review: Review) -> None:
@@ -102,12 +109,13 @@ def apply_response(hook: Webhook, uid: str, answer: Any, review: Review) -> None
     if type(response) is not dict:
         raise ValueError("webhook response did not contain a response")
     version = answer.get("apiVersion"), answer.get("kind")
-    if version != ("admission.k8s.io/v1", "AdmissionReview"):
+    strict = hook.review_version == REVIEW_V1  # v1beta1 needs neither version, uid nor patchType
+    if strict and version != (REVIEW_V1, "AdmissionReview"):
         raise ValueError(
             "expected webhook response of admission.k8s.io/v1, Kind=AdmissionReview, got "
             f"{version[0]}, Kind={version[1]}"
         )
-    if response.get("uid") != uid:
+    if strict and response.get("uid") != uid:
         raise ValueError(f'expected response.uid="{uid}", got "{response.get("uid")}"')
     for warning in response.get("warnings") or ():
         review.warn(str(warning)[:256])
@@ -117,7 +125,7 @@ def apply_response(hook: Webhook, uid: str, answer: Any, review: Review) -> None
         raise denied(hook.name, response.get("status"))
     patch = response.get("patch")
     if patch and hook.mutating:
-        if response.get("patchType") != "JSONPatch":
+        if strict and response.get("patchType") != "JSONPatch":
             raise ValueError('webhook returned response.patch but response.patchType is not "JSONPatch"')
         _apply_patch(review, patch)
     elif patch:

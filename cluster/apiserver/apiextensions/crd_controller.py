@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 
-from cluster.api.apiextensions.custom_kinds import storage_kind
+from cluster.api.apiextensions.custom_kinds import ParsedDefinitions, key_of_kind
 from cluster.api.apiextensions.naming import naming_status, terminating_status
 from cluster.api.kinds import KINDS, Kind
 from cluster.api.meta import Object, deleting, finalizers_of, key_of, name_of, timestamp, uid_of
@@ -16,6 +16,7 @@ from cluster.apiserver.apiextensions.served_kinds import DEFINITION, UNKNOWN
 from cluster.apiserver.arguments import Arguments
 from cluster.apiserver.call import Call
 from cluster.apiserver.registry import strategy
+from cluster.apiserver.registry.deletion_conditions import remaining_finalizers
 from cluster.apiserver.registry.strategy import CLEANUP, DeleteOptions, PreparedWrite, finish_update
 from cluster.apiserver.registry.writes import WriteVerbs
 from cluster.apiserver.storage.broadcaster import CacheWatcher, Codec, WatchBroadcaster
@@ -28,7 +29,7 @@ RETRY_INTERVAL = 1.0
 """Seconds until the next attempt after an error, or while objects are being deleted."""
 LOST = ("Conflict", "NotFound")
 """Another apiserver was first."""
-_NONE = Codec("none", lambda type, obj: b"", lambda obj: b"")
+_TYPES = Codec("type", lambda type, obj: type.encode(), lambda obj: b"")
 
 
 class CrdController:
@@ -40,11 +41,12 @@ class CrdController:
         self._timeout = timeout
         self._known: dict[str, str] = {}
         """The key of each definition's kind, by the definition's name."""
+        self._deleted = ParsedDefinitions()
         self._wake = asyncio.Event()
 
     async def run(self, broadcaster: WatchBroadcaster) -> None:
         """For ever. `broadcaster`: publishes the changes of definitions."""
-        broadcaster.add(CacheWatcher(DEFINITION, Selection(), self._on_events, self._ended, _NONE))
+        broadcaster.add(CacheWatcher(DEFINITION, Selection(), self._on_events, self._ended, _TYPES))
         while True:
             self._wake.clear()
             await self._cacher.ready()
@@ -58,14 +60,16 @@ class CrdController:
 
     def _end_watches(self, broadcaster: WatchBroadcaster) -> None:
         """Of kinds whose definitions are gone."""
-        known = {name_of(stored.obj): storage_kind(stored.obj).key for stored in self._cache.objects(DEFINITION)}
+        known = {name_of(stored.obj): key_of_kind(stored.obj) for stored in self._cache.objects(DEFINITION)}
         for name, key in self._known.items():
             if name not in known:
                 broadcaster.close_kind(key, StatusError("NotFound", UNKNOWN))
         self._known = known
+        self._deleted.keep_only(known)
 
     def _on_events(self, events: list[bytes]) -> None:
-        self._wake.set()
+        if any(type != b"BOOKMARK" for type in events):
+            self._wake.set()
 
     def _ended(self, error: StatusError) -> None:
         """The cache was filled anew, so anything may have changed."""
@@ -98,15 +102,20 @@ class CrdController:
         if CLEANUP not in finalizers_of(definition):
             return False
         now = timestamp(self._host.clock.now())
-        kind = storage_kind(definition)
+        kind, _ = self._deleted.kinds(definition)
         await self._cacher.fresh(self._timeout)
         objects = [stored.obj for stored in self._cache.objects(kind.key)]
-        for obj in objects:
-            if not deleting(obj):
-                await self._delete(kind, obj)
+        reason, text = "InstanceDeletionInProgress", "CustomResource deletion is in progress"
+        if held := remaining_finalizers(objects):
+            text += f"; finalizers remaining: {held}"
+        try:
+            for obj in objects:
+                if not deleting(obj):
+                    await self._delete(kind, obj)
+        except StatusError as error:
+            reason, text = "InstanceDeletionFailed", f"could not issue all deletes: {error.message}"
         if objects:
-            text = "CustomResource deletion is in progress"
-            status = terminating_status(definition, "InstanceDeletionInProgress", text, now)
+            status = terminating_status(definition, reason, text, now)
             if status != definition.get("status"):
                 await self._write(definition, lambda old: {**old, "status": status})
             return True

@@ -9,9 +9,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from cluster.api.apiextensions.custom_kinds import kinds_of, storage_kind
+from cluster.api.apiextensions.custom_kinds import ParsedDefinitions
 from cluster.api.apiextensions.validation import established
 from cluster.api.kinds import KINDS, Kind
+from cluster.api.meta import name_of
 from cluster.apiserver.arguments import Arguments
 from cluster.apiserver.call import Call, VerbHandler
 from cluster.apiserver.storage.watch_cache import WatchCache
@@ -25,6 +26,7 @@ class CustomKinds:
     def __init__(self, cache: WatchCache) -> None:
         self._cache = cache
         self._version = -1
+        self._parsed = ParsedDefinitions()
         self._served: tuple[Kind, ...] = ()
         self._by_key: dict[str, Kind] = {}
         self._by_resource: dict[tuple[str, str, str], Kind] = {}
@@ -60,8 +62,10 @@ class CustomKinds:
             (stored.obj for stored in self._cache.objects(DEFINITION) if established(stored.obj)),
             key=lambda obj: (obj["spec"]["group"], obj["spec"]["names"]["plural"]),
         )
-        self._by_key = {kind.key: kind for kind in map(storage_kind, found)}
-        self._served = tuple(kind for definition in found for kind in kinds_of(definition))
+        self._parsed.keep_only(map(name_of, found))
+        parsed = [self._parsed.kinds(definition) for definition in found]
+        self._by_key = {stored.key: stored for stored, _ in parsed}
+        self._served = tuple(kind for _, served in parsed for kind in served)
         self._by_resource = {(kind.group, kind.version, kind.plural): kind for kind in self._served}
         self._version = version
 

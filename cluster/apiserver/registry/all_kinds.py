@@ -116,6 +116,8 @@ class AllKinds:
             raise errors.bad_request("namespace is required")
         await self._cacher.fresh(call.time_left())
         found: dict[str, int] = {}
+        held: dict[str, Sequence[Object]] = {}
+        failure: StatusError | None = None
         for kinds in (self._cache.kinds(), DELETED_LAST):
             if found:
                 break  # those of DELETED_LAST only when all others are gone
@@ -128,7 +130,17 @@ class AllKinds:
                 unreadable = [name for name in self._cache.unreadable(key, namespace) if name not in readable]
                 if stored or unreadable:
                     found[key] = len(stored) + len(unreadable)
-                    await self._delete_all(kind, stored, call)
+                    if waiting := [each.obj for each in stored if deleting(each.obj)]:
+                        held[f"{kind.plural}.{kind.group}"] = waiting
+                    try:
+                        await self._delete_all(kind, stored, call)
+                    except StatusError as error:
+                        if not error.definite:
+                            raise
+                        failure = failure or error
+        await self._writes.report_namespace_deletion(namespace, held, failure.message if failure else "", call)
+        if failure is not None:
+            raise failure
         return {"found": found}
 
     async def _delete_all(self, kind: Kind, stored: Sequence[VersionedObject], call: Call) -> None:

@@ -24,7 +24,18 @@ def decode_request_object(kind: Kind, call: Call) -> Object:
 
 def decode(kind: Kind, obj: Any, call: Call, patch: Any = None) -> Object:
     """`obj`, which is in the version of `kind`, as it is stored. `patch`: what has produced it, if it did."""
-    return conversion.to_storage(kind, strip_unknown_fields(kind, require_well_formed(kind, obj), call, patch))
+    known = strip_unknown_fields(kind, require_well_formed(kind, obj), call, patch)
+    return conversion.to_storage(kind, _without_repeated_owners(known, call))
+
+
+def _without_repeated_owners(obj: Object, call: Call) -> Object:
+    owners = obj["metadata"].get("ownerReferences")
+    if type(owners) is not list or len(owners) < 2 or any(type(owner) is not dict for owner in owners):
+        return obj
+    distinct = list({frozenset(map(repr, owner.items())): owner for owner in owners}.values())
+    if len(distinct) < len(owners):
+        call.warn([".metadata.ownerReferences contains duplicate entries; each is kept once"])
+    return {**obj, "metadata": {**obj["metadata"], "ownerReferences": distinct}}
 
 
 def require_well_formed(kind: Kind, obj: Any, *, typed: bool = True) -> Object:

@@ -202,6 +202,7 @@ def apply_configuration(kind: Kind, old: Object, config: Object, manager: Manage
     new = merge_applied_configuration(old, config, manager, force=force)
     if new is old:
         return NO_CHANGE
+    new = strategy.as_sent_over_https(kind, new, old)
     if not manager.subresource:
         return strategy.prepare_update(kind, old, new)
     outcome = subresources.set_status(kind, old, new)

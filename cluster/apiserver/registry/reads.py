@@ -38,6 +38,8 @@ from cluster.world.host import Host
 
 CHUNK = 500
 """Events per message of a watch that starts with all there is."""
+PARTLY_COMPUTED = "APIService"
+"""Users' objects of this kind are stored; those for the server's own groups are computed."""
 INITIAL_END = "k8s.io/initial-events-end"
 """Annotation of the bookmark after the initial events of a watch (Kubernetes: sendInitialEvents)."""
 
@@ -61,13 +63,15 @@ PACKED = Codec("msgpack", lambda type, obj: pack({"type": type, "object": obj}),
 @dataclass(frozen=True, slots=True)
 class WatchSink:
     """The receiver of a watch. `timeout`: seconds that it waits for a revision. `send_initial_events_end`: whether it
-    gets a bookmark after the initial events. `user`: the host on the bus, or the user over HTTPS."""
+    begins with all objects and a bookmark, whatever its revision. `user`: the host on the bus, or the user over HTTPS.
+    `changes_only`: it does not begin with all objects even without a revision."""
 
     send: Callable[[Events], None]
     codec: Codec = PACKED
     timeout: float = 5.0
     send_initial_events_end: bool = False
     user: str = ""
+    changes_only: bool = False
 
 
 def initial_events_end(kind: Kind, revision: int) -> Object:
@@ -110,7 +114,7 @@ class ReadVerbs:
 
     async def _find(self, kind: Kind, call: Call, newest: Newest) -> VersionedObject:
         key, revision = call.args.key(kind), call.args.revision()
-        if kind.read_only:
+        if kind.read_only or kind.key == PARTLY_COMPUTED:
             stored = next((each for each in await self._compute_objects(kind, call) if name_of(each.obj) == key), None)
         elif revision is None:
             stored = await newest(kind, key, call)
@@ -123,9 +127,13 @@ class ReadVerbs:
         return stored
 
     async def _compute_objects(self, kind: Kind, call: Call) -> Sequence[VersionedObject]:
-        """All objects of a kind that is not stored."""
-        found = await self.list_computed(kind, call.time_left())
-        return [VersionedObject(obj, self._cache.revision) for obj in found]
+        """All objects of a kind that has computed ones, sorted by name."""
+        computed = await self.list_computed(kind, call.time_left())
+        found = {name_of(obj): VersionedObject(obj, self._cache.revision) for obj in computed}
+        if not kind.read_only:
+            await self._catch_up(call.args.revision(), call.time_left())
+            found |= {name_of(stored.obj): stored for stored in self._cache.objects(kind.key)}
+        return [found[name] for name in sorted(found)]
 
     async def get_scale(self, kind: Kind, call: Call) -> Object:
         return scale_of(kind, await self.get(kind, call))
@@ -193,8 +201,8 @@ class ReadVerbs:
     def _first(self, kind: Kind, selection: Selection, revision: int | None, sink: WatchSink) -> Events:
         """The first events of a watch: all changes since `revision`, or all objects."""
         codec = sink.codec
-        if revision:
-            changes = self._cache.since(kind.key, revision)
+        if sink.changes_only or (revision and not sink.send_initial_events_end):
+            changes = self._cache.since(kind.key, revision or self._cache.revision)
             events = [encode_event(codec, seen, change) for change in changes if (seen := selection.event_type(change))]
         else:
             events = [codec.event("ADDED", stored.obj) for stored in self._cache.list(kind.key, selection)]
@@ -226,7 +234,7 @@ class ReadVerbs:
         token, revision = args.text("continue"), args.revision()
         if limit < 0:
             raise errors.bad_request("limit is a whole number from 0")
-        if kind.read_only:
+        if kind.read_only or kind.key == PARTLY_COMPUTED:
             found = [stored for stored in await self._compute_objects(kind, call) if selection.matches(stored.obj)]
             return ListPage(self._cache.revision, found)
         if token:

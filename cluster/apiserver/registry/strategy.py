@@ -16,6 +16,7 @@ from cluster.api.field_errors import FieldError
 from cluster.api.kinds import Kind
 from cluster.api.validate import validate
 from cluster.api.views import pod_phase, qos_class
+from cluster.api.wire.zero_values import without_zero_values
 from cluster.apiserver import errors as apiserver_errors
 from cluster.apiserver.apiextensions import strategy
 from cluster.errors import StatusError, UsageError
@@ -26,6 +27,19 @@ CLEANUP = "customresourcecleanup.apiextensions.k8s.io"
 FOREGROUND, ORPHAN = "foregroundDeletion", "orphan"
 _FINALIZER = {"Foreground": FOREGROUND, "Orphan": ORPHAN, "Background": ""}
 DEFAULT_GRACE = 30
+MAX_GENERATED_PREFIX = 58
+"""Letters of a generateName that are used: with the suffix, the name fits into a label."""
+CONDITIONAL_UPDATES = frozenset(
+    """Lease PodDisruptionBudget CustomResourceDefinition APIService RuntimeClass CSIDriver CSINode CSIStorageCapacity
+    VolumeAttachment MutatingWebhookConfiguration ValidatingWebhookConfiguration ValidatingAdmissionPolicy
+    ValidatingAdmissionPolicyBinding MutatingAdmissionPolicy MutatingAdmissionPolicyBinding ClusterTrustBundle
+    PodCertificateRequest StorageVersionMigration""".split()
+)
+"""A PUT of these and of custom kinds needs a resourceVersion (Kubernetes: AllowUnconditionalUpdate)."""
+CREATED_BY_UPDATE = frozenset(
+    "Lease Endpoints Service LimitRange Event Role RoleBinding ClusterRole ClusterRoleBinding".split()
+)
+"""A PUT of these creates a missing object (Kubernetes: AllowCreateOnUpdate)."""
 _SEEN_IN_STATUS = ("containers", "initContainers", "resources", "schedulingGates")
 """Fields of a pod's spec that its first status depends on."""
 _ADDRESSES = ("clusterIP", "clusterIPs")
@@ -74,7 +88,7 @@ def prepare_create(kind: Kind, given: Object, now: float, rng: Random) -> Object
                 "metadata.name", "FieldValueRequired", "Required value: name or generateName is required"
             )
             raise apiserver_errors.invalid(kind, "", [error])
-        meta["name"] = meta["generateName"][:248] + m.random_suffix(rng)
+        meta["name"] = meta["generateName"][:MAX_GENERATED_PREFIX] + m.random_suffix(rng)
     if kind.namespaced:
         meta["namespace"] = meta.get("namespace") or "default"
     elif meta.pop("namespace", ""):
@@ -138,6 +152,8 @@ def default_and_validate(kind: Kind, obj: Object, old: Object | None = None, *, 
             raise apiserver_errors.bad_request(f"{type(error).__name__}: {error}") from None
         raise apiserver_errors.invalid(kind, m.name_of(obj), wrong) from None
     errors = validate(full, old, subresource=subresource)
+    if errors and old is not None and (renewed := default(old)) != old:  # stored before one of today's defaults
+        errors = validate(full, renewed, subresource=subresource)
     if kind.kind == "CustomResourceDefinition" and not errors and not subresource:
         errors = strategy.cel_rule_errors(full)
     if errors:
@@ -190,6 +206,19 @@ def check_preconditions(kind: Kind, old: Object, uid: str, resource_version: str
         raise apiserver_errors.conflict(kind, name)
 
 
+def as_sent_over_https(kind: Kind, given: Object, old: Object) -> Object:
+    """The object of a PUT, or the result of a patch, without the zero values that answers have."""
+    return given if kind.custom else without_zero_values(given, old)
+
+
+def require_resource_version(kind: Kind, given: Object) -> None:
+    if (kind.custom or kind.key in CONDITIONAL_UPDATES) and not given["metadata"].get("resourceVersion"):
+        why = "Invalid value: 0: must be specified for an update"
+        raise apiserver_errors.invalid(
+            kind, m.name_of(given), [FieldError("metadata.resourceVersion", "FieldValueInvalid", why)]
+        )
+
+
 def equal_as_stored(one: Object, other: Object) -> bool:
     """Whether they are equal without the fields that are not stored."""
     if {k: v for k, v in one.items() if k != "metadata"} != {k: v for k, v in other.items() if k != "metadata"}:
@@ -238,7 +267,7 @@ def _keep_allocated(new: Object, old: Object) -> Object:
 
 def _drop_type_dependent(spec: Object, had: Object) -> Object:
     """Drop unchanged fields of the old type that the new type cannot have (Kubernetes: dropTypeDependentFields)."""
-    if spec.get("type", "ClusterIP") != "ClusterIP" or had.get("type") not in ("NodePort", "LoadBalancer"):
+    if (spec.get("type") or "ClusterIP") != "ClusterIP" or had.get("type") not in ("NodePort", "LoadBalancer"):
         return spec
     held = {port["nodePort"] for port in had.get("ports", ()) if "nodePort" in port}
     for name in ("externalTrafficPolicy", "allocateLoadBalancerNodePorts", "healthCheckNodePort"):
@@ -259,7 +288,7 @@ def _with_node_port(port: Any, known: dict[tuple[str, int], int]) -> Any:
     if type(port) is not dict or port.get("nodePort"):
         return port
     number = port.get("port")
-    found = known.get((str(port.get("protocol", "TCP")), number)) if type(number) is int else None
+    found = known.get((str(port.get("protocol") or "TCP"), number)) if type(number) is int else None
     return {**port, "nodePort": found} if found else port
 
 
@@ -278,13 +307,11 @@ def prepare_delete(kind: Kind, old: Object, options: DeleteOptions, now: float) 
         meta["finalizers"].append(CLEANUP)  # its objects are deleted first
     if not meta["finalizers"]:
         del meta["finalizers"]
-    grace = _grace(kind, old, options.grace)
     if m.deleting(old):
-        had = int(meta.get("deletionGracePeriodSeconds") or 0)
-        if grace < had:
-            meta["deletionGracePeriodSeconds"] = grace
-            meta["deletionTimestamp"] = m.timestamp(m.parse_time(meta["deletionTimestamp"]) - had + grace)
+        if options.grace is not None:
+            _shorten_grace(meta, 1 if options.grace < 0 else options.grace, now)
     else:
+        grace = _grace(kind, old, options.grace)
         meta["deletionTimestamp"] = m.timestamp(now + grace)
         meta["deletionGracePeriodSeconds"] = grace
         if "generation" in meta:
@@ -295,6 +322,15 @@ def prepare_delete(kind: Kind, old: Object, options: DeleteOptions, now: float) 
     if removable(new):
         return PreparedWrite(new, remove=True)
     return NO_CHANGE if equal_as_stored(old, new) else PreparedWrite(new)
+
+
+def _shorten_grace(meta: Object, grace: int, now: float) -> None:
+    """The shorter period counts from the first deletion too, but does not end in the past."""
+    had = int(meta.get("deletionGracePeriodSeconds") or 0)
+    if grace < had:
+        end = m.parse_time(meta["deletionTimestamp"]) - had + grace
+        meta["deletionGracePeriodSeconds"] = grace if end >= now else min(grace, 1)
+        meta["deletionTimestamp"] = m.timestamp(max(end, now))
 
 
 def _finalizers(old: Collection[str], propagation: str) -> list[str]:

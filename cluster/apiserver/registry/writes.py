@@ -10,21 +10,22 @@ object is therefore decided again on the store's (Kubernetes: GuaranteedUpdate).
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any
 
 from cluster.api import conversion, managed_fields
 from cluster.api.kinds import KINDS, Kind
 from cluster.api.managed_fields import Manager
-from cluster.api.meta import Object, key_of, name_of, namespace_of, revision_of
+from cluster.api.meta import Object, deep_copy, deleting, key_of, name_of, namespace_of, revision_of, timestamp
 from cluster.api.patch import apply
+from cluster.api.wire.zero_values import with_zero_values
 from cluster.apiserver import errors
 from cluster.apiserver.admission import namespacelifecycle
 from cluster.apiserver.admission.controller import AdmissionController
 from cluster.apiserver.admission.review import CONNECT, CREATE, DELETE, UPDATE, Review
 from cluster.apiserver.call import Call
-from cluster.apiserver.registry import field_manager, service_allocator, strategy, subresources
+from cluster.apiserver.registry import deletion_conditions, field_manager, service_allocator, strategy, subresources
 from cluster.apiserver.registry.decoder import decode, decode_request_object, require_well_formed
 from cluster.apiserver.registry.reads import ReadVerbs
 from cluster.apiserver.registry.service_allocator import ServiceAllocator
@@ -83,16 +84,10 @@ class WriteVerbs:
         raise errors.already_exists(kind, str(given["metadata"]["generateName"]))
 
     async def update(self, kind: Kind, call: Call) -> Object:
-        given = decode_request_object(kind, call)
-        return await self._modify(
-            kind, _key(kind, given), call, lambda old: strategy.prepare_update(kind, old, given), owned=""
-        )
+        return await self._replace(kind, call, partial(strategy.prepare_update, kind))
 
     async def update_status(self, kind: Kind, call: Call) -> Object:
-        given = decode_request_object(kind, call)
-        return await self._modify(
-            kind, _key(kind, given), call, lambda old: subresources.set_status(kind, old, given), owned="status"
-        )
+        return await self._replace(kind, call, partial(subresources.set_status, kind), "status")
 
     async def finalize(self, kind: Kind, call: Call) -> Object:
         given = require_well_formed(kind, call.args.any("object"))
@@ -136,9 +131,8 @@ class WriteVerbs:
         )
 
     async def update_ephemeral(self, kind: Kind, call: Call) -> Object:
-        given = decode_request_object(kind, call)
-        change = partial(subresources.replace_ephemeral_containers, kind, given=given)
-        return await self._modify(kind, _key(kind, given), call, change, owned=subresources.EPHEMERAL_CONTAINERS)
+        change = partial(subresources.replace_ephemeral_containers, kind)
+        return await self._replace(kind, call, change, subresources.EPHEMERAL_CONTAINERS)
 
     async def delete(self, kind: Kind, call: Call) -> Object:
         obj = await self.remove(kind, call.args.key(kind), call, delete_options(call))
@@ -321,6 +315,20 @@ class WriteVerbs:
         `owned`. The object afterwards."""
         return await self._modify(kind, key, call, change, owned, operation=(UPDATE, "status"))
 
+    async def report_namespace_deletion(
+        self, name: str, held: Mapping[str, Sequence[Object]], failure: str, call: Call
+    ) -> None:
+        """Set the conditions of a namespace that is being deleted. One that nothing holds up gets none."""
+        stored, now = self._cache.get("Namespace", name), timestamp(self._host.clock.now())
+
+        def change(old: Object) -> PreparedWrite:
+            if not deleting(old) or not (held or failure or (old.get("status") or {}).get("conditions")):
+                return strategy.NO_CHANGE
+            return strategy.finish_update(old, deletion_conditions.with_conditions(old, held, failure, now))
+
+        if stored is not None and change(stored.obj).obj is not None:
+            await self.change_status(KINDS["Namespace"], name, call, change)
+
     async def remove(self, kind: Kind, key: str, call: Call, options: strategy.DeleteOptions) -> Object:
         """Delete the object at `key`, or begin to."""
         now = self._host.clock.now()
@@ -360,6 +368,19 @@ class WriteVerbs:
                 if error.reason != "AlreadyExists":  # else it was created meanwhile, and is changed
                     raise
 
+    async def _replace(
+        self, kind: Kind, call: Call, prepare: Callable[[Object, Object], PreparedWrite], owned: str = ""
+    ) -> Object:
+        given = decode_request_object(kind, call)
+
+        def change(old: Object) -> PreparedWrite:
+            if not _over_https(call):
+                return prepare(old, given)
+            strategy.require_resource_version(kind, given)
+            return prepare(old, strategy.as_sent_over_https(kind, given, old))
+
+        return await self._modify(kind, _key(kind, given), call, change, owned)
+
     async def _patch(
         self, kind: Kind, call: Call, prepare: Callable[[Object, Object], PreparedWrite], owned: str = ""
     ) -> Object:
@@ -368,11 +389,14 @@ class WriteVerbs:
             raise StatusError("UnsupportedMediaType", NO_STRATEGY)
 
         def change(old: Object) -> PreparedWrite:
-            patched = apply(conversion.from_storage(kind, old), patch, type)
+            shown = conversion.from_storage(kind, old)
+            if type == "json" and _over_https(call) and not kind.custom:  # its paths are those that the client has read
+                shown = deep_copy(with_zero_values(shown))
+            patched = apply(shown, patch, type)
             new = decode(kind, patched, call, patch)
             if _key(kind, new) != key_of(old):
                 raise errors.bad_request("a patch may not change name or namespace")
-            return prepare(old, new)
+            return prepare(old, strategy.as_sent_over_https(kind, new, old) if _over_https(call) else new)
 
         return await self._modify(kind, call.args.key(kind), call, change, owned)
 
@@ -390,6 +414,10 @@ class WriteVerbs:
             namespacelifecycle.check(kind, obj, stored.obj if stored else None)
         assert stored is not None  # else `check` has refused the object
         return name, stored.revision
+
+
+def _over_https(call: Call) -> bool:
+    return call.request is None and call.user is not None
 
 
 def _note(host: Host, write: ObjectWrite, revision: int, call: Call) -> None:

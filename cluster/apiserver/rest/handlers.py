@@ -16,9 +16,12 @@ from cluster.apiserver.arguments import Arguments
 from cluster.apiserver.audit.policy import AuditRecord
 from cluster.apiserver.auth.attributes import Attributes
 from cluster.apiserver.auth.authentication import strip_bearer_protocol
+from cluster.apiserver.auth.authorization import authorize
 from cluster.apiserver.call import SHARE, Call
 from cluster.apiserver.flowcontrol import width_of_list
 from cluster.apiserver.pipeline import ExternalRequest
+from cluster.apiserver.registry.reads import parse_selection
+from cluster.apiserver.registry.strategy import CREATED_BY_UPDATE
 from cluster.apiserver.rest import requests, reviews
 from cluster.apiserver.rest import status as rest_status
 from cluster.apiserver.rest.discovery import KindCatalog
@@ -31,7 +34,7 @@ from cluster.apiserver.rest.http_messages import (
     warning_headers,
 )
 from cluster.apiserver.rest.nonresource import HEALTH_PATHS, NonResourceHandler
-from cluster.apiserver.rest.request_attributes import attributes_of
+from cluster.apiserver.rest.request_attributes import CONNECT_SUBRESOURCES, attributes_of
 from cluster.apiserver.rest.request_info import (
     NOT_FOUND_MESSAGE,
     MetricsInfo,
@@ -58,7 +61,6 @@ MAX_FIELD_MANAGER_LENGTH = 128
 """Letters of a field manager's name."""
 MAX_LIST_ITEMS = 50_000
 """Objects of one list; a client that wants more reads pages."""
-CONNECT_SUBRESOURCES = ("exec", "attach", "portforward")
 OBJECT_ON_DELETE = ("Pod", "Service", "ServiceAccount", "PersistentVolume", "PersistentVolumeClaim", "PodTemplate",
                     "ResourceQuota", "StorageClass", "VolumeAttachment", "CSINode", "CSIDriver")  # fmt: skip
 """Kinds of which a DELETE answers the object even when it is gone."""
@@ -208,6 +210,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         handler = self._server.handlers_for(info.kind).get(call.verb)
         if handler is None:
             raise StatusError("NotFound", NOT_FOUND_MESSAGE)
+        if call.verb == "update" and info.kind.key in CREATED_BY_UPDATE:
+            handler = self._update_or_create
         answer = await handler(info.kind, call)
         self.audit.set_response_object(answer)
         return self._object_response(info.kind, call, answer)
@@ -224,6 +228,18 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         now = self._server.host.clock.now()
         return self._response(200, responses.stored_body(kind, self._media, stored, now, self._include))
 
+    async def _update_or_create(self, kind: Kind, call: Call) -> Object:
+        """A body with a uid or resourceVersion was read from an object that is gone, and does not bring it back."""
+        try:
+            return await self._server.verbs.update(kind, call)
+        except StatusError as error:
+            meta = call.args.any("object")["metadata"]
+            if error.reason != "NotFound" or meta.get("uid") or meta.get("resourceVersion"):
+                raise
+        authorize(self.user, self.attributes()._replace(verb="create"), self._server.pipeline.authorizers)
+        call.created = True
+        return await self._server.verbs.create(kind, call)
+
     async def _list(self, kind: Kind, call: Call) -> HttpResponse:
         page = await self._server.reads.page(kind, call)
         if len(page.items) > MAX_LIST_ITEMS:
@@ -238,7 +254,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
 
     def _object_response(self, kind: Kind, call: Call, answer: Any) -> HttpResponse:
         if call.verb == "delete-collection":
-            answer = {"kind": kind.kind + "List", "apiVersion": kind.api_version, "metadata": {}, **answer}
+            items = [responses.convert_to_version(kind, item) for item in answer["items"]]
+            answer = {"kind": kind.kind + "List", "apiVersion": kind.api_version, "metadata": {}, "items": items}
         elif call.verb == "delete" and kind.kind not in OBJECT_ON_DELETE and not is_terminating(answer):
             answer = rest_status.success_status(kind, answer)
         elif call.verb in ("bind", "evict"):
@@ -254,6 +271,9 @@ class RestRequest(ExternalRequest[HttpAnswer]):
     # ── streams ──────────────────────────────────────────────────────────────────────────────────────────────
 
     def _watch(self, kind: Kind) -> StreamingResponse:
+        args = Arguments(self._operation.args)
+        parse_selection(kind, args)  # refused now, before the response has begun with 200
+        args.revision()
         how = (self._media, self._include)
 
         async def run(write: Callable[[bytes], None]) -> None:

@@ -11,6 +11,9 @@ from cluster.api.selectors import parse_field_selector
 from cluster.apiserver.auth.attributes import Attributes
 from cluster.apiserver.rest.request_info import MetricsInfo, NonResourceInfo, RequestInfo, ResourceInfo, ReviewInfo
 from cluster.apiserver.rest.requests import parse_bool_parameter
+from cluster.apiserver.rest.review_kinds import BINDING
+
+CONNECT_SUBRESOURCES = ("exec", "attach", "portforward")
 
 
 def attributes_of(method: str, info: RequestInfo, path: str = "", query: Mapping[str, str] | None = None) -> Attributes:
@@ -25,6 +28,8 @@ def attributes_of(method: str, info: RequestInfo, path: str = "", query: Mapping
     if isinstance(info, MetricsInfo):
         verb = "get" if info.name else "list"
         return Attributes(verb, info.kind.group, info.kind.plural, "", info.namespace, info.name)
+    if info.subresource == "binding" and not info.name:
+        return Attributes(_verb(method, info, query), "", BINDING.plural, namespace=info.namespace)
     verb, namespace, name, node = _verb(method, info, query), info.namespace, info.name, ""
     if not name and (fields := query.get("fieldSelector", "")):
         selector = parse_field_selector(fields)
@@ -36,9 +41,11 @@ def attributes_of(method: str, info: RequestInfo, path: str = "", query: Mapping
 
 def _verb(method: str, info: ResourceInfo, query: Mapping[str, str]) -> str:
     if method == "GET" and not info.subresource:
-        if parse_bool_parameter(query, "watch"):
+        if info.watch or parse_bool_parameter(query, "watch"):
             return "watch"
         return "get" if info.name else "list"
+    if method == "GET" and info.subresource in CONNECT_SUBRESOURCES:
+        return "create"  # a WebSocket begins with a GET, but a right to read must not run commands
     if method == "DELETE":
         return "delete" if info.name else "deletecollection"
     return {"POST": "create", "PUT": "update", "PATCH": "patch"}.get(method, "get")

@@ -12,13 +12,13 @@ Source: Kubernetes API concepts, "Resource URIs".
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Protocol
 from urllib.parse import unquote
 
 from cluster.api.conversion import served_versions
 from cluster.api.kinds import KINDS, Kind
-from cluster.apiserver.rest.review_kinds import METRIC_KINDS, REVIEW_KINDS, ReviewKind
+from cluster.apiserver.rest.review_kinds import BINDING, METRIC_KINDS, REVIEW_KINDS, ReviewKind
 from cluster.errors import StatusError
 
 NOT_FOUND_MESSAGE = "the server could not find the requested resource"
@@ -34,6 +34,8 @@ class ResourceInfo:
     subresource: str = ""
     subpath: str = ""
     """What follows the subresource: the path behind pods/NAME/proxy."""
+    watch: bool = False
+    """The old form of a watch: /api/v1/watch/pods."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,9 +117,16 @@ def _unquote_segment(part: str) -> str:
 def _parse_group_path(group: str, version: str, words: list[str], table: KindLookup) -> RequestInfo:
     if not words:
         return NonResourceInfo("resources", group, version)
+    if words[0] == "watch" and words[1:2] not in ([], ["watch"]):
+        watched = _parse_group_path(group, version, words[1:], table)
+        if not isinstance(watched, ResourceInfo) or watched.subresource:
+            raise StatusError("NotFound", NOT_FOUND_MESSAGE)
+        return replace(watched, watch=True)
     namespace = ""
     if words[0] == "namespaces" and len(words) > 2 and (group or words[2] not in ("status", "finalize")):
         namespace, words = words[1], words[2:]
+    if words == [BINDING.plural] and namespace and (group, version) == ("", "v1"):
+        return ResourceInfo(KINDS["Pod"], namespace, subresource="binding")
     review = _REVIEWS.get((group, version, words[0]))
     if review is not None and len(words) == 1 and bool(namespace) == review.namespaced:
         return ReviewInfo(review, namespace)

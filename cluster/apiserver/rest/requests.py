@@ -42,6 +42,8 @@ class ResourceOperation:
     bookmarks: bool = False
     send_initial_events: bool = False
     """Whether a watch begins with all objects, and a bookmark after them (sendInitialEvents)."""
+    changes_only: bool = False
+    """sendInitialEvents=false."""
 
 
 def parse_operation(
@@ -51,6 +53,10 @@ def parse_operation(
     not have, UnsupportedMediaType for a patch of an unknown type."""
     if resource.kind.read_only and (method != "GET" or resource.subresource):
         raise StatusError("MethodNotAllowed", NOT_ALLOWED)
+    if method != "GET" and (resource.watch or (resource.kind.namespaced and not resource.namespace)):
+        raise StatusError("MethodNotAllowed", NOT_ALLOWED)
+    if resource.watch:
+        return _watch_operation(resource, query)
     if resource.subresource:
         return _subresource_operation(method, resource, query, body, content_type)
     where = _namespace_args(resource)
@@ -106,8 +112,10 @@ def _subresource_operation(
         return _part_operation(method, resource, query, body, content_type, "ephemeral")
     if kind.kind == "Pod" and sub == "binding" and method == "POST":
         target = _map(_map(body).get("target"))
-        uid = str(_map(_map(body).get("metadata")).get("uid") or "")
-        return ResourceOperation("bind", {**named, "node": str(target.get("name") or ""), "uid": uid}, 201)
+        meta = _map(_map(body).get("metadata"))
+        named |= {"name": resource.name or str(meta.get("name") or ""), "dryRun": _dry_run(query.get("dryRun", ""))}
+        binding = {"node": str(target.get("name") or ""), "uid": str(meta.get("uid") or "")}
+        return ResourceOperation("bind", named | binding, 201)
     if kind.kind == "Pod" and sub == "eviction" and method == "POST":
         meta = _map(_map(body, "the body of the request is an object").get("metadata"), "metadata is a map")
         if meta.get("name") != resource.name:
@@ -183,7 +191,12 @@ def _list_operation(resource: ResourceInfo, query: Query) -> ResourceOperation:
         )
     if match and not args["resourceVersion"]:
         raise bad_request("resourceVersionMatch is forbidden unless resourceVersion is provided")
-    if match == "Exact" and not args["continue"]:  # the first page of that very revision
+    if "sendInitialEvents" in query:
+        raise bad_request("sendInitialEvents is forbidden for list")
+    if match == "Exact" and args["resourceVersion"] == "0":
+        raise bad_request('resourceVersionMatch "exact" is forbidden for resourceVersion "0"')
+    exact = match == "Exact" or (not match and args["limit"] and args["resourceVersion"] not in ("", "0"))
+    if exact and not args["continue"]:  # the first page of that very revision
         args["continue"] = f"{args['resourceVersion']}:\0"
     return ResourceOperation("list", args)
 
@@ -208,6 +221,7 @@ def _watch_operation(resource: ResourceInfo, query: Query) -> ResourceOperation:
         timeout=float(seconds),
         bookmarks=parse_bool_parameter(query, "allowWatchBookmarks"),
         send_initial_events=initial,
+        changes_only="sendInitialEvents" in query and not initial,
     )
 
 
@@ -311,12 +325,9 @@ def patch_type(content_type: str) -> str:
 
 
 def parse_bool_parameter(query: Query, name: str) -> bool:
+    """As in Kubernetes, every word that does not say no says yes."""
     text = query.get(name, "")
-    if text in TRUE:
-        return True
-    if text in FALSE:
-        return name in query and text == "" and name == "watch"
-    raise bad_request(f'strconv.ParseBool: parsing "{text[:64]}": invalid syntax ({name})')
+    return text in TRUE or text.lower() not in FALSE or (name == "watch" and query.get(name) == "")
 
 
 def parse_int_parameter(query: Query, name: str) -> int | None:

@@ -16,6 +16,7 @@ from cluster.apiserver.rest.http_messages import (
     StreamingResponse,
     error_response,
 )
+from cluster.apiserver.rest.serialization.negotiation import JSON
 from cluster.apiserver.rest.streaming import websocket
 from cluster.errors import StatusError
 
@@ -30,13 +31,15 @@ MAX_MESSAGE_BYTES = 4 << 20
 """Bytes of one WebSocket message."""
 PING_INTERVAL = 20.0
 """Seconds between pings of a WebSocket, which detect unreachable clients."""
+CLOSE_TIMEOUT = 0.1
+"""Seconds for the client to answer a Close frame. Some never do, and wait for the end of the connection instead."""
 
 TrackTask = Callable[[Awaitable[None]], asyncio.Future[None]]
 """Runs a long-running task that the server cancels when it stops."""
 
 
 def build_response(answer: HttpResponse, request: web.BaseRequest) -> web.Response:
-    body = answer.body + b"".join(answer.chunks or ())
+    body = answer.body + b"".join(answer.chunks or ()) + _ending(answer)
     response = web.Response(status=answer.status, body=body, headers=_headers(answer))
     if len(body) > 128 << 10 and "gzip" in request.headers.get("Accept-Encoding", ""):
         response.enable_compression(web.ContentCoding.gzip)
@@ -55,12 +58,16 @@ async def write_chunked(request: web.BaseRequest, answer: HttpResponse) -> web.S
             async with asyncio.timeout(WRITE_TIMEOUT):
                 await response.write(part)
             await asyncio.sleep(0)
-        await response.write_eof()
+        await response.write_eof(_ending(answer))
     except ConnectionError:
         pass  # the client has left
     except TimeoutError:
         _abort_connection(request)
     return response
+
+
+def _ending(answer: HttpResponse) -> bytes:
+    return b"\n" if answer.content_type.startswith(JSON) else b""
 
 
 def _headers(answer: HttpResponse) -> dict[str, str]:
@@ -80,12 +87,23 @@ def _enable_keepalive(request: web.BaseRequest) -> None:
             end.setsockopt(socket.IPPROTO_TCP, option, value)
 
 
+async def _abandon(source: StreamingResponse) -> None:
+    """A stream gives back what it holds, such as its place among the user's watches, only if it has begun."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(0):
+            await source.run(lambda data: None)
+
+
 async def write_stream(request: web.BaseRequest, source: StreamingResponse, track: TrackTask) -> web.StreamResponse:
     """A stream as the body of a response. It ends when the client leaves or the server stops; a client that does not
     read is disconnected."""
     response = web.StreamResponse(headers={"Content-Type": source.content_type, "Cache-Control": "no-cache, private"})
     response.enable_chunked_encoding()
-    await response.prepare(request)
+    try:
+        await response.prepare(request)
+    except ConnectionError:
+        await _abandon(source)
+        return response
     _enable_keepalive(request)
     buffer = _SendBuffer()
     work = track(source.run(buffer.write))
@@ -113,12 +131,17 @@ async def write_stream(request: web.BaseRequest, source: StreamingResponse, trac
 async def _accept_websocket(request: web.BaseRequest, protocol: str | None) -> web.WebSocketResponse:
     """Upgrade the connection. BadRequest for a request that is no WebSocket handshake."""
     socket = web.WebSocketResponse(
-        protocols=(protocol,) if protocol else (), max_msg_size=MAX_MESSAGE_BYTES, heartbeat=PING_INTERVAL
+        protocols=(protocol,) if protocol else (),
+        max_msg_size=MAX_MESSAGE_BYTES,
+        heartbeat=PING_INTERVAL,
+        timeout=CLOSE_TIMEOUT,
     )
     try:
         await socket.prepare(request)
     except web.HTTPException as error:
         raise StatusError("BadRequest", f"this is no WebSocket: {str(error.text)[:200]}") from None
+    except ConnectionError:
+        raise StatusError("BadRequest", "the client has left during the WebSocket's handshake") from None
     return socket
 
 
@@ -129,6 +152,7 @@ async def write_stream_to_websocket(
     try:
         socket = await _accept_websocket(request, source.protocol)
     except StatusError as error:
+        await _abandon(source)
         return build_response(error_response(error), request)
     buffer = _SendBuffer()
     work = track(source.run(buffer.write))
@@ -196,14 +220,17 @@ class _WebSocketBytes:
 
     def __init__(self, socket: web.WebSocketResponse) -> None:
         self._socket = socket
+        self._sending = asyncio.Lock()
 
     async def receive(self) -> bytes | None:
         message = await self._socket.receive()
         return message.data if message.type == WSMsgType.BINARY else None
 
     async def send(self, data: bytes) -> None:
-        with suppress(ConnectionError):  # the client has left, as `receive` reports
-            await self._socket.send_bytes(data)
+        async with self._sending:  # the parts of two senders must not mix
+            with suppress(ConnectionError):  # the client has left, as `receive` reports
+                for part in websocket.payloads(data):
+                    await self._socket.send_bytes(part)
 
 
 class _WebSocketChannels:
@@ -223,12 +250,10 @@ class _WebSocketChannels:
                     return websocket.decode_frame(message.data, self._protocol)
 
     async def send(self, channel: int, data: bytes) -> None:
-        framed = websocket.encode_frame(channel, data, self._protocol)
         with suppress(ConnectionError):  # the client has left, as `receive` reports
-            if isinstance(framed, str):
-                await self._socket.send_str(framed)
-            else:
-                await self._socket.send_bytes(framed)
+            for part in websocket.payloads(data):
+                framed = websocket.encode_frame(channel, part, self._protocol)
+                await (self._socket.send_str(framed) if isinstance(framed, str) else self._socket.send_bytes(framed))
 
 
 class _SendBuffer:

@@ -26,7 +26,7 @@ class ReviewKind:
 
     @property
     def api_version(self) -> str:
-        return f"{self.group}/{self.version}"
+        return f"{self.group}/{self.version}".removeprefix("/")
 
 
 AUTHENTICATION, AUTHORIZATION = "authentication.k8s.io", "authorization.k8s.io"
@@ -38,6 +38,8 @@ REVIEW_KINDS: tuple[ReviewKind, ...] = (
     ReviewKind("SubjectAccessReview", AUTHORIZATION, "subjectaccessreviews"),
     ReviewKind("LocalSubjectAccessReview", AUTHORIZATION, "localsubjectaccessreviews", namespaced=True),
 )
+BINDING = ReviewKind("Binding", "", "bindings", namespaced=True)
+"""The same as pods/NAME/binding, with the name in the body."""
 METRICS = "metrics.k8s.io"
 METRIC_KINDS: tuple[ReviewKind, ...] = (
     ReviewKind("NodeMetrics", METRICS, "nodes", version="v1beta1", verbs=("get", "list")),

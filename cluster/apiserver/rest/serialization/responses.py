@@ -14,6 +14,7 @@ from cluster.api import conversion
 from cluster.api.custom_model import CustomResourceSchema
 from cluster.api.kinds import Kind
 from cluster.api.printers import Printer, format_age
+from cluster.api.wire.zero_values import with_zero_values
 from cluster.apiserver.registry.reads import list_metadata
 from cluster.apiserver.rest.serialization.negotiation import (
     PARTIAL_METADATA,
@@ -55,16 +56,19 @@ def json_event(type: str, obj: Object) -> bytes:
 
 BOOKMARK_PREFIX = b'{"type":"BOOKMARK"'
 """How a bookmark starts in every encoding."""
-JSON_CODEC = Codec("json", json_event, json_bytes)
+JSON_CODEC = Codec(
+    "json",
+    lambda type, obj: json_event(type, with_zero_values(obj)),
+    lambda obj: json_bytes(with_zero_values(obj)),
+)
 
 
 def convert_to_version(kind: Kind, obj: Object) -> Object:
-    """The object in the requested version; a custom object differs in its apiVersion only."""
-    if kind.form is not None:
-        return conversion.from_storage(kind, obj) if obj.get("kind") == kind.kind else obj
-    if kind.model is None or obj.get("kind") != kind.kind or obj.get("apiVersion") == kind.api_version:
-        return obj
-    return {**obj, "apiVersion": kind.api_version}
+    """The object as clients get it in the requested version; a custom object differs in its apiVersion only."""
+    own = obj.get("kind") == kind.kind
+    if kind.model is None:
+        return with_zero_values(conversion.from_storage(kind, obj) if own else obj)
+    return {**obj, "apiVersion": kind.api_version} if own else obj
 
 
 def json_codec(kind: Kind) -> Codec:

@@ -48,7 +48,7 @@ async def serve_watch(
     try:
         async with asyncio.timeout(seconds):
             await server.wait_until_ready()
-            reader = WatchSink(send, codec, CATCH_UP, operation.send_initial_events, user)
+            reader = WatchSink(send, codec, CATCH_UP, operation.send_initial_events, user, operation.changes_only)
             await server.reads.watch(kind, Arguments(operation.args), reader)
     except TimeoutError:
         return

@@ -23,12 +23,15 @@ CHANNEL_V5, CHANNEL_V4, CHANNEL_BASE64 = "v5.channel.k8s.io", "v4.channel.k8s.io
 CHANNEL_PROTOCOLS = (
     CHANNEL_V5,
     CHANNEL_V4,
+    "v4.base64.channel.k8s.io",
     "base64.binary.k8s.io",
     CHANNEL_BASE64,
     "channel.k8s.io",
     "binary.k8s.io",
     "",
 )
+MAX_PAYLOAD = 32 * 1024
+"""Bytes of data in one message: common clients take 64 KiB, channel and base64 included."""
 BEARER_PROTOCOL_PREFIX = "base64url.bearer.authorization.k8s.io."
 
 
@@ -41,9 +44,13 @@ def choose_protocol(offered: Sequence[str], known: Sequence[str] = CHANNEL_PROTO
     return next((name for name in names if name in known), None)
 
 
+def payloads(data: bytes) -> list[bytes]:
+    return [data[at : at + MAX_PAYLOAD] for at in range(0, len(data) or 1, MAX_PAYLOAD)]
+
+
 def encode_frame(channel: int, data: bytes, protocol: str) -> bytes | str:
     """A message; text in the base64 protocols."""
-    if protocol.startswith("base64."):
+    if "base64." in protocol:
         return f"{channel}{base64.b64encode(data).decode()}"
     return bytes((channel,)) + data
 
@@ -51,7 +58,7 @@ def encode_frame(channel: int, data: bytes, protocol: str) -> bytes | str:
 def decode_frame(message: bytes | str, protocol: str) -> tuple[int, bytes]:
     """(channel, data) of a message. BadRequest if it is empty or cannot be decoded. In a binary protocol, text is
     decoded like bytes: Kubernetes' Python client sends it."""
-    if protocol.startswith("base64."):
+    if "base64." in protocol:
         text = message.decode(errors="replace") if isinstance(message, bytes) else message
         if not text[:1].isdecimal():
             raise bad_request("a message must begin with the digit of its channel")
@@ -93,9 +100,9 @@ BINARY_PROTOCOLS = (BINARY_BASE64, "binary.k8s.io")
 
 
 def stream_messages(data: bytes, content_type: str, protocol: str) -> list[str | bytes]:
-    """The messages for `data`: one for each event of a watch, or one for a chunk of a log."""
+    """The messages for `data`: one for each event of a watch, or as many as a chunk of a log needs."""
     if content_type == JSON:
         return [line.decode() for line in data.split(b"\n") if line]
     if protocol == BINARY_BASE64:
-        return [base64.b64encode(data).decode()]
-    return [data]
+        return [base64.b64encode(part).decode() for part in payloads(data)]
+    return [*payloads(data)]

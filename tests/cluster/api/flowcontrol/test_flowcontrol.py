@@ -17,8 +17,8 @@ USER = {"kind": "User", "user": {"name": "jane"}}
 @pytest.mark.parametrize(
     ("spec", "message"),
     [
-        ({"matchingPrecedence": 0},
-         "spec.matchingPrecedence: Invalid value: 0: must be a value between 1 and 10000, inclusive"),
+        ({"matchingPrecedence": -1},
+         "spec.matchingPrecedence: Invalid value: -1: must be a value between 1 and 10000, inclusive"),
         ({"matchingPrecedence": 1},
          "spec.matchingPrecedence: Invalid value: 1: only the schema named 'exempt' may have matchingPrecedence 1"),
         ({"rules": [{"subjects": [{"kind": "User"}], "resourceRules": [RULE]}]},

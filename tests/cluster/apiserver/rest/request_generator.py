@@ -11,6 +11,7 @@ from urllib.parse import quote
 
 import yaml
 
+from cluster.api.wire import messages
 from cluster.apiserver.auth.attributes import ANONYMOUS, AUTHENTICATED, UserInfo
 from cluster.apiserver.rest.http_messages import HttpRequest
 from cluster.apiserver.rest.serialization import protobuf
@@ -218,9 +219,9 @@ def operations(documents: Sequence[Object]) -> list[Operation]:
 def protobuf_of(obj: Object) -> bytes:
     """The object as clients send it in protobuf, as far as the tables go; b"" where they do not have its kind."""
     kind, version = str(obj.get("kind")), str(obj.get("apiVersion"))
-    message = protobuf._messages().get(protobuf.message_of(version, kind))
-    if message is None:
+    if messages.message_of(version, kind) not in messages.rows():
         return b""
+    message = messages.message(messages.message_of(version, kind))
     meta = field(1, version.encode("utf-8", "surrogatepass")) + field(2, kind.encode("utf-8", "surrogatepass"))
     return protobuf.MAGIC + field(1, meta) + field(2, _packed(message, obj))
 
@@ -248,8 +249,8 @@ def _scalar(type: str, value: Any) -> bytes | int | None:
         return None
     if type in protobuf.VARINTS:
         return int(value) & (1 << 64) - 1 if isinstance(value, int | float) and abs(value) < 1 << 65 else None
-    if type in protobuf._messages():
-        return _packed(protobuf._messages()[type], value) if isinstance(value, dict) else None
+    if type in messages.rows():
+        return _packed(messages.message(type), value) if isinstance(value, dict) else None
     text = value if isinstance(value, str) else json.dumps(value)
     data = text.encode("utf-8", "surrogatepass")
     return data if type in ("string", "bytes") else field(1, data)

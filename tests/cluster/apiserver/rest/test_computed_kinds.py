@@ -64,9 +64,15 @@ def test_every_group_version_has_an_apiservice() -> None:
         assert one["spec"]["versionPriority"] > old["spec"]["versionPriority"]
         table = await browser.ask("GET", SERVICES, accept=TABLE)
         assert [row["cells"][:3] for row in table["rows"]][0] == ["v1.", "Local", "True"]
-        assert (await browser.raw("DELETE", f"{SERVICES}/v1.apps")).status == 405
-        found = await browser.ask("GET", "/apis/apiregistration.k8s.io/v1")
-        assert [(r["name"], r["verbs"]) for r in found["resources"]] == [("apiservices", ["get", "list", "watch"])]
+        spec = {"group": "example.com", "version": "v1", "groupPriorityMinimum": 100, "versionPriority": 100}
+        own = {"metadata": {"name": "v1.example.com"}, "spec": {**spec, "service": {"namespace": "a", "name": "b"}}}
+        assert (await browser.raw("POST", SERVICES, {**own, "metadata": {"name": "other"}})).status == 422
+        made = await browser.ask("POST", SERVICES, own)
+        assert await browser.ask("GET", f"{SERVICES}/v1.example.com") == made
+        table = await browser.ask("GET", SERVICES, accept=TABLE)
+        assert ["v1.example.com", "a/b", "False (NotAggregated)"] in [row["cells"][:3] for row in table["rows"]]
+        await browser.ask("DELETE", SERVICES)
+        assert [item["metadata"]["name"] for item in (await browser.ask("GET", SERVICES))["items"]] == names
         assert json.dumps(api_services((), "")) == "[]"
 
     browse(scenario)

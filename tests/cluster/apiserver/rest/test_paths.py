@@ -115,7 +115,7 @@ REFUSED: list[tuple[str, str, dict[str, str], Any, str, str, str]] = [
     ("POST", "/api/v1/namespaces/d/pods", {"dryRun": "Some"}, {}, "", "BadRequest", "dryRun"),
     ("POST", "/api/v1/namespaces/d/pods", {"fieldValidation": "x"}, {}, "", "BadRequest", "fieldValidation"),
     ("GET", "/api/v1/pods", {"limit": "many"}, None, "", "BadRequest", "limit"),
-    ("GET", "/api/v1/pods", {"watch": "maybe"}, None, "", "BadRequest", "watch"),
+    ("GET", "/api/v1/pods", {"sendInitialEvents": "true"}, None, "", "BadRequest", "forbidden for list"),
     ("GET", "/api/v1/pods", {"resourceVersionMatch": "Exact"}, None, "", "BadRequest", "resourceVersion"),
     ("DELETE", "/api/v1/namespaces/d/pods/p", {}, {"gracePeriodSeconds": "x"}, "", "BadRequest", "whole number"),
 ]
@@ -170,7 +170,7 @@ METRICS = ("PodMetrics", "NodeMetrics")
 def test_discovery_names_every_kind_in_both_forms() -> None:
     both = [discovery.aggregated_discovery(core, "v2") for core in (True, False)]
     named = {r["responseKind"]["kind"] for d in both for i in d["items"] for v in i["versions"] for r in v["resources"]}
-    assert named == {*KINDS, *(kind.kind for kind in REVIEW_KINDS), *METRICS}
+    assert named == {*KINDS, *(kind.kind for kind in REVIEW_KINDS), *METRICS, "Binding"}
     legacy = discovery.legacy_discovery(NonResourceInfo("resources", "apps", "v1"), "")
     assert {r["name"] for r in legacy["resources"]} >= {"deployments", "deployments/scale", "deployments/status"}
     with pytest.raises(StatusError):

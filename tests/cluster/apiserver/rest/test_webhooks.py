@@ -10,6 +10,9 @@ from typing import Any
 
 import pytest
 
+from cluster.api.kinds import KINDS
+from cluster.apiserver.admission import webhooks
+from cluster.apiserver.admission.review import Review
 from cluster.apiserver.admission.webhooks import Webhook, WebhookEndpoint, resolve_endpoint
 from cluster.errors import StatusError
 from tests.cluster.apiserver.admission.stand import named, sources
@@ -234,3 +237,12 @@ def test_the_address_of_a_webhooks_service() -> None:
     assert found == WebhookEndpoint(
         "https://hook.default.svc:8443/check?timeout=10s", ("127.1.2.4", 9443), "hook.default.svc", b"X"
     )
+
+
+def test_a_webhook_is_spoken_to_in_its_first_known_version() -> None:
+    old = Webhook("c", {"admissionReviewVersions": ["v9", "v1beta1", "v1"]}, mutating=False)
+    review, answer = Review(KINDS["ConfigMap"], "CREATE", config_map("a")), {"response": {"allowed": True}}
+    assert old.review_version == "admission.k8s.io/v1beta1"
+    webhooks.apply_response(old, "uid", answer, review)
+    with pytest.raises(ValueError, match="expected webhook response"):
+        webhooks.apply_response(Webhook("c", {"admissionReviewVersions": ["v1"]}, False), "uid", answer, review)
