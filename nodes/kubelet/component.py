@@ -1,7 +1,7 @@
 """Puts the parts of a kubelet together and runs them.
 
 `nodeagent.py` registers the node and renews its Lease and status; `pods.py` has a `podworker.py` for each pod;
-`server.py` answers logs and exec on the bus.
+`server.py` answers logs and exec on the bus; `node_disks.py` reports which disks are in use.
 """
 
 from __future__ import annotations
@@ -50,12 +50,15 @@ async def run(host: Host, config: Config) -> None:
         informers = InformerSet(client, config.timing)
         node = informers.add("Node", fields=f"metadata.name={config.node}")
         node.on_change(lambda old, new: agent.observe(new))
+        node.on_change(lambda old, new: context.disks.observe(new))
         mine = informers.add("Pod", fields=f"spec.nodeName={config.node}")
         mine.on_change(pods.observe)
         group.create_task(informers.run())
         group.create_task(agent.run())
         await mine.wait_synced()
         await pods.remove_orphans()
+        await agent.wait_registered()
+        await context.disks.run()
 
 
 def _runtime(host: Host, config: Config) -> Runtime:

@@ -27,7 +27,9 @@ class Config:
     zone: str = ""
     labels: dict[str, str] = field(default_factory=dict)
     taints: tuple[dict[str, Any], ...] = ()
-    capacity: dict[str, str] = field(default_factory=lambda: {"cpu": "4", "memory": "8Gi", "pods": "110"})
+    capacity: dict[str, str] = field(
+        default_factory=lambda: {"cpu": "4", "memory": "8Gi", "ephemeral-storage": "100Gi", "pods": "110"}
+    )
     container_socket: str = ""
     root: str = ""
     stages: dict[str, Any] = field(default_factory=dict)

@@ -4,6 +4,7 @@ over."""
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import Literal, Protocol
 
@@ -12,16 +13,15 @@ from cluster.errors import StatusError
 from nodes.kubelet.context import KubeletContext
 from nodes.kubelet.environment import (
     MissingReference,
-    Source,
-    TokenRequest,
     environment,
     expand,
     references,
     token_requests,
 )
 from nodes.kubelet.observed_state import ContainerFacts, Object, PodFacts, key_of
+from nodes.kubelet.podstate import LEAST_GRACE
 from nodes.kubelet.probes import with_address
-from nodes.kubelet.runtime import Container, ContainerKey, ContainerSpec, RuntimeFailure
+from nodes.kubelet.runtime import Container, ContainerKey, ContainerSpec, RuntimeFailure, Volume
 from nodes.kubelet.volumes import mounts_of, volumes_of
 
 CONFIG_ERROR = "CreateContainerConfigError"
@@ -29,12 +29,21 @@ HOME = "default"
 """The namespace of the Service `kubernetes`."""
 
 
-async def start_container(context: KubeletContext, pod: Object, container: Object, attempt: int, ip: str) -> Container:
+async def start_container(
+    context: KubeletContext,
+    pod: Object,
+    container: Object,
+    attempt: int,
+    ip: str,
+    volumes: Mapping[str, Volume] | None = None,
+) -> Container:
     """Pull the image, resolve references, create and start, with Events. RuntimeFailure has the reason why the
-    container waits."""
+    container waits. `volumes`: those of the pod that are mounted; None: read them now."""
     await _pull(context, pod, container)
     try:
-        spec = await _spec(context, pod, container, attempt, ip)
+        if volumes is None:
+            volumes = await _read_volumes(context, pod, container)
+        spec = await _spec(context, pod, container, attempt, ip, volumes)
     except MissingReference as missing:
         context.emit(pod, "Warning", "Failed", f"Error: {missing}")
         raise RuntimeFailure(CONFIG_ERROR, str(missing)) from missing
@@ -71,12 +80,11 @@ async def _pull(context: KubeletContext, pod: Object, container: Object) -> None
         context.emit(pod, "Normal", "Pulled", f'Successfully pulled image "{image}". Image size: {pulled.size} bytes.')
 
 
-async def _spec(context: KubeletContext, pod: Object, container: Object, attempt: int, ip: str) -> ContainerSpec:
+async def _spec(
+    context: KubeletContext, pod: Object, container: Object, attempt: int, ip: str, volumes: Mapping[str, Volume]
+) -> ContainerSpec:
     namespace = meta.namespace_of(pod)
-    wanted = references(pod, container)
-    if container.get("volumeMounts"):
-        wanted = list(dict.fromkeys([*wanted, *references(pod)]))
-    sources = await _fetch(context, namespace, wanted)
+    sources = await context.volume_sources.objects(namespace, references(pod, container), fresh=True)
     services: list[Object] = []
     linked = (pod.get("spec") or {}).get("enableServiceLinks", True)
     if context.config.service_links and linked:
@@ -87,9 +95,12 @@ async def _spec(context: KubeletContext, pod: Object, container: Object, attempt
     ):  # every pod gets the address of the apiserver
         answer = await context.client.list("Service", HOME, fields="metadata.name=kubernetes", resource_version="0")
         services = [*services, *answer["items"]]
-    tokens = await _tokens(context, pod) if container.get("volumeMounts") else {}
-    around = replace(context.environment_sources(ip, sources, services), tokens=tokens)
-    env = environment(pod, container, around)
+    env = environment(pod, container, context.environment_sources(ip, sources, services))
+    mounts = mounts_of(container, env)
+    names = dict.fromkeys(mount.volume for mount in mounts)
+    for name in names:
+        if name not in volumes:
+            raise MissingReference(f'cannot find volume "{name}" to mount into container "{container["name"]}"')
     return ContainerSpec(
         key_of(pod, container["name"], attempt),
         namespace,
@@ -101,41 +112,19 @@ async def _spec(context: KubeletContext, pod: Object, container: Object, attempt
         container.get("workingDir") or "",
         ip,
         quantity.resources((container.get("resources") or {}).get("limits")),
-        volumes_of(pod, container, around),
-        mounts_of(container),
+        tuple(volumes[name] for name in names),
+        mounts,
         bool(container.get("stdin")),
         bool(container.get("stdinOnce")),
         bool(container.get("tty")),
     )
 
 
-async def _fetch(context: KubeletContext, namespace: str, wanted: list[Source]) -> dict[Source, Object]:
-    """Those of `wanted` that exist."""
-    found: dict[Source, Object] = {}
-    for kind, name in wanted:
-        try:
-            found[kind, name] = await context.client.get(kind, name, namespace)
-        except StatusError as error:
-            if error.reason != "NotFound":
-                raise
-    return found
-
-
-async def _tokens(context: KubeletContext, pod: Object) -> dict[TokenRequest, str]:
-    """Tokens that are bound to the pod and end with it. MissingReference if there is no such account."""
-    account = (pod.get("spec") or {}).get("serviceAccountName") or "default"
-    bound = {"kind": "Pod", "apiVersion": "v1", "name": meta.name_of(pod), "uid": meta.uid_of(pod)}
-    found: dict[TokenRequest, str] = {}
-    for audience, seconds in token_requests(pod):
-        spec = {"expirationSeconds": seconds, "boundObjectRef": bound, "audiences": [audience] if audience else []}
-        try:
-            answer = await context.client.create_token(meta.namespace_of(pod), account, spec)
-        except StatusError as error:
-            if error.reason == "NotFound":
-                raise MissingReference(f"a token of serviceaccount {account!r}: {error.message}") from None
-            raise
-        found[audience, seconds] = answer["status"]["token"]
-    return found
+async def _read_volumes(context: KubeletContext, pod: Object, container: Object) -> dict[str, Volume]:
+    found = await context.volume_sources.objects(meta.namespace_of(pod), references(pod), fresh=True)
+    tokens = {each: (await context.volume_sources.token(pod, each, None)).text for each in token_requests(pod)}
+    around = replace(context.environment_sources("", found, []), tokens=tokens)
+    return {volume.name: volume for volume in volumes_of(pod, container, around)}
 
 
 async def run_hook(
@@ -196,22 +185,24 @@ class ContainerStopper:
     async def _stop(self, name: str, attempt: int) -> None:
         key = key_of(self._worker.pod, name, attempt)
         try:
-            await self._pre_stop(name, key)
+            hooked = await self._pre_stop(name, key)
+            clock = self._context.host.clock
+            earliest = clock.monotonic() + (LEAST_GRACE if hooked else 0.0)
             await self._signal(key, "TERM")
             while self._lives(name, attempt):
-                left = self._left(name)
+                left = max(self._left(name), earliest - clock.monotonic())
                 if left <= 0:
                     await self._signal(key, "KILL")
                 await self._wait(name, attempt, left if left > 0 else KILL_RETRY)
         finally:
             del self._events[name]
 
-    async def _pre_stop(self, name: str, key: ContainerKey) -> None:
-        """Run the hook. It takes its time from the grace, and is cancelled when that is over."""
+    async def _pre_stop(self, name: str, key: ContainerKey) -> bool:
+        """Run the hook, and return whether it ran. It takes its time from the grace, and ends when that is over."""
         container = self._worker.container(name) or {}
         hook = (container.get("lifecycle") or {}).get("preStop")
         if not hook or self._left(name) <= 0:
-            return
+            return False
         limit = (self._worker.facts.ip, self._left(name))
         work = asyncio.ensure_future(run_hook(self._context, key, container, hook, limit))
         work.add_done_callback(lambda _: self.notify(name))
@@ -221,6 +212,7 @@ class ContainerStopper:
             work.cancel()
         elif work.result():
             self._context.emit(self._worker.pod, "Warning", "FailedPreStopHook", f"PreStopHook failed: {work.result()}")
+        return True
 
     async def _wait(self, name: str, attempt: int, seconds: float) -> None:
         """Until `notify`, for so many seconds at most."""

@@ -13,11 +13,15 @@ from cluster.world.host import Host
 from nodes.kubelet.admit import admit, requests
 from nodes.kubelet.config import Config
 from nodes.kubelet.environment import EnvironmentSources
+from nodes.kubelet.node_disks import NodeDisks
 from nodes.kubelet.nodestatus import allocatable_of, new_node
 from nodes.kubelet.observed_state import Instant, Object, PodFailure
 from nodes.kubelet.podstate import BackoffRules
-from nodes.kubelet.runtime import Runtime
+from nodes.kubelet.runtime import Runtime, VolumeStore
+from nodes.kubelet.volume_sources import VolumeSources
 from nodes.network.ipam import Pool
+from nodes.runtime.simulated_volumes import SimulatedVolumes
+from nodes.runtime.volume_folders import VolumeFolders
 
 ADDRESS_REST = 10.0
 """Seconds before another pod gets the address of a pod that has ended, if others are free."""
@@ -36,6 +40,14 @@ class KubeletContext:
     rules: BackoffRules
     node: Object
     admitted: dict[str, dict[str, int]] = field(default_factory=dict)
+    volume_store: VolumeStore = field(init=False)
+    volume_sources: VolumeSources = field(init=False)
+    disks: NodeDisks = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.volume_store = VolumeFolders(self.config.root) if self.config.root else SimulatedVolumes()
+        self.volume_sources = VolumeSources(self.client, self.host.clock, self.config.timing.volume_refresh / 2)
+        self.disks = NodeDisks(self.host, self.config, self.client, self.volume_store)
 
     @classmethod
     def of(

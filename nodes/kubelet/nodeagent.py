@@ -49,6 +49,9 @@ class NodeAgent:
             await self._register()
             await self._report_forever()
 
+    async def wait_registered(self) -> None:
+        await self._registered.wait()
+
     def observe(self, node: Object | None) -> None:
         """The watch has reported the Node. If others have changed our conditions (Ready=Unknown), write them again."""
         if node is None:

@@ -60,7 +60,8 @@ class ContainerFacts:
     """One container of a pod. `attempt`: its newest incarnation, from 0; -1: none yet.
 
     `ended`: how that one ended, if it did; `last`: how the one before it ended. `streak`: restarts in a row, for the
-    back-off. `stop_by`: when a container that is being stopped gets SIGKILL (monotonic)."""
+    back-off. `stop_by`: when a container that is being stopped gets SIGKILL (monotonic). `in_hook`: its postStart hook
+    runs."""
 
     attempt: int = -1
     phase: Phase = "waiting"
@@ -72,6 +73,7 @@ class ContainerFacts:
     start_failure: StartFailure | None = None
     streak: int = 0
     stop_by: float = NEVER
+    in_hook: bool = False
 
     # Each of the following methods is for one event.
 
@@ -126,7 +128,8 @@ class PodFailure:
 class PodFacts:
     """`containers`: by name, init and ephemeral containers too. `started_at`: when the kubelet first saw the pod (wall;
     status.startTime); `began`: the same, monotonic. `rejected`: it must not start. `removed`: the apiserver has it no
-    more. `ending_since`: when it had to end (monotonic): its grace counts from then."""
+    more. `ending_since`: when it had to end (monotonic): its grace counts from then. `mounted`: its volumes are
+    ready. `evicted`: the kubelet ends it."""
 
     containers: Mapping[str, ContainerFacts] = field(default_factory=dict)
     ip: str = ""
@@ -135,6 +138,8 @@ class PodFacts:
     rejected: PodFailure | None = None
     removed: bool = False
     ending_since: float = NEVER
+    mounted: bool = True
+    evicted: PodFailure | None = None
 
     def of(self, name: str) -> ContainerFacts:
         return self.containers.get(name, _NOTHING)
@@ -171,7 +176,8 @@ def recover_facts(pod: Mapping[str, Any], found: Sequence[Container], now: Insta
     before.
 
     A container that ran by its status and that the runtime does not know was lost with its machine's power: it has
-    ended with exit code 137 and reason ContainerStatusUnknown, as in Kubernetes."""
+    ended with exit code 137 and reason ContainerStatusUnknown, as in Kubernetes. That is no crash: its back-off begins
+    anew."""
     status = pod.get("status") or {}
     written = {
         entry["name"]: entry
@@ -228,9 +234,7 @@ def _from_status(entry: Mapping[str, Any], now: Instant) -> ContainerFacts | Non
         last = None
     if ended is None:
         return None
-    return ContainerFacts(
-        attempt, "exited", image_id=entry.get("imageID") or "", ended=ended, last=last, streak=attempt
-    )
+    return ContainerFacts(attempt, "exited", image_id=entry.get("imageID") or "", ended=ended, last=last)
 
 
 def _ended(attempt: int, terminated: Mapping[str, Any] | None, now: Instant) -> Termination | None:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Sequence
 
 from cluster.api import meta
+from nodes.kubelet.container_lifecycle import KILL_RETRY
 from nodes.kubelet.context import KubeletContext
 from nodes.kubelet.observed_state import Object
 from nodes.kubelet.podworker import PodWorker
@@ -51,12 +53,16 @@ class PodManager:
 
     async def remove_orphans(self) -> None:
         """Kill and remove the containers of pods that the first list does not have."""
-        for uid in sorted(self._found):
-            del self._found[uid]
+        orphans = sorted(self._found)
+        self._found.clear()
+        while orphans:
+            uid = orphans.pop(0)
             try:
                 await self._context.runtime.remove_pod(uid)
             except RuntimeFailure as failure:
                 self._context.host.note("orphan-stays", {"pod": uid, "error": failure.message})
+                orphans.append(uid)  # it may use a disk, which must not be reported as free
+                await asyncio.sleep(KILL_RETRY)
             else:
                 self._context.host.note("orphan-removed", {"pod": uid})
 

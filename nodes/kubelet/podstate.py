@@ -18,6 +18,8 @@ from cluster.config import Timing
 from nodes.kubelet.observed_state import NEVER, ContainerFacts, Instant, Object, PodFacts, PodFailure
 
 TERMINAL = ("Succeeded", "Failed")
+LEAST_GRACE = 2.0
+"""Seconds from SIGTERM to SIGKILL for an evicted pod, and at least after a preStop hook."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,6 +111,7 @@ def is_ending(pod: Object, facts: PodFacts, now: Instant) -> bool:
         facts.removed
         or meta.deleting(pod)
         or facts.rejected
+        or facts.evicted
         or (pod.get("status") or {}).get("phase") in TERMINAL
         or _overdue(pod, facts, now)
     )
@@ -151,7 +154,7 @@ class _Computation:
 
     def outcome(self) -> PodActions:
         initialized = self._initialized()
-        verdict = self.facts.rejected
+        verdict = self.facts.rejected or self.facts.evicted
         if verdict is None and _overdue(self.pod, self.facts, self.now) and self.written not in TERMINAL:
             verdict = PodFailure("DeadlineExceeded", "Pod was active on the node longer than the specified deadline")
         if is_ending(self.pod, self.facts, self.now):
@@ -199,8 +202,11 @@ class _Computation:
             for container in self.init:
                 if is_sidecar(container):
                     self._keep(container, "Always")
+            held = False
             for container in self.mains:
-                self._keep(container, self.policy)
+                if not held or self.facts.of(container["name"]).attempt >= 0:
+                    self._keep(container, self.policy)
+                held = held or self._awaits_hook(container)
             return
         for container in self.init:
             if is_sidecar(container):
@@ -210,17 +216,25 @@ class _Computation:
             if not self._init_done(container):
                 return
 
+    def _awaits_hook(self, container: Object) -> bool:
+        """Whether its postStart hook has yet to end. Until then the containers after it are not started."""
+        facts = self.facts.of(container["name"])
+        coming = facts.phase in ("waiting", "starting") and facts.start_failure is None
+        hook = (container.get("lifecycle") or {}).get("postStart")
+        return bool(hook) and (coming or (facts.phase == "running" and facts.in_hook))
+
     def _keep(self, container: Object, policy: str) -> None:
         """Start the container if it has to run; stop it if it is not alive."""
         name = container["name"]
         facts = self.facts.of(name)
         if facts.phase == "running":
             if not facts.health.alive and facts.stop_by == NEVER:
-                grace = float((self.pod.get("spec") or {}).get("terminationGracePeriodSeconds") or 0)
+                own = (container.get(f"{facts.health.why}Probe") or {}).get("terminationGracePeriodSeconds")
+                grace = float(own or (self.pod.get("spec") or {}).get("terminationGracePeriodSeconds") or 0)
                 why = f"Container {name} failed {facts.health.why} probe, will be restarted"
                 self.actions.append(StopContainer(name, self.now.mono + grace, why))
             return
-        if facts.phase == "starting" or not _has_to_run(facts, policy):
+        if facts.phase == "starting" or not self.facts.mounted or not _has_to_run(facts, policy):
             return
         streak, at = self._next_start(facts)
         if self.now.mono < at:
@@ -253,7 +267,7 @@ class _Computation:
     def _end(self) -> None:
         """Stop the main and init containers together, then the sidecars one by one, the last one first."""
         since = min(self.facts.ending_since, self.now.mono)
-        by = since + grace_seconds(self.pod)
+        by = since + min(grace_seconds(self.pod), LEAST_GRACE if self.facts.evicted else NEVER)
         plain = [c for c in self.init if not is_sidecar(c)] + self.mains + self.ephemeral
         groups = [plain, *([c] for c in reversed(self.init) if is_sidecar(c))]
         for group in groups:

@@ -12,6 +12,7 @@ from cluster.errors import StatusError
 from nodes.kubelet.container_lifecycle import KILL_RETRY, ContainerStopper, run_hook, start_container
 from nodes.kubelet.context import KubeletContext
 from nodes.kubelet.observed_state import NEVER, Object, PodFacts, key_of, recover_facts
+from nodes.kubelet.pod_volumes import PodVolumes
 from nodes.kubelet.podstate import (
     TERMINAL,
     Action,
@@ -30,8 +31,8 @@ from nodes.kubelet.probes import Health, Purpose, parse_probes
 from nodes.kubelet.runtime import Container, ContainerKey, RuntimeFailure
 from nodes.kubelet.status_manager import OWN_CONDITIONS, StatusManager
 
-HOOK_TIMEOUT = 30.0
-"""Seconds that a postStart hook may take."""
+HOOK_TIMEOUT = 365 * 24 * 3600.0
+"""A postStart hook has no limit: it ends with its container at the latest."""
 
 
 class PodWorker:
@@ -59,7 +60,11 @@ class PodWorker:
         self._finishing = False
         self._released = False
         self._node_address = NodeAddress(context.config.node, context.config.node_ip)
+        self._hooks: dict[str, asyncio.Task[None]] = {}
+        self._volumes = PodVolumes(context, self)
         self._admit(bool(found))
+        if self._has_live_containers() or not is_ending(pod, self.facts, context.instant()):
+            self._volumes.start()
 
     # ── events ───────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -134,7 +139,7 @@ class PodWorker:
         if is_ending(pod, self.facts, now):
             if self.facts.ending_since == NEVER:
                 self.facts = replace(self.facts, ending_since=now.mono)
-        elif not self.facts.ip:
+        elif self.facts.mounted and not self.facts.ip:
             self._assign_address()
         outcome = compute_pod_actions(pod, self.facts, self._context.rules, now)
         for action in outcome.actions:
@@ -157,10 +162,16 @@ class PodWorker:
 
     def _publish(self, pod: Object, outcome: PodActions) -> None:
         self._status = render(pod, self.facts, outcome, self._node_address, self._context.instant())
-        self._status_manager.put(self._status)
+        if outcome.terminal and not self._has_live_containers():
+            self._volumes.unmount()
+        if self.facts.containers or not self._volumes.first_attempt:  # saves a write for each pod that need not wait
+            self._status_manager.put(self._status)
         if outcome.terminal and not self._released:
             self._released = True
             self._context.release(self.uid)
+
+    def _has_live_containers(self) -> bool:
+        return any(facts.phase in ("starting", "running") for facts in self.facts.containers.values())
 
     def _schedule_wake(self, wait: float) -> None:
         if self._timer is not None:
@@ -206,7 +217,9 @@ class PodWorker:
         container = self.container(name)
         assert container is not None  # podstate.py takes the names from the manifest
         try:
-            started = await start_container(self._context, self.pod, container, attempt, self.facts.ip)
+            started = await start_container(
+                self._context, self.pod, container, attempt, self.facts.ip, self._volumes.mounted
+            )
         except RuntimeFailure as failure:
             at = self._context.host.clock.monotonic()
             self.facts = self.facts.put(
@@ -218,17 +231,21 @@ class PodWorker:
         early = self._early.pop(started.key, None)
         if early is not None and started.state == "running":
             self._set(name, early)
-        hook = (container.get("lifecycle") or {}).get("postStart")
-        if hook:
-            why = await run_hook(self._context, started.key, container, hook, (self.facts.ip, HOOK_TIMEOUT))
-            now = self._context.host.clock.monotonic()
-            if why and self.facts.of(name).phase == "running":
-                self._context.emit(self.pod, "Warning", "FailedPostStartHook", f"PostStartHook failed: {why}")
-                self._order_stop(
-                    StopContainer(name, now + grace_seconds(self.pod), f"Container {name} failed its postStart hook")
-                )
+        if (container.get("lifecycle") or {}).get("postStart") and self.facts.of(name).phase == "running":
+            self.facts = self.facts.put(name, replace(self.facts.of(name), in_hook=True))
+            self._hooks[name] = self._context.spawn(self._post_start(started.key, container))
         if attempt >= 2:  # keep the log of the incarnation before
             await self._context.runtime.remove(key_of(self.pod, name, attempt - 2))
+
+    async def _post_start(self, key: ContainerKey, container: Object) -> None:
+        name, hook = key.name, container["lifecycle"]["postStart"]
+        why = await run_hook(self._context, key, container, hook, (self.facts.ip, HOOK_TIMEOUT))
+        self.facts = self.facts.put(name, replace(self.facts.of(name), in_hook=False))
+        if why and self.facts.of(name).stop_by == NEVER:
+            self._context.emit(self.pod, "Warning", "FailedPostStartHook", f"PostStartHook failed: {why}")
+            by = self._context.host.clock.monotonic() + grace_seconds(self.pod)
+            self._order_stop(StopContainer(name, by, f"Container {name} failed its postStart hook"))
+        self.schedule_sync()
 
     def _set(self, name: str, container: Container) -> None:
         """The runtime's state of the newest incarnation."""
@@ -236,6 +253,8 @@ class PodWorker:
         if container.state == "running":
             facts = facts.with_running(container, Health(False, False))
         else:
+            if name in self._hooks:
+                self._hooks.pop(name).cancel()
             facts = facts.with_running(container, facts.health).with_exit(
                 container, self._context.host.clock.monotonic()
             )
@@ -285,7 +304,7 @@ class PodWorker:
                 prober.close()
                 del self._probers[name]
         for name, facts in self.facts.containers.items():
-            if facts.phase == "running" and facts.stop_by == NEVER and name not in self._probers:
+            if facts.phase == "running" and facts.stop_by == NEVER and not facts.in_hook and name not in self._probers:
                 self._probe(name)
         for name, prober in self._probers.items():
             facts = self.facts.of(name)

@@ -28,13 +28,18 @@ class ContainerKey:
 
 @dataclass(frozen=True, slots=True)
 class Volume:
-    """The contents of a volume. `files`: relative path to content; None: an empty folder of the pod. `claim`: the name
-    of a folder on the node that outlives the pod."""
+    """The contents of a volume. `files`: relative path to content, with the permissions of `modes` or else `mode`;
+    None: a folder. That is the pod's own, unless it is a `disk` that travels (its handle), a `host_path` of the machine
+    (with Kubernetes' `host_type`), or only the node's folder for a `claim`."""
 
     name: str
     files: Mapping[str, bytes] | None = None
     claim: str = ""
     mode: int = 0o644
+    modes: Mapping[str, int] = field(default_factory=dict)
+    disk: str = ""
+    host_path: str = ""
+    host_type: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -195,6 +200,22 @@ class Pipe(Protocol):
         """Finish sending."""
 
     def close(self) -> None: ...
+
+
+class VolumeStore(Protocol):
+    """Where a machine keeps volumes. `pod` is a uid. Methods raise RuntimeFailure."""
+
+    def set_up(self, pod: str, volume: Volume) -> None:
+        """Make it if it is not there; replace its `files` in one step."""
+
+    def has_claim_folder(self, claim: str) -> bool:
+        """Whether an earlier release has left data for `Volume.claim` on this machine."""
+
+    async def used(self, pod: str, volume: Volume) -> int:
+        """Bytes."""
+
+    async def erase(self, pod: str, volume: Volume) -> None:
+        """Remove its data. No error if there is none."""
 
 
 class Runtime(Protocol):

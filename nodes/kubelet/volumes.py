@@ -1,17 +1,21 @@
 """A pod's volumes as files, and where a container mounts them.
 
-emptyDir, configMap, secret, downwardAPI, projected (tokens too) and persistentVolumeClaim (a folder of this node).
-Others raise MissingReference: a pod with a hostPath volume waits, and its status has the reason.
+emptyDir, hostPath, configMap, secret, downwardAPI, projected (tokens too) and claims. Others raise MissingReference.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
+from cluster.api import meta
+from cluster.api.core.volume_validation import sources
+from cluster.api.core.volume_views import PROVISIONED_BY, attachable_name, claims_of, reachable_from
 from nodes.kubelet.environment import (
     EnvironmentSources,
     MissingReference,
+    expand,
     field_value,
     read_source,
     resource_value,
@@ -19,6 +23,8 @@ from nodes.kubelet.environment import (
 )
 from nodes.kubelet.observed_state import Object
 from nodes.kubelet.runtime import Mount, Volume
+
+FILE_SOURCES = ("configMap", "secret", "downwardAPI")
 
 
 def volumes_of(pod: Object, container: Object, around: EnvironmentSources) -> tuple[Volume, ...]:
@@ -29,40 +35,95 @@ def volumes_of(pod: Object, container: Object, around: EnvironmentSources) -> tu
     for name in names:
         if name not in declared:
             raise MissingReference(f"volume {name!r} is mounted but the pod has no such volume")
-        result.append(_volume(pod, declared[name], around))
+        result.append(volume_of(pod, declared[name], around))
     return tuple(result)
 
 
-def mounts_of(container: Object) -> tuple[Mount, ...]:
+def mounts_of(container: Object, env: Mapping[str, str] | None = None) -> tuple[Mount, ...]:
+    """`env`: the container's, for subPathExpr."""
     return tuple(
-        Mount(m["name"], m["mountPath"], m.get("subPath") or "", bool(m.get("readOnly")))
+        Mount(
+            m["name"],
+            m["mountPath"],
+            m.get("subPath") or expand(m.get("subPathExpr") or "", env or {}),
+            bool(m.get("readOnly")),
+        )
         for m in container.get("volumeMounts") or ()
     )
 
 
-def _volume(pod: Object, volume: Mapping[str, Any], around: EnvironmentSources) -> Volume:
+def mounted_volumes(pod: Object) -> list[Object]:
+    """The entries of spec.volumes that some container mounts. As in Kubernetes, a pod does not wait for others."""
+    names = {mount["name"] for _, mount in _all_mounts(pod)}
+    return [volume for volume in pod["spec"].get("volumes") or () if volume["name"] in names]
+
+
+def writers_of(pod: Object, volume: Object) -> list[str]:
+    """Names of the containers that mount the volume for writing."""
+    if (volume.get("persistentVolumeClaim") or {}).get("readOnly"):
+        return []
+    return [name for name, mount in _all_mounts(pod) if mount["name"] == volume["name"] and not mount.get("readOnly")]
+
+
+def _all_mounts(pod: Object) -> list[tuple[str, Object]]:
+    parts = ("initContainers", "containers", "ephemeralContainers")
+    containers = [container for part in parts for container in pod["spec"].get(part) or ()]
+    return [(container["name"], mount) for container in containers for mount in container.get("volumeMounts") or ()]
+
+
+def claim_folder(pod: Object, claim: str) -> str:
+    return f"{meta.namespace_of(pod)}_{claim}"
+
+
+def volume_of(pod: Object, volume: Mapping[str, Any], around: EnvironmentSources) -> Volume:
+    """Of one entry of spec.volumes. `on_disk` completes that of a claim."""
     name = volume["name"]
-    claim = volume.get("persistentVolumeClaim")
-    if claim:
-        namespace = (pod.get("metadata") or {}).get("namespace", "")
-        return Volume(name, claim=f"{namespace}_{claim['claimName']}")
-    for word in ("configMap", "secret", "downwardAPI"):
-        if volume.get(word) is not None:
-            mode = volume[word].get("defaultMode")
-            return Volume(name, _files(pod, word, volume[word], around), mode=0o644 if mode is None else int(mode))
-    if volume.get("projected") is not None:
-        files: dict[str, bytes] = {}
-        for source in volume["projected"].get("sources") or ():
-            for word in ("configMap", "secret", "downwardAPI"):
-                if source.get(word) is not None:
-                    files.update(_files(pod, word, source[word], around))
-            if (token := source.get("serviceAccountToken")) is not None:
-                files[str(token.get("path") or "token")] = _token(token, around)
-        return Volume(name, files)
-    if volume.get("emptyDir") is not None or len(volume) == 1:
+    for use in claims_of(pod):
+        if use.volume == name:
+            return Volume(name, claim=claim_folder(pod, use.claim))
+    kind = next((word for word, value in volume.items() if word != "name" and value is not None), "emptyDir")
+    if kind == "emptyDir":
         return Volume(name)
-    kind = next(word for word in volume if word != "name")
-    raise MissingReference(f"volume {name!r}: {kind} is not supported")
+    if kind == "hostPath":
+        return _on_host(Volume(name), volume[kind])
+    if kind not in (*FILE_SOURCES, "projected"):
+        raise MissingReference(f"{kind} is not supported; use a claim of the class standard or network")
+    files: dict[str, bytes] = {}
+    modes: dict[str, int] = {}
+    for source in (volume[kind].get("sources") or ()) if kind == "projected" else (volume,):
+        for word in FILE_SOURCES:
+            if source.get(word) is not None:
+                files |= _files(pod, word, source[word], around)
+                modes |= {
+                    i["path"]: int(i["mode"]) for i in source[word].get("items") or () if i.get("mode") is not None
+                }
+        if (token := source.get("serviceAccountToken")) is not None:
+            files[str(token.get("path") or "token")] = _token(token, around)
+    mode = volume[kind].get("defaultMode")
+    return Volume(name, files, mode=0o644 if mode is None else int(mode), modes=modes)
+
+
+def on_disk(volume: Volume, persistent: Object, node: Object) -> Volume:
+    """The volume of a claim, at the place that its PersistentVolume names."""
+    spec = persistent["spec"]
+    if not reachable_from(persistent, node):
+        raise MissingReference("NodeAffinity check failed: no matching NodeSelectorTerms")
+    if spec.get("volumeMode") == "Block":
+        raise MissingReference("block devices are not supported")
+    if attachable_name(persistent):
+        return replace(volume, disk=spec["csi"]["volumeHandle"])
+    if spec.get("hostPath"):
+        return _on_host(volume, spec["hostPath"])
+    if spec.get("local"):
+        provisioned = PROVISIONED_BY in meta.annotations_of(persistent)
+        return _on_host(volume, {**spec["local"], "type": "DirectoryOrCreate" if provisioned else "Directory"})
+    if spec.get("csi"):
+        raise MissingReference(f"driver name {spec['csi']['driver']} not found in the list of registered CSI drivers")
+    raise MissingReference(f"{', '.join(sources(spec))} is not supported; use the class standard or network")
+
+
+def _on_host(volume: Volume, source: Mapping[str, Any]) -> Volume:
+    return replace(volume, host_path=source.get("path") or "/", host_type=source.get("type") or "")
 
 
 def _files(pod: Object, word: str, source: Mapping[str, Any], around: EnvironmentSources) -> dict[str, bytes]:

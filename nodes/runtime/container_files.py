@@ -1,27 +1,28 @@
-"""The process runtime's files: ROOT/<pod uid>/<container>/<attempt>/{spec,log,home/}, ROOT/<pod uid>/.volumes/<name>.
+"""The process runtime's files: ROOT/<pod uid>/<container>/<attempt>/{spec,log,home/}.
 
 A container has its folder `home` as HOME and working directory, but there is no chroot: a volume that is mounted at
 /etc/app is a symbolic link HOME/etc/app, and the absolute path /etc/app is the machine's. Read-only mounts are not
-enforced. ConfigMaps and Secrets are written when a container starts, and not updated while it runs.
+enforced. `volume_folders.py` has the volumes themselves.
 """
 
 from __future__ import annotations
 
 import os
 import shutil
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import Any
 
 from cluster.wire import WireError, pack, unpack
-from nodes.kubelet.runtime import ContainerKey, ContainerSpec, RuntimeFailure, Volume
+from nodes.kubelet.runtime import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume
+from nodes.runtime.volume_folders import CLAIMS, VOLUMES, VolumeFolders, path_inside, replace_link
 
-VOLUMES = ".volumes"
-CLAIMS = ".claims"
+__all__ = ["CLAIMS", "VOLUMES", "ContainerFiles", "path_inside"]
 
 
 class ContainerFiles:
     def __init__(self, root: str) -> None:
         self.root = Path(root)
+        self._volumes = VolumeFolders(root)
 
     def of(self, key: ContainerKey) -> Path:
         return self.root / key.pod / key.name / str(key.attempt)
@@ -38,19 +39,12 @@ class ContainerFiles:
         home = self.home(spec.key)
         try:
             home.mkdir(parents=True, exist_ok=True)
+            volumes = {volume.name: volume for volume in spec.volumes}
             for volume in spec.volumes:
-                self._volume(spec.key.pod, volume)
-            claims = {volume.name: volume.claim for volume in spec.volumes}
-            for mount in spec.mounts:
-                source = self._place(spec.key.pod, mount.volume, claims.get(mount.volume, ""))
-                if mount.sub_path:
-                    source = path_inside(source, mount.sub_path)
-                    if not source.exists():
-                        source.mkdir(parents=True)
-                target = path_inside(home, mount.path)
-                target.parent.mkdir(parents=True, exist_ok=True)
-                if not target.is_symlink():
-                    target.symlink_to(source)
+                if volume.files is not None or not self._volumes.place(spec.key.pod, volume).exists():
+                    self._volumes.set_up(spec.key.pod, volume)
+            for mount in sorted(spec.mounts, key=lambda mount: len(path_inside(home, mount.path).parts)):
+                self._mount(spec.key, volumes.get(mount.volume) or Volume(mount.volume), mount)
             work = path_inside(home, spec.working_dir) if spec.working_dir else home
             work.mkdir(parents=True, exist_ok=True)
             (self.of(spec.key) / "spec").write_bytes(pack(program))
@@ -88,26 +82,20 @@ class ContainerFiles:
         except FileNotFoundError:
             return []
 
-    def _place(self, pod: str, volume: str, claim: str) -> Path:
-        return self.root / CLAIMS / claim if claim else self.root / pod / VOLUMES / volume
-
-    def _volume(self, pod: str, volume: Volume) -> None:
-        place = self._place(pod, volume.name, volume.claim)
-        place.mkdir(parents=True, exist_ok=True)
-        for path, content in (volume.files or {}).items():
-            file = path_inside(place, path)
-            file.parent.mkdir(parents=True, exist_ok=True)
-            fresh = file.with_name(f".{file.name}.new")
-            fresh.write_bytes(content)
-            fresh.chmod(volume.mode & 0o777 | 0o200)
-            fresh.replace(file)
-
-
-def path_inside(folder: Path, path: str) -> Path:
-    """`path` (absolute or not) below `folder`. RuntimeFailure if it leads out of the folder, or is malformed."""
-    if "\0" in path:
-        raise RuntimeFailure("CreateContainerConfigError", f"path {path!r} contains a zero byte")
-    parts = [part for part in PurePosixPath(path).parts if part not in ("/", "//")]
-    if ".." in parts:
-        raise RuntimeFailure("CreateContainerConfigError", f"path {path!r} leads out of the container's folder")
-    return folder.joinpath(*parts)
+    def _mount(self, key: ContainerKey, volume: Volume, mount: Mount) -> None:
+        source = path_inside(self._volumes.place(key.pod, volume), mount.sub_path)
+        if mount.sub_path and volume.files is not None:  # Kubernetes: a subPath keeps what it had at the start
+            part, source = source, path_inside(self.of(key) / "parts" / volume.name, mount.sub_path)
+            source.parent.mkdir(parents=True, exist_ok=True)
+            if part.is_dir():
+                shutil.copytree(part, source, dirs_exist_ok=True)
+            elif part.exists() and not source.exists():
+                shutil.copy(part, source)
+        if not source.exists():
+            source.mkdir(parents=True)
+        target = path_inside(self.home(key), mount.path)
+        target.parent.mkdir(parents=True, exist_ok=True)
+        if target.exists() and not target.is_symlink():
+            text = f"cannot mount {volume.name} at {mount.path}: it would replace data; choose another mountPath"
+            raise RuntimeFailure("CreateContainerError", text)
+        replace_link(target, source)  # inside a disk there may be the link of an earlier pod

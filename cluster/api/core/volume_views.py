@@ -32,6 +32,8 @@ IS_DEFAULT = (
     "storageclass.kubernetes.io/is-default-class",
     "storageclass.beta.kubernetes.io/is-default-class",
 )
+RESIZE_PENDING = "FileSystemResizePending"
+"""Condition of a claim: its volume has grown, and a kubelet that has it mounted has to do the rest."""
 SINGLE_NODE_MODES = ("ReadWriteOnce", "ReadWriteOncePod")
 
 
@@ -158,6 +160,18 @@ def attachable_name(volume: Object) -> str:
     if disk.get("driver") != NETWORK_DRIVER:
         return ""
     return f"kubernetes.io/csi/{disk['driver']}^{disk['volumeHandle']}"
+
+
+def volumes_attached(node: Object) -> set[str]:
+    return {entry["name"] for entry in (node.get("status") or {}).get("volumesAttached") or ()}
+
+
+def volumes_in_use(node: Object) -> set[str]:
+    return set((node.get("status") or {}).get("volumesInUse") or ())
+
+
+def discarded_disks(node: Object) -> list[str]:
+    return [name for name in meta.annotations_of(node).get(DISCARD, "").split(",") if name]
 
 
 def single_node(volume: Object) -> bool:

@@ -32,6 +32,7 @@ class FakeApi:
         self.kinds = {kind.lower(): kind for kind in KINDS}
         for verb in ("get", "list", "create", "update", "renew", "patch", "patch-status", "delete"):
             self.rpc.serve(f"*.{verb}", self._serve)
+        self.rpc.serve("serviceaccount.token", self._token)
         self.rpc.serve_stream("*.watch", self._watch)
 
     def of(self, kind: str, key: str) -> Object:
@@ -93,6 +94,10 @@ class FakeApi:
         if old is None:
             raise StatusError("NotFound", f"{kind} {key} not found")
         return old if verb == "get" else self._change(verb, old, body)
+
+    async def _token(self, request: Request) -> Object:
+        """A token that says when it was made."""
+        return {"status": {"token": str(self.host.clock.monotonic())}}
 
     def _change(self, verb: str, old: Object, body: Mapping[str, Any]) -> Object:
         if verb == "delete":

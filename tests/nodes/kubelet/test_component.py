@@ -18,6 +18,7 @@ from cluster.world.sim import SimWorld
 from tests.nodes.kubelet.fakeapi import FakeApi, Object
 
 TIMING = Timing().scaled(20)
+STUBBORN = {"stubborn": {"runs": [{"stop_seconds": None}]}}
 
 
 class Bench:
@@ -348,3 +349,88 @@ def test_the_same_seed_gives_the_same_journal() -> None:
         assert all(bench.gone(f"web-{number}") for number in range(5))
 
     assert play(scenario) == play(scenario)
+
+
+def test_a_token_is_renewed_at_four_fifths_of_its_life(tmp_path) -> None:
+    async def scenario(bench: Bench) -> None:
+        await bench.boot(root=str(tmp_path), timing=Timing(watch_keepalive=TIMING.watch_keepalive))
+        volume = {"name": "v", "projected": {"sources": [{"serviceAccountToken": {"expirationSeconds": 600}}]}}
+        bench.pod(
+            "p",
+            {"name": "main", "image": "nginx", "volumeMounts": [{"name": "v", "mountPath": "/v"}]},
+            volumes=[volume],
+        )
+        await eventually(lambda: bench.ready("p"), within=5)
+        (token,) = tmp_path.glob("*/.volumes/v/token")
+        first = float(token.read_text())
+        await asyncio.sleep(610)
+        assert 480 <= float(token.read_text()) - first <= 541
+
+    play(scenario)
+
+
+def test_a_stop_of_the_machine_is_no_crash() -> None:
+    async def scenario(bench: Bench) -> None:
+        await bench.boot()
+        bench.pod("p")
+        for count in range(7):
+            await eventually(lambda n=count: bench.ready("p") and bench.state("p")["restartCount"] == n, within=2)
+            await bench.world.poweroff("worker-0")
+            await bench.world.poweron("worker-0")
+        assert bench.events("BackOff") == []
+
+    play(scenario)
+
+
+def test_a_long_post_start_hook_holds_up_the_pod() -> None:
+    async def scenario(bench: Bench) -> None:
+        await bench.boot()
+        hooked = {"name": "a", "image": "nginx", "lifecycle": {"postStart": {"sleep": {"seconds": 40}}}}
+        bench.pod("p", hooked, {"name": "b", "image": "nginx"})
+        await asyncio.sleep(39)
+        assert [(c["ready"], *c["state"]) for c in bench.status("p")["containerStatuses"]] == [
+            (False, "running"),
+            (False, "waiting"),
+        ]
+        await eventually(lambda: bench.ready("p"), within=3)
+        assert bench.state("p")["restartCount"] == 0
+
+    play(scenario)
+
+
+def test_sigterm_gets_two_seconds_after_a_long_pre_stop_hook() -> None:
+    async def scenario(bench: Bench) -> None:
+        await bench.boot(stages=STUBBORN)
+        bench.pod("p", {"name": "a", "image": "stubborn", "lifecycle": {"preStop": {"sleep": {"seconds": 10}}}})
+        await eventually(lambda: bench.ready("p"), within=2)
+        bench.api.delete_pod("default/p", grace=3)
+        await asyncio.sleep(4.9)
+        assert not bench.gone("p")
+        await eventually(lambda: bench.gone("p"), within=0.5)
+
+    play(scenario)
+
+
+def test_a_probe_has_its_own_grace_period() -> None:
+    async def scenario(bench: Bench) -> None:
+        await bench.boot(stages=STUBBORN)
+        probe = {
+            "exec": {"command": ["false"]},
+            "failureThreshold": 1,
+            "periodSeconds": 1,
+            "terminationGracePeriodSeconds": 2,
+        }
+        bench.pod("p", {"name": "a", "image": "stubborn", "livenessProbe": probe}, terminationGracePeriodSeconds=600)
+        await eventually(lambda: bench.state("p").get("restartCount") == 1, within=5)
+
+    play(scenario)
+
+
+def test_a_pod_may_request_ephemeral_storage() -> None:
+    async def scenario(bench: Bench) -> None:
+        await bench.boot()
+        bench.pod("p", {"name": "a", "image": "nginx", "resources": {"requests": {"ephemeral-storage": "50Mi"}}})
+        await eventually(lambda: bench.ready("p"), within=2)
+        assert "ephemeral-storage" in bench.api.of("Node", "worker-0")["status"]["allocatable"]
+
+    play(scenario)

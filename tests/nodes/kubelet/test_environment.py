@@ -130,8 +130,8 @@ def test_volumes() -> None:
     sources = [{"configMap": {"name": "paint"}}, {"downwardAPI": downward}]
     assert set(mounted({"projected": {"sources": sources}}).files) == {"colour", "size", "name"}
     assert mounted({"persistentVolumeClaim": {"claimName": "data"}}).claim == "default_data"
-    with pytest.raises(MissingReference, match="hostPath is not supported"):
-        mounted({"hostPath": {"path": "/"}})
+    with pytest.raises(MissingReference, match="nfs is not supported"):
+        mounted({"nfs": {"path": "/"}})
     with pytest.raises(MissingReference, match="non-existent config key"):
         mounted({"configMap": {"name": "paint", "items": [{"key": "no", "path": "p"}]}})
 
