@@ -17,10 +17,18 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
 from cluster.api import meta, views
-from cluster.api.core.volume_views import NETWORK_DRIVER, attachable_name, claims_of, single_node, uses_claim
+from cluster.api.core.volume_views import (
+    NETWORK_DRIVER,
+    attachable_name,
+    claims_of,
+    single_node,
+    uses_claim,
+    volumes_attached,
+    volumes_in_use,
+)
 from cluster.controllers.controller import Context, Controller, View, fields_changed
 from cluster.controllers.persistentvolume import guarded_patch
-from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Patch, Plan, PlanBuilder, Recount
+from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Patch, Plan, PlanBuilder, Recount, Verify
 from cluster.errors import StatusError
 
 ATTACHMENT, CLAIM, VOLUME = "VolumeAttachment", "PersistentVolumeClaim", "PersistentVolume"
@@ -30,7 +38,7 @@ OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
 @dataclass(slots=True)
 class Memory:
     """`unused_since`: (claim's key, node) to the monotonic time when the last pod with the claim left the node.
-    `refused`: (volume, node) for which Multi-Attach was reported."""
+    `refused`: (volume, pod's uid) for which Multi-Attach was reported."""
 
     unused_since: dict[tuple[str, str], float] = field(default_factory=dict)
     refused: set[tuple[str, str]] = field(default_factory=set)
@@ -39,15 +47,26 @@ class Memory:
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
     """One PersistentVolume."""
     volume = view.get(VOLUME, "", key)
-    attachments = {a["spec"]["nodeName"]: a for a in view.list(ATTACHMENT) if volume_of(a) == key}
-    if volume is None:  # it was removed by force: its attachments tell which volume it was
-        name = f"kubernetes.io/csi/{NETWORK_DRIVER}^{key}"
+    ours = [a for a in view.list(ATTACHMENT) if volume_of(a) == key and a["spec"]["attacher"] == NETWORK_DRIVER]
+    attachments = {a["spec"]["nodeName"]: a for a in ours}
+    if volume is None:
+        name = _name_of_removed(view, key, ours)
         users: dict[str, list[Object]] = {}
     else:
         name, users = attachable_name(volume), pods_by_node(view, volume)
     if not name:
         return DONE
     plan = PlanBuilder()
+    for holder in view.list("Node"):
+        node = meta.name_of(holder)
+        if node in attachments or name not in volumes_attached(holder):
+            continue
+        # Its VolumeAttachment was deleted by hand. It comes back if it is needed; else that is a forced detachment.
+        if node in users:
+            users = {node: users[node], **users}
+        elif view.get(ATTACHMENT, "", _attachment_name(name, node)) is None:  # nor of another volume for this disk
+            plan.add(Verify(ATTACHMENT, "", _attachment_name(name, node), "unchanged"))  # it really does not exist
+            plan.add(_take_from(holder, name))
     for node in [node for node in attachments if node not in users]:
         if _may_detach(plan, view, (volume, name, node), ctx):
             _detach(plan, view.get("Node", "", node), attachments.pop(node), name)
@@ -56,11 +75,20 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
             continue
         others = [other for other in attachments if other != node]
         if node not in attachments and others and single_node(volume):
-            _refuse(plan, (key, node), pods, [p for o in others for p in users.get(o, ())], ctx.memory)
+            _refuse(plan, key, pods, [p for o in others for p in users.get(o, ())], ctx.memory)
             continue
-        ctx.memory.refused.discard((key, node))
         attachments[node] = _attach(plan, view, (volume, name, node), attachments.get(node), pods)
     return plan.build()
+
+
+def _name_of_removed(view: View, volume: str, attachments: list[Object]) -> str:
+    """What nodes call a volume whose object was removed by force."""
+    for attachment in attachments:
+        node = attachment["spec"]["nodeName"]
+        for name in volumes_attached(view.get("Node", "", node) or {}):
+            if _attachment_name(name, node) == meta.name_of(attachment):
+                return name
+    return f"kubernetes.io/csi/{NETWORK_DRIVER}^{volume}"
 
 
 def volume_of(attachment: Object) -> str:
@@ -91,14 +119,13 @@ def needs_volumes(pod: Object) -> bool:
 def _may_detach(plan: PlanBuilder, view: View, place: tuple[Object | None, str, str], ctx: Context) -> bool:
     volume, name, node_name = place
     node = view.get("Node", "", node_name)
-    if node is not None and name not in ((node.get("status") or {}).get("volumesInUse") or ()):
+    if node is not None and name not in volumes_in_use(node):
         return True
     if node is not None and any(t.get("key") == OUT_OF_SERVICE for t in views.taints(node)):
         return True
     ref = {} if volume is None else volume["spec"].get("claimRef") or {}
-    since = ctx.memory.unused_since.setdefault(
-        (f"{ref.get('namespace', '')}/{ref.get('name', '')}", node_name), ctx.monotonic
-    )
+    claim = f"{ref.get('namespace', '')}/{ref.get('name', name)}"
+    since = ctx.memory.unused_since.setdefault((claim, node_name), ctx.monotonic)
     left = since + ctx.timing.force_detach - ctx.monotonic
     if left > 0:
         plan.requeue_in(left)
@@ -108,11 +135,14 @@ def _may_detach(plan: PlanBuilder, view: View, place: tuple[Object | None, str, 
 
 def _detach(plan: PlanBuilder, node: Object | None, attachment: Object, name: str) -> None:
     if node is not None:
-        attached = (node.get("status") or {}).get("volumesAttached") or []
-        rest = [entry for entry in attached if entry["name"] != name]
         # Also if nothing changes: this write fails if the kubelet has begun to use the volume.
-        plan.add(_set_attached(node, rest))
+        plan.add(_take_from(node, name))
     plan.add(Delete(ATTACHMENT, "", meta.name_of(attachment), uid=meta.uid_of(attachment)))
+
+
+def _take_from(node: Object, name: str) -> Patch:
+    attached = (node.get("status") or {}).get("volumesAttached") or []
+    return _set_attached(node, [entry for entry in attached if entry["name"] != name])
 
 
 def _attach(
@@ -131,6 +161,8 @@ def _attach(
     node = view.get("Node", "", node_name)
     attached = ((node or {}).get("status") or {}).get("volumesAttached") or []
     if node is not None and all(entry["name"] != name for entry in attached):
+        if attachment is not None:  # the leader before may have deleted it, and attached the volume elsewhere
+            plan.add(Verify(ATTACHMENT, "", meta.name_of(attachment), "alive", uid=meta.uid_of(attachment)))
         plan.add(_set_attached(node, [*attached, {"name": name, "devicePath": ""}]))
         text = f'AttachVolume.Attach succeeded for volume "{meta.name_of(volume)}" '
         for pod in pods:
@@ -157,11 +189,10 @@ def _set_attached(node: Object, entries: list[Object]) -> Patch:
 def new_attachment(volume: Object, node: str) -> Object:
     """Its name follows from volume and node, so that a second create makes no second one."""
     disk = volume["spec"]["csi"]
-    digest = hashlib.sha256(f"{disk['volumeHandle']}{disk['driver']}{node}".encode()).hexdigest()
     return {
         "apiVersion": "storage.k8s.io/v1",
         "kind": ATTACHMENT,
-        "metadata": {"name": f"csi-{digest}"},
+        "metadata": {"name": _attachment_name(attachable_name(volume), node)},
         "spec": {
             "attacher": disk["driver"],
             "nodeName": node,
@@ -170,18 +201,20 @@ def new_attachment(volume: Object, node: str) -> Object:
     }
 
 
-def _refuse(
-    plan: PlanBuilder, place: tuple[str, str], pods: list[Object], holders: list[Object], memory: Memory
-) -> None:
-    """Reported once. Names of pods are for their own namespace only, and a claim has one."""
-    if place in memory.refused:
-        return
-    memory.refused.add(place)
+def _attachment_name(name: str, node: str) -> str:
+    handle = name.partition("^")[2]
+    return "csi-" + hashlib.sha256(f"{handle}{NETWORK_DRIVER}{node}".encode()).hexdigest()
+
+
+def _refuse(plan: PlanBuilder, volume: str, pods: list[Object], holders: list[Object], memory: Memory) -> None:
+    """Reported once for each pod. Names of pods are for their own namespace only, and a claim has one."""
+    pods = [pod for pod in pods if (volume, meta.uid_of(pod)) not in memory.refused]
+    memory.refused.update((volume, meta.uid_of(pod)) for pod in pods)
     why = "Volume is already exclusively attached to one node and can't be attached to another"
     if holders:
         why = f"Volume is already used by pod(s) {', '.join(meta.name_of(pod) for pod in holders)}"
     for pod in pods:
-        plan.add(Emit(pod, "Warning", "FailedAttachVolume", f'Multi-Attach error for volume "{place[0]}" {why}'))
+        plan.add(Emit(pod, "Warning", "FailedAttachVolume", f'Multi-Attach error for volume "{volume}" {why}'))
 
 
 def observe(memory: Memory, kind: str, old: Object | None, new: Object | None, monotonic: float) -> None:
@@ -191,11 +224,13 @@ def observe(memory: Memory, kind: str, old: Object | None, new: Object | None, m
         for place in [place for place in memory.unused_since if place[0] == meta.key_of(obj)]:
             del memory.unused_since[place]
     elif kind == "Pod" and views.pod_node(obj):
+        if new is None:
+            memory.refused -= {entry for entry in memory.refused if entry[1] == meta.uid_of(obj)}
         for use in claims_of(obj):
             place = (f"{meta.namespace_of(obj)}/{use.claim}", views.pod_node(obj))
             if new is not None and needs_volumes(new):
                 memory.unused_since.pop(place, None)
-            else:
+            elif old is None or needs_volumes(old):
                 memory.unused_since[place] = monotonic
 
 

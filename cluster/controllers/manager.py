@@ -32,6 +32,7 @@ from cluster.controllers import (
     namespace,
     nodelifecycle,
     persistentvolume,
+    persistentvolume_ephemeral,
     persistentvolume_protection,
     persistentvolume_provisioner,
     podgc,
@@ -76,6 +77,7 @@ CONTROLLERS = (
     persistentvolume.CONTROLLER,
     persistentvolume_provisioner.CONTROLLER,
     persistentvolume_protection.CONTROLLER,
+    persistentvolume_ephemeral.CONTROLLER,
     attachdetach.CONTROLLER,
     horizontalpodautoscaler.CONTROLLER,
 )

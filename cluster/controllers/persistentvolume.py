@@ -137,7 +137,8 @@ def _bound_claim(plan: PlanBuilder, view: View, claim: Object, ctx: Context) -> 
         _lose(plan, claim, "ClaimLost", LOST_VOLUME)
     elif not volume["spec"].get("claimRef") or volume["spec"]["claimRef"].get("uid") == meta.uid_of(claim):
         _bind(plan, volume, claim, ctx)
-    else:
+    elif _phase(claim) != "Lost":
+        plan.add(verify_unchanged(volume))
         _lose(plan, claim, "ClaimMisbound", MISBOUND)
 
 
@@ -176,7 +177,7 @@ def _bind(plan: PlanBuilder, volume: Object, claim: Object, ctx: Context) -> Non
 
 def _volume(plan: PlanBuilder, view: View, volume: Object, ctx: Context) -> None:
     ref = volume["spec"].get("claimRef")
-    if not ref or not ref.get("uid"):
+    if not ref or not all(ref.get(part) for part in ("uid", "namespace", "name")):
         _set_phase(plan, volume, "Available", ctx)
         return
     claim = view.get(CLAIM, ref["namespace"], ref["name"])
@@ -234,6 +235,10 @@ def _phase(obj: Object) -> str:
     return str((obj.get("status") or {}).get("phase") or "Pending")
 
 
+def verify_unchanged(volume: Object) -> Verify:
+    return Verify(VOLUME, "", meta.name_of(volume), "unchanged", resource_version=volume["metadata"]["resourceVersion"])
+
+
 def guarded_patch(obj: Object, change: Object, subresource: str = "") -> Patch:
     """A change that fails if the object is not as it was seen."""
     identity = {"uid": meta.uid_of(obj), "resourceVersion": obj["metadata"]["resourceVersion"]}
@@ -250,20 +255,17 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
         yield meta.key_of(obj)
         if obj["spec"].get("volumeName"):
             yield obj["spec"]["volumeName"]
-        if new is None:
+        if new is None or (old is not None and old["spec"].get("volumeName") != new["spec"].get("volumeName")):
             for volume in view.list(VOLUME):
                 if (volume["spec"].get("claimRef") or {}).get("uid") == meta.uid_of(obj):
                     yield meta.name_of(volume)
     elif kind == VOLUME:
         yield meta.name_of(obj)
-        ref = obj["spec"].get("claimRef")
-        if ref:
-            yield f"{ref['namespace']}/{ref['name']}"
-        elif new is not None and _phase(new) == "Available":
-            yield from _unbound(view)
+        yield from claim_keys(old, new)
+        if new is not None and not new["spec"].get("claimRef") and _phase(new) == "Available":
+            yield from unbound_claims(view)
     elif kind == CLASS:
-        if old is None or new is None:
-            yield from _unbound(view)
+        yield from unbound_claims(view)
     elif kind == "Pod" and old is None:
         for use in claims_of(obj):
             claim = view.get(CLAIM, meta.namespace_of(obj), use.claim)
@@ -271,7 +273,15 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
                 yield meta.key_of(claim)
 
 
-def _unbound(view: View) -> Iterator[str]:
+def claim_keys(*volumes: Object | None) -> Iterator[str]:
+    """Of the claims that the volumes name."""
+    for volume in volumes:
+        ref = {} if volume is None else volume["spec"].get("claimRef") or {}
+        if ref.get("namespace") and ref.get("name"):
+            yield f"{ref['namespace']}/{ref['name']}"
+
+
+def unbound_claims(view: View) -> Iterator[str]:
     for claim in view.list(CLAIM):
         if BIND_COMPLETED not in meta.annotations_of(claim):
             yield meta.key_of(claim)

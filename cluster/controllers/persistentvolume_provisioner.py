@@ -16,22 +16,26 @@ from cluster.api.core.volume_views import (
     LOCAL_FOLDER,
     NETWORK_DRIVER,
     PROVISIONED_BY,
+    RESIZE_PENDING,
     SELECTED_NODE,
     SINGLE_NODE_MODES,
     STORAGE_PROVISIONER,
     capacity,
+    discarded_disks,
     is_bound,
     reachable_from,
     requested,
     waits_for_consumer,
 )
 from cluster.controllers.controller import Context, Controller, View
-from cluster.controllers.persistentvolume import guarded_patch
-from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Plan, PlanBuilder, Verify
+from cluster.controllers.persistentvolume import claim_keys, guarded_patch, unbound_claims, verify_unchanged
+from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Patch, Plan, PlanBuilder, Verify
 
 CLAIM, VOLUME, ATTACHMENT = "PersistentVolumeClaim", "PersistentVolume", "VolumeAttachment"
 HOSTNAME = "kubernetes.io/hostname"
 DRIVERS = (LOCAL_DRIVER, NETWORK_DRIVER)
+FINALIZER = "external-provisioner.volume.kubernetes.io/finalizer"
+"""Keeps a volume that is deleted before its claim until its data is given up too."""
 
 
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
@@ -116,14 +120,15 @@ def new_volume(name: str, claim: Object, storage_class: Object, node: Object | N
         spec["local"] = {"path": f"{LOCAL_FOLDER}/{name}"}
         spec["nodeAffinity"] = {"required": {"nodeSelectorTerms": [{"matchExpressions": [only]}]}}
     marks = {PROVISIONED_BY: storage_class["provisioner"]}
-    return {"apiVersion": "v1", "kind": VOLUME, "metadata": {"name": name, "annotations": marks}, "spec": spec}
+    metadata = {"name": name, "annotations": marks, "finalizers": [FINALIZER]}
+    return {"apiVersion": "v1", "kind": VOLUME, "metadata": metadata, "spec": spec}
 
 
 # ── enlarging ────────────────────────────────────────────────────────────────────────────────────────────────
 
 
 def _enlarge(view: View, claim: Object, ctx: Context) -> Plan:
-    """The disk grows at once, mounted or not, so no kubelet has to enlarge a file system."""
+    """The volume grows here. The claim gets its new capacity from a kubelet that has it mounted."""
     volume = view.get(VOLUME, "", claim["spec"]["volumeName"])
     status = claim.get("status") or {}
     size = claim["spec"]["resources"]["requests"]["storage"]
@@ -139,9 +144,13 @@ def _enlarge(view: View, claim: Object, ctx: Context) -> Plan:
         plan.add(guarded_patch(claim, {"status": {"conditions": conditions}}, "status"))
         plan.add(Emit(claim, "Normal", "Resizing", f"External resizer is resizing volume {name}"))
         plan.add(guarded_patch(volume, {"spec": {"capacity": {"storage": size}}}))
-    done = {"capacity": {"storage": size}, "conditions": None}
-    plan.add(guarded_patch(claim, {"status": done}, "status"))
-    plan.add(Emit(claim, "Normal", "VolumeResizeSuccessful", "Resize volume succeeded"))
+    elif meta.condition(claim, RESIZE_PENDING) is not None:
+        return DONE
+    others = [c for c in status.get("conditions") or () if c["type"] != "Resizing"]
+    text = "Waiting for user to (re-)start a pod to finish file system resize of volume on node."
+    conditions = meta.set_condition(others, RESIZE_PENDING, "True", "", text, _now(ctx))
+    plan.add(guarded_patch(claim, {"status": {"conditions": conditions}}, "status"))
+    plan.add(Emit(claim, "Normal", "FileSystemResizeRequired", "Require file system resize of volume on node"))
     return plan.build()
 
 
@@ -151,13 +160,14 @@ def _enlarge(view: View, claim: Object, ctx: Context) -> Plan:
 def _remove(view: View, volume: Object, ctx: Context) -> Plan:
     """A released volume with the policy Delete goes, and its data with it."""
     driver, name = meta.annotations_of(volume).get(PROVISIONED_BY), meta.name_of(volume)
-    released = (volume.get("status") or {}).get("phase") == "Released"
-    policy = volume["spec"].get("persistentVolumeReclaimPolicy")
-    if driver not in DRIVERS or not released or policy != "Delete" or meta.deleting(volume):
+    phase = (volume.get("status") or {}).get("phase")
+    if driver not in DRIVERS or phase == "Bound" or (meta.deleting(volume) and not _let_go(volume)):
         return DONE
+    if phase != "Released" or volume["spec"].get("persistentVolumeReclaimPolicy") != "Delete":
+        return Plan(_let_go(volume)) if meta.deleting(volume) else DONE
     if any((a["spec"]["source"].get("persistentVolumeName")) == name for a in view.list(ATTACHMENT)):
         return DONE  # the deletion of the VolumeAttachment brings the volume here again
-    plan = PlanBuilder()
+    plan = PlanBuilder([verify_unchanged(volume)])  # its policy may have become Retain
     if driver == LOCAL_DRIVER:  # a machine that is gone took its disks along
         nodes = [node for node in view.list("Node") if reachable_from(volume, node)]
     else:
@@ -165,11 +175,17 @@ def _remove(view: View, volume: Object, ctx: Context) -> Plan:
         if not nodes:
             return Plan((), ctx.timing.node_monitor_period)
     for node in nodes:
-        names = [n for n in meta.annotations_of(node).get(DISCARD, "").split(",") if n]
+        names = discarded_disks(node)
         if name not in names:
             plan.add(guarded_patch(node, {"metadata": {"annotations": {DISCARD: ",".join([*names, name])}}}))
-    plan.add(Delete(VOLUME, "", name, uid=meta.uid_of(volume)))
-    return plan.build()
+    return Plan((*plan.actions, *_let_go(volume), Delete(VOLUME, "", name, uid=meta.uid_of(volume))))
+
+
+def _let_go(volume: Object) -> tuple[Patch, ...]:
+    """Takes the finalizer away, if the volume has it."""
+    finalizers = meta.finalizers_of(volume)
+    rest = [each for each in finalizers if each != FINALIZER]
+    return (guarded_patch(volume, {"metadata": {"finalizers": rest}}),) if FINALIZER in finalizers else ()
 
 
 def _now(ctx: Context) -> str:
@@ -180,6 +196,10 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
     if kind in (CLAIM, VOLUME):
         if new is not None:
             yield meta.key_of(new)
+        if kind == VOLUME:
+            yield from claim_keys(new or old)
+    elif kind == "StorageClass":
+        yield from unbound_claims(view)
     elif kind == ATTACHMENT and new is None and old is not None:
         yield old["spec"]["source"].get("persistentVolumeName") or ""
 

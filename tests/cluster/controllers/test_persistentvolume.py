@@ -211,9 +211,9 @@ def test_an_enlarged_claim_gets_a_larger_volume() -> None:
     stand.server.merge((CLAIM, "default", "data"), {"spec": {"resources": {"requests": {"storage": "3Gi"}}}})
     stand.settle()
     (made,) = stand.server.all(VOLUME)
-    assert made["spec"]["capacity"] == stand.get(CLAIM, "data")["status"]["capacity"] == {"storage": "3Gi"}
-    assert not stand.get(CLAIM, "data")["status"].get("conditions")
-    assert stand.said("VolumeResizeSuccessful") == ["Resize volume succeeded"]
+    status = stand.get(CLAIM, "data")["status"]
+    assert (made["spec"]["capacity"], status["capacity"]) == ({"storage": "3Gi"}, {"storage": "1Gi"})
+    assert [c["type"] for c in status["conditions"]] == ["FileSystemResizePending"], "the rest is up to a kubelet"
 
 
 # ── the end of a claim ───────────────────────────────────────────────────────────────────────────────────────
