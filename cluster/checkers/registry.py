@@ -29,6 +29,7 @@ from cluster.checkers.kubernetes import (
     rollouts,
     scheduling,
     statefulsets,
+    volumes,
 )
 from cluster.checkers.linearizability import check as linearizability_check
 from cluster.checkers.options import Clock, Options, resolve
@@ -85,6 +86,7 @@ _MODULES = (
     rollouts,
     autoscaling,
     statefulsets,
+    volumes,
     jobs,
     cronjobs,
     job_expiry,

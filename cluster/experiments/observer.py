@@ -34,6 +34,8 @@ KINDS = (
     "StatefulSet",
     "Job",
     "CronJob",
+    "PersistentVolumeClaim",
+    "PersistentVolume",
     "Service",
     "Endpoints",
     "EndpointSlice",

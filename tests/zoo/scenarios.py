@@ -12,7 +12,7 @@ from typing import Any
 from cluster.checkers.registry import ManualCheckRequest
 from tests.zoo import faults
 from tests.zoo.simulated_cluster import Activity
-from tests.zoo.workloads import api, jobs, owners, pods, replicas
+from tests.zoo.workloads import api, jobs, owners, pods, replicas, volumes
 
 
 @dataclass(frozen=True, slots=True)
@@ -196,6 +196,30 @@ _ALL = (
         (ManualCheckRequest("cronjob-runs-once"),),
         seconds=135.0,
         settle=1.0,
+    ),
+    Scenario(
+        "claims",
+        "Claims, their volumes and pods are deleted in any order; managers die between any two writes, caches are old.",
+        FAILOVER,
+        (volumes.claims, faults.managers_die_between_writes, volumes.volume_events_lag),
+        (ManualCheckRequest("claims-keep-volumes"), ManualCheckRequest("volumes-settle")),
+        seconds=5.0,
+        settle=5.0,
+    ),
+    Scenario(
+        "disks",
+        "Pods on all nodes want one disk; managers die between any two writes, kubelets crash, caches are old.",
+        FAILOVER,
+        (
+            volumes.travelling,
+            volumes.scratch,
+            faults.managers_die_between_writes,
+            faults.kubelets_crash,
+            volumes.volume_events_lag,
+        ),
+        (ManualCheckRequest("one-writer-per-volume"), ManualCheckRequest("volumes-settle")),
+        seconds=8.0,
+        settle=5.0,
     ),
     Scenario(
         "services",

@@ -294,11 +294,17 @@ def check_crash_backoff(run: Run, _: Options) -> Finding:
     violations, names = ViolationCollector("crash-backoff"), _names(run)
     first = float(run.meta.timing.get("crash_backoff_start", 10.0))
     longest = float(run.meta.timing.get("crash_backoff_max", 300.0))
+    power_cuts = [(time, data["machine"]) for time, _, data, _ in journal_events(run, "poweroff")]
+    forgiven: dict[tuple[str, str], int] = {}
     for before, after in _restarts(run):
-        if after.attempt < 2 or before.until - before.since >= 2 * longest:
+        rebooted = any(machine == after.node and before.since <= time <= after.since for time, machine in power_cuts)
+        if rebooted or before.until - before.since >= 2 * longest:
+            forgiven[after.uid, after.name] = before.attempt
+        in_a_row = after.attempt - forgiven.get((after.uid, after.name), 0)
+        if in_a_row < 2:
             continue
         violations.looked_at += 1
-        least = min(first * 2.0 ** (after.attempt - 2), longest)
+        least = min(first * 2.0 ** (in_a_row - 2), longest)
         waited = after.since - before.until
         if waited < 0.9 * least:
             violations.add_violation(

@@ -10,7 +10,7 @@ from cluster.history.run import LinkCount, TimelineEvent
 from tests.cluster.checkers import test_raft
 from tests.cluster.checkers.clients import test_locks as locks
 from tests.cluster.checkers.clients.test_sessions import OLD_NEW, SESSIONS
-from tests.cluster.checkers.kubernetes import test_checks, test_daemonsets, test_jobs, test_pod_identity
+from tests.cluster.checkers.kubernetes import test_checks, test_daemonsets, test_jobs, test_pod_identity, test_volumes
 from tests.cluster.checkers.kubernetes import test_rollouts as rollouts
 from tests.cluster.checkers.kubernetes import test_statefulsets as sets
 from tests.cluster.checkers.runs import note, obj, op, pod, read, run, run_check, seen, strike, watched, write
@@ -49,6 +49,7 @@ OPTIONS = {
 KILL = strike("kill", 6, None, "store-0", proof="confirmed")
 VIOLATIONS = {
     **test_checks.WRONG,
+    **test_volumes.WRONG,
     **{name: (run(**parts), sentence) for name, _, parts, sentence in test_raft.CASES if sentence},
     **{name: (history(*operations), "c: after the") for name, _, operations, holds in SESSIONS if not holds},
     "linearizable": (history(*OLD_NEW, read(1, 4, 5)), "(4.000 to 5.000 s) that returned 1"),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from tests.zoo.bug import Bug
-from tests.zoo.bugs import apiserver, controllers, jobs, kubelet, proxy, replicas, scheduler, store
+from tests.zoo.bugs import apiserver, controllers, jobs, kubelet, proxy, replicas, scheduler, store, volumes
 
 ALL: Mapping[str, Bug] = {
     **store.BUGS,
@@ -13,6 +13,7 @@ ALL: Mapping[str, Bug] = {
     **controllers.BUGS,
     **replicas.BUGS,
     **jobs.BUGS,
+    **volumes.BUGS,
     **scheduler.BUGS,
     **kubelet.BUGS,
     **proxy.BUGS,
