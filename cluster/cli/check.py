@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import gc
+import io
 import shlex
 import time
 from collections.abc import Sequence
@@ -17,17 +19,20 @@ from cluster.checkers.linearizability.revisions import has_revisions
 from cluster.checkers.registry import CHECKS, CheckRequest, ManualCheckRequest, evaluate, validate_request
 from cluster.checkers.transactions.anomalies import MODELS
 from cluster.cli import output as out
+from cluster.cli.progress import progress
 from cluster.errors import UsageError
 from cluster.history import formats
 from cluster.history.record import Operation
 from cluster.history.run import Meta, Run
 from cluster.program import program
-from cluster.report.verdict import to_data
+from cluster.report.verdict import headline, to_data
 
 ALL_MODELS = (*KINDS, *MODELS)
 PARTS = ("history.msgpack", "journal.msgpack", "events.msgpack", "run.json", "verdict.json")
 """Files that only together are a run."""
 WORDS = {"holds": "holds", "violated": "VIOLATED", "unknown": "unknown"}
+KNOW_APPEND = ("linearizable", "list-append", "availability", "latency", "lock-exclusive", "lease-not-early")
+"""Checks that are not misled by a value that appends have made."""
 MAX_LINES = 40
 """Lines of one explanation that are printed."""
 
@@ -44,8 +49,8 @@ def default_checks(history: Sequence[Operation], model: str) -> list[ManualCheck
         found += [ManualCheckRequest("linearizable", {"model": "lock"}), ManualCheckRequest("lock-exclusive")]
     if "grant" in kinds:
         found += [ManualCheckRequest("linearizable", {"model": "lease"}), ManualCheckRequest("lease-not-early")]
-    if kinds & {"write", "cas", "delete"} or not found:
-        keys = sorted({o.key for o in history if o.kind in ("write", "cas", "delete")})
+    if kinds & {"write", "cas", "delete", "append"} or not found:
+        keys = sorted({o.key for o in history if o.kind in ("write", "cas", "delete", "append")})
         names: dict[str, Any] = {"keys": keys} if "grant" in kinds else {}
         found.append(
             ManualCheckRequest("linearizable", {"model": "keyspace" if has_revisions(history) else "register", **names})
@@ -128,9 +133,13 @@ def _checks_of(run: Run, path: Path) -> Sequence[CheckRequest]:
     return parse(run.scenario, named or str(path / SCENARIO), Path(named).parent if named else path).checks
 
 
-def _read(path: Path) -> bytes:
+def _read(path: Path, place: str, format: str, salvage: bool) -> formats.LoadedHistory:
     try:
-        return path.read_bytes()
+        with path.open("rb") as opened:
+            file = opened if opened.seekable() else io.BytesIO(opened.read())
+            size = file.seek(0, io.SEEK_END)
+            with progress(lambda: f"reading {place}: {file.tell() / 1e6:.0f} of {size / 1e6:.0f} MB"):
+                return formats.read(file, place, format, salvage)
     except FileNotFoundError:
         raise UsageError(
             "no such file or folder", place=str(path), remedy="name a history, or the folder of a run"
@@ -176,7 +185,7 @@ def _convert(history: Sequence[Operation], to: str, output: str) -> int:
 @click.option("-o", "--output", "output", default="", help="File to write with --to; else `json` for data.")
 @click.option("--list", "listed", is_flag=True, help="List every check with its options.")
 def check_command(file: str | None, names: tuple[str, ...], listed: bool, **chosen: Any) -> int:
-    """Check a history (JSON lines, msgpack, Jepsen's EDN or log lines), or the recorded run in a folder.
+    """Check a history (JSON lines, msgpack, Jepsen's EDN, JSON or log lines), or the recorded run in a folder.
 
     Exit status: 0 it holds, 1 it is violated, 2 unknown, or FILE cannot be read."""
     if listed:
@@ -186,7 +195,21 @@ def check_command(file: str | None, names: tuple[str, ...], listed: bool, **chos
         raise UsageError(
             "FILE is missing", place="check", remedy="a history or the folder of a run; --list lists the checks"
         )
-    path, requests = Path(file), [parse_check(name) for name in names]
+    collecting = gc.isenabled()
+    gc.disable()  # a history has millions of objects and no cycles: looking for some would double the time
+    try:
+        return _check(file, [parse_check(name) for name in names], chosen)
+    except MemoryError:
+        pass  # the history is freed only when the exception is
+    finally:
+        if collecting:
+            gc.enable()
+    remedy = "a million operations take about 1 GB: allow more (`ulimit -v`), or split the history by its keys"
+    raise UsageError("out of memory", place=file, remedy=remedy)
+
+
+def _check(file: str, requests: Sequence[CheckRequest], chosen: dict[str, Any]) -> int:
+    path = Path(file)
     if path.is_dir():
         if chosen["model"] or chosen["format"]:
             remedy = "--check NAME, such as --check linearizable:model=keyspace, or a FILE"
@@ -196,20 +219,26 @@ def check_command(file: str | None, names: tuple[str, ...], listed: bool, **chos
             if missing and not chosen["salvage"]:
                 raise UsageError(missing[0], place=file, remedy="--salvage writes the operations that are there")
             return _convert(run.operations, chosen["to"], chosen["output"])
-        return _print_verdict(
-            evaluate(run, requests or _checks_of(run, path), time.monotonic), chosen["output"], "; ".join(missing)
-        )
+        return _print_verdict(_evaluate(run, requests or _checks_of(run, path)), chosen["output"], "; ".join(missing))
     if path.name in PARTS and (path.parent / "run.json").exists():
         whole = f"{program()} check {shlex.quote(str(path.parent))}"
         remedy = f"{whole}, or with --to FORMAT for its operations in another format"
         raise UsageError("this is one part of a run's folder", place=file, remedy=remedy)
-    loaded = formats.load(_read(path), file, chosen["format"] or "", chosen["salvage"])
+    loaded = _read(path, file, chosen["format"] or "", chosen["salvage"])
     if chosen["to"]:
         return _convert(loaded.history, chosen["to"], chosen["output"])
     checks = requests or default_checks(loaded.history, chosen["model"] or "")
-    return _print_verdict(
-        evaluate(run_of(loaded.history, path), checks, time.monotonic), chosen["output"], loaded.truncation
-    )
+    return _print_verdict(_evaluate(run_of(loaded.history, path), checks), chosen["output"], loaded.truncation)
+
+
+def _evaluate(run: Run, checks: Sequence[CheckRequest]) -> Verdict:
+    names = [request.check for request in checks]
+    unfit = [name for name in names if name not in KNOW_APPEND]
+    if unfit and any(o.kind == "append" for o in run.operations):
+        remedy = f"one of {', '.join(KNOW_APPEND)}"
+        raise UsageError("it cannot judge appends to a text", place=f"--check {unfit[0]}", remedy=remedy)
+    with progress(lambda: f"checking {len(run.operations):,} operations: {', '.join(names)}"):
+        return evaluate(run, checks, time.monotonic)
 
 
 def _print_verdict(verdict: Verdict, output: str, torn: str) -> int:
@@ -222,5 +251,5 @@ def _print_verdict(verdict: Verdict, output: str, torn: str) -> int:
         print(f"cut off: {torn}; the part before it:")
     for result in verdict.results:
         print("\n".join(describe(result)))
-    print(f"{WORDS[verdict.outcome]}: {verdict.reason}")
+    print(f"{WORDS[verdict.outcome]}: {headline(verdict)}")
     return verdict.status

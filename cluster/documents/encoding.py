@@ -14,7 +14,7 @@ from typing import IO
 
 from cluster.errors import UsageError
 
-BLOCK = 1 << 20
+BLOCK = 1 << 16
 """Bytes that are read at a time."""
 _MARKS = (
     (codecs.BOM_UTF32_LE, "utf-32-le"),  # before UTF-16, whose mark it begins with

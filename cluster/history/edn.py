@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from fractions import Fraction
 from typing import Any
 
+from cluster.documents.encoding import lookalike
 from cluster.errors import UsageError
 
 
@@ -26,7 +27,7 @@ class Symbol(str):
 
 
 _TOKEN = re.compile(
-    r"""[\s,]*(?:;[^\n]*[\s,]*)*(?:
+    r"""[\s,]*+(?:;[^\n]*[\s,]*)*+(?:
     (:?[^\s,;\[\](){}"#\\]+[^\s,;\[\](){}"]*)|
     ([\])}])|
     (\#\{|[\[({])|
@@ -49,57 +50,100 @@ _CHARS = {"newline": "\n", "space": " ", "tab": "\t", "return": "\r"}
 def read_all(text: str, place: str = "edn") -> Iterator[tuple[Any, int]]:
     """Every top-level element with its offset. Vectors and lists become tuples, sets frozensets, maps dicts (tuples of
     pairs where a map is a key), and tagged elements their value. UsageError names the line."""
-    match, errors = _TOKEN.match, _ErrorReporter(text, place)
-    known: dict[str, Any] = dict(_WORDS)
-    stack: list[tuple[str, int, list[Any]]] = []
-    """(opening bracket, its offset, the elements before it)"""
-    items: list[Any] = []
-    at = 0
-    while True:
-        found = match(text, at)
-        if found is None:
-            raise errors.error("not EDN", _SPACE.match(text, at).end())  # type: ignore[union-attr]
-        kind, began, at = found.lastindex, found.start(found.lastindex or 0), found.end()
-        if kind == WORD:
-            token = found[WORD]
-            value = known.get(token, _UNKNOWN)
-            if value is _UNKNOWN:
-                value = _word(token)
-                if token[0] == ":":
-                    known[token] = value
-            items.append(value)
-        elif kind == OPEN:
-            stack.append((found[OPEN], began, items))
-            items = []
-            continue
-        elif kind == CLOSE:
-            if not stack:
-                raise errors.error(f"unmatched {found[CLOSE]!r}", began)
-            opening, began, outer = stack.pop()
-            outer.append(_collection(errors, opening, (began, at - 1), found[CLOSE], items))
-            items = outer
-        elif kind == END:
-            if stack:
-                raise errors.error(f"{stack[-1][0]!r} is never closed: the file is incomplete", stack[-1][1])
-            _reject_dangling_tag(errors, items, began)
-            return
-        else:
-            items.append(_parse_token(int(kind or 0), found[0], found[kind or 0]))
-        if len(items) > 1 and items[-2].__class__ is _PendingTag:
-            _apply_tag(items)
-        if not stack and items and items[-1].__class__ is not _PendingTag:
-            yield items.pop(), began
+    reader = Reader(place)
+    for element, offset, _ in reader.feed(text, 1):
+        yield element, offset
+    reader.finish()
 
 
-class _ErrorReporter:
-    """Makes errors with the line of an offset."""
+class Reader:
+    """Takes a text in pieces of whole lines. `unwrap`: in place of a vector or list at the top, its elements."""
 
-    def __init__(self, text: str, place: str) -> None:
-        self.text, self.place = text, place
+    def __init__(self, place: str, unwrap: bool = False) -> None:
+        self._place, self._unwrap = place, unwrap
+        self._known: dict[str, Any] = dict(_WORDS)
+        self._stack: list[tuple[str, int, _Piece, list[Any]]] = []
+        """(opening bracket, its offset, the piece with it, the elements before it)"""
+        self._items: list[Any] = []
+        self._top = 0
+        """The depth at which elements are given out."""
+        self._piece = _Piece("", place, 1)
+        self._open_string: list[str] = []
 
-    def error(self, text: str, offset: int) -> UsageError:
-        where = f"{self.place}:{line_of(self.text, offset)}"
-        return UsageError(text, place=where, remedy="complete EDN elements, as in Jepsen's history.edn")
+    def is_between_elements(self) -> bool:
+        return len(self._stack) == self._top and not self._items and not self._open_string
+
+    def feed(self, text: str, line: int) -> Iterator[tuple[Any, int, int]]:
+        """The elements that are complete now, each with its offset in the piece where it began and that piece's first
+        line."""
+        if self._open_string:
+            self._open_string.append(text)
+            if '"' not in text:
+                return
+            text, line, self._open_string = "".join(self._open_string), self._piece.line, []
+        piece = self._piece = _Piece(text, self._place, line)
+        match, known, stack, items, at = _TOKEN.match, self._known, self._stack, self._items, 0
+        while found := match(text, at):
+            kind, began, at, origin = found.lastindex, found.start(found.lastindex or 0), found.end(), piece
+            if kind == WORD:
+                value = known.get(found[WORD], _UNKNOWN)
+                items.append(self._new_word(found[WORD], began) if value is _UNKNOWN else value)
+            elif kind == OPEN:
+                if self._unwrap and not stack and found[OPEN] in "[(" and "#_" not in items:
+                    self._top, items = 1, []
+                stack.append((found[OPEN], began, piece, items))
+                items = self._items = []
+                continue
+            elif kind == CLOSE:
+                if not stack:
+                    raise piece.error(f"unmatched {found[CLOSE]!r}", began)
+                opening, began, origin, outer = stack.pop()
+                _check_closing(piece, at - 1, opening, items)
+                if len(stack) < self._top:
+                    self._top = 0
+                else:
+                    outer.append(_collection(origin, began, opening, items))
+                items = self._items = outer
+            elif kind == END:
+                return
+            else:
+                items.append(_parse_token(int(kind or 0), found[0], found[kind or 0]))
+            if len(items) > 1 and items[-2].__class__ is _PendingTag:
+                _apply_tag(items)
+            if len(stack) == self._top and items and items[-1].__class__ is not _PendingTag:
+                yield items.pop(), began, origin.line
+        at = _SPACE.match(text, at).end()  # type: ignore[union-attr]
+        if text[at] != '"':
+            raise piece.error("not EDN", at)
+        self._open_string = [text[at:]]
+        self._piece = _Piece("", self._place, line + text.count("\n", 0, at))
+
+    def finish(self) -> None:
+        if self._open_string:
+            raise self._piece.error("a string is never closed: the file is incomplete", 0)
+        if self._stack:
+            opening, began, piece, _ = self._stack[-1]
+            raise piece.error(f"{opening!r} is never closed: the file is incomplete", began)
+        _reject_dangling_tag(self._piece, self._items, len(self._piece.text.rstrip()))
+
+    def _new_word(self, token: str, at: int) -> Any:
+        if not token.isascii() and (remedy := lookalike(token[0])):
+            raise self._piece.error(f"not EDN: {token}", at, remedy)
+        value = _word(token)
+        if token[0] == ":":
+            self._known[token] = value
+        return value
+
+
+class _Piece:
+    """Of the text, from `line` on; makes errors with the line of an offset."""
+
+    def __init__(self, text: str, place: str, line: int) -> None:
+        self.text, self.place, self.line = text, place, line
+
+    def error(self, text: str, offset: int, remedy: str = "") -> UsageError:
+        where = f"{self.place}:{self.line - 1 + line_of(self.text, offset)}"
+        return UsageError(text, place=where, remedy=remedy or "complete EDN elements, as in Jepsen's history.edn")
 
 
 class _PendingTag(str):
@@ -134,19 +178,21 @@ def _apply_tag(items: list[Any]) -> None:
         items.append(value)
 
 
-def _reject_dangling_tag(errors: _ErrorReporter, items: list[Any], at: int) -> None:
+def _reject_dangling_tag(piece: _Piece, items: list[Any], at: int) -> None:
     if items and items[-1].__class__ is _PendingTag:
-        raise errors.error(f"no element after {items[-1]}", at)
+        raise piece.error(f"no element after {items[-1]}", at)
 
 
-def _collection(errors: _ErrorReporter, opening: str, where: tuple[int, int], closing: str, items: list[Any]) -> Any:
-    began, ended = where
-    _reject_dangling_tag(errors, items, ended)
-    if closing != _CLOSES[opening]:
-        raise errors.error(f"{closing!r} instead of {_CLOSES[opening]!r} closes {opening!r}", ended)
+def _check_closing(piece: _Piece, at: int, opening: str, items: list[Any]) -> None:
+    _reject_dangling_tag(piece, items, at)
+    if piece.text[at] != _CLOSES[opening]:
+        raise piece.error(f"{piece.text[at]!r} instead of {_CLOSES[opening]!r} closes {opening!r}", at)
+
+
+def _collection(piece: _Piece, began: int, opening: str, items: list[Any]) -> Any:
     if opening == "{":
         if len(items) % 2:
-            raise errors.error("a map has a key without a value", began)
+            raise piece.error("a map has a key without a value", began)
         keys = items[::2]
         if any(key.__class__ is dict or key.__class__ is tuple for key in keys):
             keys = [_hashable(key) for key in keys]
@@ -164,7 +210,7 @@ def _word(token: str) -> Any:
             pass
         try:
             return float(Fraction(token)) if "/" in token else float(token.rstrip("M"))
-        except ValueError:
+        except (ValueError, ArithmeticError):
             return Symbol(token)
     return Symbol(token)
 
@@ -173,7 +219,8 @@ def _string(token: str) -> str:
     body = token[1:-1]
     if "\\" not in body:
         return body
-    return re.sub(r"\\(u[0-9a-fA-F]{4}|.)", _unescaped, body, flags=re.DOTALL)
+    text = re.sub(r"\\(u[0-9a-fA-F]{4}|.)", _unescaped, body, flags=re.DOTALL)
+    return text.encode("utf-16", "surrogatepass").decode("utf-16", "surrogatepass")  # joins escaped pairs
 
 
 def _unescaped(match: re.Match[str]) -> str:

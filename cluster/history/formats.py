@@ -1,19 +1,27 @@
 """All formats of history files: detection by content, reading and writing.
 
-`jsonl` and `msgpack` are Capstan's own, `edn` and `log` are Jepsen's.
+`jsonl` and `msgpack` are Capstan's own, `edn`, `json` and `log` are Jepsen's.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+import io
+import re
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from typing import IO
 
+from cluster.documents import encoding
 from cluster.errors import UsageError
-from cluster.history import jepsen, msgpack_format, record
+from cluster.history import edn_lines, jepsen, msgpack_format, record
 from cluster.history.record import Operation
+from cluster.history.text_blocks import json_values
 
-FORMATS = ("jsonl", "msgpack", "edn", "log")
-WRITABLE = FORMATS
+WRITABLE = ("jsonl", "msgpack", "edn", "log")
+FORMATS = (*WRITABLE, "json")
+MAX_BYTES = 4 << 30
+"""Of a file: more than ten million operations, and as many gigabytes of memory."""
+_HEAD = 100_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,13 +37,13 @@ def detect(data: bytes, place: str) -> str:
     """One of `FORMATS`; UsageError if it is none."""
     if data[:4] == msgpack_format.MAGIC:
         return "msgpack"
-    head = data[:100_000].decode("utf-8", "replace")
-    first = next((line.strip() for line in head.splitlines() if line.strip()), "")
+    head = encoding.decode(data[:_HEAD], place, "replace").lstrip()
+    first = head.partition("\n")[0]
+    if re.match(r'\[?\s*\{\s*["\u201c]', head):
+        return "jsonl" if first.startswith("{") and "format" in first and '"process"' not in first else "json"
     if "jepsen.util - " in head:
         return "log"
-    if first.startswith("{") and '"' in first[:3]:
-        return "jsonl"
-    if first.startswith(("{:", "[{:", "#jepsen", ";", "[", "{")):
+    if first.startswith(("#jepsen", "#knossos", ";", "[", "(", "{")):
         return "edn"
     raise UsageError(
         "not a history: neither JSON lines, msgpack, EDN nor a log of jepsen.util" if first else "the file is empty",
@@ -47,47 +55,76 @@ def detect(data: bytes, place: str) -> str:
 def load(data: bytes, place: str, format: str = "", salvage: bool = False) -> LoadedHistory:
     """The history; UsageError names the invalid line or record. `salvage`: use what is before it instead (jsonl and
     msgpack)."""
-    format = format or detect(data, place)
+    return read(io.BytesIO(data), place, format, salvage)
+
+
+def read(file: IO[bytes], place: str, format: str = "", salvage: bool = False) -> LoadedHistory:
+    """The same of a file in which one can seek."""
+    if file.seek(0, io.SEEK_END) > MAX_BYTES:
+        raise UsageError(f"larger than {MAX_BYTES >> 30} GiB", place=place, remedy="split the history by its keys")
+    file.seek(0)
+    format = format or detect(file.read(_HEAD), place)
     if format not in FORMATS:
         raise UsageError(f"no format {format!r}", place="--format", remedy=f"one of {', '.join(FORMATS)}")
-    if format == "msgpack":
-        return _load_own(format, msgpack_format.iter_operations(data, place), salvage)
+    file.seek(0)
     try:
-        text = data.decode("utf-8")
-    except UnicodeDecodeError as error:
-        remedy = "if it has another format, set --format"
-        raise UsageError(f"byte {error.start} is not UTF-8", place=place, remedy=remedy) from None
+        return _read_format(file, place, format, salvage)
+    except RecursionError:
+        raise UsageError("a value is nested too deeply", place=place, remedy="a few hundred levels at most") from None
+
+
+def _read_format(file: IO[bytes], place: str, format: str, salvage: bool) -> LoadedHistory:
+    def blocks() -> Iterator[str]:
+        file.seek(0)
+        return encoding.blocks(file, place)
+
+    if format == "msgpack":
+        return _load_own(format, msgpack_format.read_operations(file, place), salvage)
     if format == "jsonl":
-        return _load_own(format, record.iter_operations(text, place), salvage)
-    history = jepsen.from_edn(text, place) if format == "edn" else jepsen.from_log(text, place=place)
+        return _load_own(format, record.read_lines(blocks(), place), salvage)
+    if format == "edn":
+        return LoadedHistory(format, jepsen.from_elements(lambda: edn_lines.elements(blocks(), place), place))
+    if format == "json":
+        first, _ = next(json_values(blocks(), place), (None, 0))
+        if isinstance(first, dict) and "type" not in first and first.keys() & {"format", "kind"}:
+            return _load_own(format, _listed_operations(json_values(blocks(), place), place), salvage)
+        return LoadedHistory(format, jepsen.from_elements(lambda: json_values(blocks(), place), place))
+    history = jepsen.read_log(blocks(), jepsen.REGISTER, place)
     if not history:
-        raise UsageError(
-            "the file has no operations", place=place, remedy="a history with calls and answers of clients"
-        )
+        remedy = "a history with calls and answers of clients"
+        raise UsageError("the file has no operations", place=place, remedy=remedy)
     return LoadedHistory(format, history)
 
 
+def _listed_operations(values: jepsen.Elements, place: str) -> Iterator[tuple[Operation, str]]:
+    """What `jq` makes of JSON lines: a list, or several lines for each."""
+    builder = record.OperationBuilder()
+    for value, line in values:
+        here = f"{place}:{line}"
+        if not isinstance(value, dict):
+            raise UsageError("not a JSON object", place=here, remedy="one object for each operation")
+        if value != {"format": record.FORMAT}:
+            yield builder.from_dict(value, here), here
+
+
 def _load_own(format: str, found: Iterator[tuple[Operation, str]], salvage: bool) -> LoadedHistory:
-    operations: list[Operation] = []
-    places: list[str] = []
-    truncation = ""
-    try:
-        for operation, here in found:
-            operations.append(operation)
-            places.append(here)
-    except UsageError as error:
-        if not salvage:
-            raise
-        truncation = str(error)
-    _validate_order(operations, places)
-    return LoadedHistory(format, tuple(operations), truncation)
+    damage: list[str] = []
+
+    def until_damaged() -> Iterator[tuple[Operation, str]]:
+        try:
+            yield from found
+        except UsageError as error:
+            damage.append(str(error))
+
+    history = tuple(_in_order(until_damaged() if salvage else found))
+    return LoadedHistory(format, history, "".join(damage))
 
 
-def _validate_order(history: Sequence[Operation], places: Sequence[str]) -> None:
+def _in_order(found: Iterable[tuple[Operation, str]]) -> Iterator[Operation]:
     """UsageError if calls are not in the order of time, or a process has two operations at once."""
     open_: dict[int, Operation] = {}
     latest = float("-inf")
-    for operation, here in zip(history, places, strict=True):
+    for operation, here in found:
         if operation.start < latest:
             text = (
                 f"time goes back: the operation starts at {operation.start:g} s, after one that starts at {latest:g} s"
@@ -101,6 +138,7 @@ def _validate_order(history: Sequence[Operation], places: Sequence[str]) -> None
             remedy = "give concurrent operations different processes"
             raise UsageError(text, place=here, remedy=remedy)
         open_[operation.process] = operation
+        yield operation
 
 
 def dump(history: Iterable[Operation], format: str) -> bytes:

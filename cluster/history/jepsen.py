@@ -5,22 +5,26 @@ Source: jepsen.history.Op. Events of the nemesis are skipped.
 
 from __future__ import annotations
 
+import math
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 from typing import Any
 
 from cluster.errors import UsageError
-from cluster.history import edn
+from cluster.history import edn, edn_lines
 from cluster.history.edn import Keyword
-from cluster.history.pairing import TYPES, EventType, HistoryEvent, pair_events
-from cluster.history.record import NEVER, Operation
+from cluster.history.pairing import TYPES, EventType, HistoryEvent, TimeGoesBack, pair_events
+from cluster.history.record import NEVER, Operation, freeze
+from cluster.history.text_blocks import whole_lines
 
 REGISTER = "register"
 """The key of a history without keys."""
-_LINE = re.compile(r"jepsen\.util - (\d+)\s+:(invoke|ok|fail|info)\s+:(\S+)\s+(.+?)\s*$")
+_LINE = re.compile(r"jepsen\.util\s+-\s+(\d+)\s+:(invoke|ok|fail|info)\s+:(\S+)\s+(.+?)\s*$")
 _TYPE: Mapping[str, EventType] = {"ok": "ok", "fail": "fail", "unknown": "info"}
-_EXTRA = ("client", "mode", "site", "revision")
-"""Fields of `Operation` that EDN may have besides Jepsen's."""
+_LISTS = (tuple, list)
+Elements = Iterator[tuple[Any, int]]
+"""Those of a file, each with its line."""
 
 
 # ── log lines ────────────────────────────────────────────────────────────────────────────────────────────────
@@ -30,14 +34,19 @@ def from_log(text: str, key: str = REGISTER, place: str = "log") -> tuple[Operat
     """The operations in the order of their calls. A line's number is its time, and lines of other loggers are skipped.
 
     A compare-and-set that failed may have had any reason, so nothing is concluded about the value."""
-    return pair_events(_logged(text, key, place))
+    return read_log([text], key, place)
 
 
-def _logged(text: str, key: str, place: str) -> Iterator[HistoryEvent]:
-    for number, line in enumerate(text.splitlines(), start=1):
+def read_log(blocks: Iterable[str], key: str, place: str) -> tuple[Operation, ...]:
+    """The same of a text that comes in blocks."""
+    return pair_events(_logged(blocks, key, place))
+
+
+def _logged(blocks: Iterable[str], key: str, place: str) -> Iterator[HistoryEvent]:
+    for number, line in enumerate((line for text, _ in whole_lines(blocks) for line in text.split("\n")), start=1):
         match = _LINE.search(line)
         if match is None:
-            if "jepsen.util - " in line and re.search(r":(invoke|ok|fail|info)\b", line):
+            if "jepsen.util" in line and ":nemesis" not in line and re.search(r":(invoke|ok|fail|info)\b", line):
                 raise UsageError("incomplete line", place=f"{place}:{number}", remedy="PROCESS :type :function value")
             continue
         here = f"{place}:{number}"
@@ -96,70 +105,127 @@ def from_edn(text: str, place: str = "history.edn") -> tuple[Operation, ...]:
     """The file has one map per event, or one vector of them. Whether values are [key value] (jepsen.independent) is
     decided by all calls together. Times are in nanoseconds; if they are missing, an event's place in the file
     counts."""
-    maps = list(_maps(text, place))
-    if not maps:
-        raise UsageError(
-            "the file has no operations", place=place, remedy="maps such as {:type :invoke, :f :read, ...}"
-        )
-    keyed = _is_keyed([m for m, _ in maps])
-    timed = all("time" in m for m, _ in maps)
-    return pair_events(_event(m, keyed, float(n) if not timed else -1.0, here) for n, (m, here) in enumerate(maps))
+    return from_elements(lambda: edn_lines.elements([text], place), place)
 
 
-def _maps(text: str, place: str) -> Iterator[tuple[dict[str, Any], str]]:
-    """The events of clients, each with its place."""
-    line, counted = 1, 0
-    for element, offset in edn.read_all(text, place):
-        line += text.count("\n", counted, offset)
-        counted = offset
+@dataclass(slots=True)
+class _Layout:
+    """What all events so far agree with: values are [key value]; there are times. `gets`: a read is called get."""
+
+    keyed: bool = True
+    timed: bool = True
+    gets: bool = False
+
+
+class _OtherLayout(Exception):
+    """The events before this one were misread."""
+
+
+def from_elements(read: Callable[[], Elements], place: str) -> tuple[Operation, ...]:
+    """Of events in EDN or JSON. They are too many to be kept, so `read` begins anew if one of them, mostly the first,
+    shows that the file has no keys or no times."""
+    layout = _Layout()
+    while True:
+        elements = read()
+        try:
+            history = pair_events(_client_events(elements, layout, place))
+            break
+        except TimeGoesBack:
+            if all("time" in m for m, _ in elements if type(m) is dict and type(m.get("process")) is int):
+                raise
+            layout.timed = False
+        except _OtherLayout:
+            pass
+    if not history:
+        remedy = "maps such as {:type :invoke, :f :read, ...}"
+        raise UsageError("the file has no operations", place=place, remedy=remedy)
+    return _empty_as_missing(history) if layout.gets else history
+
+
+def _empty_as_missing(history: tuple[Operation, ...]) -> tuple[Operation, ...]:
+    """A store with get and put answers "" for a key that it does not have: to it the two are one value."""
+    if not any(o.result == "" for o in history):
+        return history
+
+    def plain(value: Any) -> Any:
+        return tuple(map(plain, value)) if isinstance(value, tuple) else None if value == "" else value
+
+    def changed(o: Operation) -> Operation:
+        value, result = plain(o.value), plain(o.result)
+        return o if (value, result) == (o.value, o.result) else replace(o, value=value, result=result)
+
+    return tuple(changed(o) if o.kind in ("read", "write", "cas") else o for o in history)
+
+
+def _client_events(elements: Elements, layout: _Layout, place: str) -> Iterator[HistoryEvent]:
+    count = 0.0
+    for m, line in elements:
         here = f"{place}:{line}"
-        for found in element if isinstance(element, tuple) else (element,):
-            if not isinstance(found, dict) or "process" not in found or "type" not in found:
-                remedy = "a map with :process, :type, :f and :value"
-                raise UsageError(f"not an operation: {edn.write(found)[:60]}", place=here, remedy=remedy)
-            if isinstance(found["process"], int):
-                yield found, here
+        if type(m) is not dict or "process" not in m or "type" not in m:
+            remedy = "a map with :process, :type, :f and :value"
+            raise UsageError(f"not an operation: {edn.write(m)[:60]}", place=here, remedy=remedy)
+        process, phase, function, value = m["process"], m["type"], m.get("f"), m.get("value")
+        if type(process) is not int:
+            if type(process) is Keyword or process in ("nemesis", ":nemesis", None):
+                continue
+            raise UsageError(f"process {process!r} is not a whole number", place=here, remedy="such as 3, or nemesis")
+        if phase not in TYPES:
+            raise UsageError(f"unknown type of event {phase!r}", place=here, remedy=f"one of {', '.join(TYPES)}")
+        if type(function) is not str:
+            function = str(function) if function is not None else _implied_function(phase, value, here)
+        key = ""
+        if function != "txn":
+            key, value = _key_and_value(m, function, layout)
+        time = count
+        if layout.timed:
+            time = given / 1e9 if type(given := m.get("time")) is int else _seconds(m, layout, here)
+        count += 1
+        error = m.get("error") or ""
+        yield HistoryEvent(process, phase, function, key, value, time, here, error and _error_text(error), m)
 
 
-def _is_keyed(maps: Sequence[dict[str, Any]]) -> bool:
-    """Whether values are [key value]: every call must have one, with nil for a read and a pair for a cas."""
-    calls = [m for m in maps if m["type"] == "invoke" and m.get("f") != "txn"]
-    return bool(calls) and all(_has_key(m) for m in calls)
+def _implied_function(phase: str, value: Any, here: str) -> str:
+    """Elle's histories leave :f out, as all are transactions."""
+    if type(value) in _LISTS and all(type(step) in _LISTS and len(step) == 3 for step in value):
+        return "txn"
+    if phase == "invoke":
+        raise UsageError("a call without :f", place=here, remedy="such as :f :read; only a transaction needs none")
+    return ""
 
 
-def _has_key(call: dict[str, Any]) -> bool:
-    value = call.get("value")
-    if not isinstance(value, tuple) or len(value) != 2 or "key" in call:
-        return False
-    if call.get("f") in ("read", "r"):
-        return value[1] is None
-    return call.get("f") != "cas" or isinstance(value[1], tuple)
+def _key_and_value(m: dict[str, Any], function: str, layout: _Layout) -> tuple[str, Any]:
+    """With keys every call has [key value], with nil for a read and a pair for a cas."""
+    value: Any = m.get("value")
+    key = m.get("key", REGISTER)
+    if function == "get":
+        layout.gets = True
+    if layout.keyed:
+        pair = type(value) in _LISTS and len(value) == 2
+        if m["type"] == "invoke" and (
+            not pair
+            or "key" in m
+            or (value[1] is not None and function in ("read", "r", "get"))
+            or (function == "cas" and type(value[1]) not in _LISTS)
+        ):
+            layout.keyed = False
+            raise _OtherLayout
+        if pair:
+            key, value = value
+    return key if type(key) is str else str(freeze(key)), value
 
 
-def _event(m: dict[str, Any], keyed: bool, time: float, here: str) -> HistoryEvent:
-    type = next((t for t in TYPES if t == m["type"]), None)
-    if type is None:
-        raise UsageError(f"unknown type of event {m['type']!r}", place=here, remedy=f"one of {', '.join(TYPES)}")
-    if time < 0:
-        time = m["time"] / 1e9 if _is_number(m["time"]) else _no_time(m["time"], here)
-    value, key = m.get("value"), str(m.get("key", REGISTER))
-    function = str(m.get("f"))
-    if keyed and function != "txn" and isinstance(value, tuple) and len(value) == 2:
-        key, value = str(value[0]), value[1]
-    extra = {name: m[name] for name in _EXTRA if name in m and (type == "invoke" or name == "revision")}
-    if "result" in m and type == "ok":
-        extra["result"] = m["result"]
-    error = m.get("error", "")
-    error = error if isinstance(error, str) else edn.write(error)
-    return HistoryEvent(m["process"], type, function, "" if function == "txn" else key, value, time, here, error, extra)
+def _seconds(m: dict[str, Any], layout: _Layout, here: str) -> float:
+    if "time" not in m:
+        layout.timed = False
+        raise _OtherLayout
+    time = m["time"]
+    if type(time) is not float or not math.isfinite(time):
+        raise UsageError(f"time {time!r} is not a number", place=here, remedy="nanoseconds since the start")
+    return time / 1e9
 
 
-def _is_number(value: Any) -> bool:
-    return isinstance(value, int | float) and not isinstance(value, bool)
-
-
-def _no_time(value: Any, here: str) -> float:
-    raise UsageError(f"time {value!r} is not a number", place=here, remedy="nanoseconds since the start")
+def _error_text(error: Any) -> str:
+    return error if isinstance(error, str) else edn.write(error)
 
 
 def to_edn(history: Iterable[Operation]) -> str:

@@ -6,11 +6,14 @@ as a msgpack map of its fields.
 
 from __future__ import annotations
 
+import io
 from collections.abc import Iterable, Iterator
+from typing import IO
 
+from cluster.documents.encoding import BLOCK
 from cluster.errors import UsageError
-from cluster.framing import encode_frame, iter_frames
-from cluster.history.record import Operation, operation_from_dict, operation_to_dict
+from cluster.framing import HEAD, FrameBuffer, encode_frame
+from cluster.history.record import Operation, OperationBuilder, operation_to_dict
 from cluster.wire import WireError, pack, unpack
 
 MAGIC = b"CAPH"
@@ -30,18 +33,26 @@ def to_bytes(history: Iterable[Operation]) -> bytes:
 def iter_operations(data: bytes, place: str) -> Iterator[tuple[Operation, str]]:
     """Each operation with its place ("file: record 12", from 1). UsageError for another version, and with the number of
     the record for one that is invalid or incomplete."""
+    return read_operations(io.BytesIO(data), place)
+
+
+def read_operations(file: IO[bytes], place: str) -> Iterator[tuple[Operation, str]]:
+    """The same of a file that is read in blocks."""
+    data = file.read(len(HEADER))
     if data[:4] != MAGIC or len(data) < 5:
         raise UsageError("not a history in msgpack", place=place, remedy=f"a file that begins with {MAGIC.decode()}")
     if data[4] != VERSION:
         remedy = f"this Capstan reads version {VERSION}"
         raise UsageError(f"the history has version {data[4]}", place=place, remedy=remedy)
+    build, frames = OperationBuilder().from_dict, FrameBuffer()
     end, number = len(HEADER), 0
-    for number, (body, after) in enumerate(iter_frames(data, len(HEADER)), 1):
-        here = f"{place}: record {number}"
-        yield operation_from_dict(_mapping(body, here), here), here
-        end = after
-    if end < len(data):
-        text = f"incomplete record: the file ends at byte {len(data)}"
+    while data := file.read(BLOCK):
+        for body in frames.feed(data):
+            end, number = end + HEAD.size + len(body), number + 1
+            here = f"{place}: record {number}"
+            yield build(_mapping(body, here), here), here
+    if end < file.tell():
+        text = f"incomplete record: the file ends at byte {file.tell()}"
         raise UsageError(text, place=f"{place}: record {number + 1}", remedy="--salvage uses the records before it")
 
 

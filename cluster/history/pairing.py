@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
+from operator import attrgetter
 from typing import Any, Literal
 
 from cluster.errors import UsageError
-from cluster.history.record import KINDS, NEVER, Kind, Operation, check_value, freeze
+from cluster.history.record import KINDS, NEVER, Kind, Operation, OperationBuilder
 
 EventType = Literal["invoke", "ok", "fail", "info"]
 TYPES: tuple[EventType, ...] = ("invoke", "ok", "fail", "info")
@@ -15,16 +16,21 @@ FUNCTIONS: dict[str, Kind] = {
     **{kind: kind for kind in KINDS},
     "r": "read",
     "w": "write",
+    "get": "read",
+    "put": "write",
     "del": "delete",
     "lock": "acquire",
     "unlock": "release",
 }
 """Jepsen's :f to the kinds of operations."""
+MAX_DISORDER = 1.0
+"""Seconds by which an event may be older than one of another process before it: Jepsen's threads read the clock, and
+then wait for their turn to write."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class HistoryEvent:
-    """`time`: seconds, never less than that of the event before. `extra`: further fields of the `Operation`."""
+    """`time`: seconds. `extra`: may have the client, mode, site, revision and result of the `Operation`."""
 
     process: int
     type: EventType
@@ -37,35 +43,45 @@ class HistoryEvent:
     extra: dict[str, Any] = field(default_factory=dict)
 
 
+class TimeGoesBack(UsageError):
+    """An event is earlier than the one before it."""
+
+
 def pair_events(events: Iterable[HistoryEvent]) -> tuple[Operation, ...]:
     """The operations in the order of their calls. `info` and a missing answer are an unknown outcome. UsageError names
     an event that does not fit."""
-    open_: dict[int, tuple[int, Operation]] = {}
-    done: list[tuple[int, Operation]] = []
-    before: HistoryEvent | None = None
-    for number, event in enumerate(events):
-        if before is not None and event.time < before.time:
-            text = f"time goes back, from {before.time:g} s to {event.time:g} s"
-            raise UsageError(text, place=event.place, remedy="sort events by time")
-        before = event
+    open_: dict[int, tuple[int, HistoryEvent]] = {}
+    history: list[Any] = []
+    builder, latest, own = OperationBuilder(), -NEVER, dict[int, float]()
+    for event in events:
+        if event.time >= latest:
+            latest = event.time
+        elif event.time < max(latest - MAX_DISORDER, own.get(event.process, -NEVER)):
+            text = f"time goes back, from {latest:.12g} s to {event.time:.12g} s"
+            raise TimeGoesBack(text, place=event.place, remedy="sort events by time")
+        own[event.process] = event.time
+        called = open_.pop(event.process, None)
         if event.type == "invoke":
-            if event.process in open_:
+            if called is not None:
                 raise UsageError(
-                    f"process {event.process} calls while its {open_[event.process][1].kind} has no answer",
+                    f"process {event.process} calls while its {called[1].function} has no answer",
                     place=event.place,
                     remedy="one operation per process at a time; after :info the client continues as another process",
                 )
-            open_[event.process] = (number, _operation_from_invoke(event))
+            open_[event.process] = (len(history), event)
+            history.append(None)
+        elif called is None:
+            raise UsageError(
+                f"an answer without a call of process {event.process}",
+                place=event.place,
+                remedy=f"an :invoke of process {event.process} before it (is the start of the file missing?)",
+            )
         else:
-            called = open_.pop(event.process, None)
-            if called is None:
-                raise UsageError(
-                    f"an answer without a call of process {event.process}",
-                    place=event.place,
-                    remedy=f"an :invoke of process {event.process} before it (is the start of the file missing?)",
-                )
-            done.append((called[0], _complete_operation(called[1], event)))
-    return tuple(operation for _, operation in sorted([*done, *open_.values()], key=lambda pair: pair[0]))
+            history[called[0]] = _operation(builder, called[1], event)
+    for number, call in open_.values():
+        history[number] = _operation(builder, call, replace(call, type="info", error=""))
+    history.sort(key=attrgetter("start"))
+    return tuple(history)
 
 
 def kind_of(function: str, place: str) -> Kind:
@@ -74,39 +90,32 @@ def kind_of(function: str, place: str) -> Kind:
     return FUNCTIONS[function]
 
 
-def _operation_from_invoke(event: HistoryEvent) -> Operation:
-    kind = kind_of(event.function, event.place)
-    client = f"process {event.process}"
-    value = freeze(event.value)
-    if kind in ("acquire", "release") and value is None:
-        value = client
-    operation = Operation(client, event.process, kind, event.key, value, event.time, NEVER, "unknown")
-    operation = replace(operation, **event.extra) if event.extra else operation
-    check_value(operation, event.place)
-    return operation
-
-
-def _complete_operation(called: Operation, event: HistoryEvent) -> Operation:
-    kind = kind_of(event.function, event.place)
-    if kind != called.kind:
+def _operation(builder: OperationBuilder, call: HistoryEvent, answer: HistoryEvent) -> Operation:
+    """An answer without a function has that of its call."""
+    kind = kind_of(call.function, call.place)
+    if answer.function != call.function and answer.function and kind_of(answer.function, answer.place) != kind:
         raise UsageError(
-            f"process {event.process} called {called.kind}, but the answer is for {kind}",
-            place=event.place,
-            remedy=f":f :{called.kind} as in the call",
+            f"process {call.process} called {kind}, but the answer is for {answer.function}",
+            place=answer.place,
+            remedy=f":f :{call.function} as in the call",
         )
-    if event.type == "info":
-        return replace(called, error=event.error)
-    if event.type == "fail":
-        return replace(called, end=event.time, outcome="fail", error=event.error)
-    result = _result(kind, event.value)
-    answered = replace(called, end=event.time, outcome="ok", **{"result": result, **event.extra})
-    check_value(answered, event.place)
-    return answered
+    value, given = call.value, call.extra.get
+    if value is None and kind in ("acquire", "release"):
+        value = f"process {call.process}"
+    outcome, end, result, error, revision = "unknown", NEVER, None, answer.error, given("revision", 0)
+    if answer.type == "ok":
+        outcome, end, error, revision = "ok", answer.time, "", answer.extra.get("revision", revision)
+        result = answer.extra["result"] if "result" in answer.extra else _result(kind, answer.value)
+    elif answer.type == "fail":
+        outcome, end = "fail", answer.time
+    client, mode, site = given("client") or f"process {call.process}", given("mode", ""), given("site", "")
+    values = (client, call.process, kind, call.key, value, call.time, end, outcome, result, mode, site, error, revision)
+    return builder.build(values, call.place, answer.place)
 
 
 def _result(kind: Kind, value: Any) -> Any:
     if kind in ("read", "txn"):
-        return freeze(value)
-    if kind in ("write", "delete"):
+        return value
+    if kind in ("write", "delete", "append"):
         return None
     return False if value is False else True

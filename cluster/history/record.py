@@ -5,12 +5,15 @@ from __future__ import annotations
 import json
 import math
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import asdict, dataclass, fields, replace
+from dataclasses import dataclass, fields, make_dataclass, replace
+from operator import itemgetter
 from typing import Any, Literal, get_args
 
+from cluster.documents.encoding import lookalike
 from cluster.errors import UsageError
+from cluster.history.text_blocks import json_parser, whole_lines
 
-Kind = Literal["read", "write", "cas", "delete", "txn", "acquire", "release", "grant", "keepalive", "revoke"]
+Kind = Literal["read", "write", "cas", "delete", "txn", "acquire", "release", "grant", "keepalive", "revoke", "append"]
 Outcome = Literal["ok", "fail", "unknown"]
 
 KINDS: tuple[Kind, ...] = get_args(Kind)
@@ -32,6 +35,7 @@ class Operation:
     |---|---|---|
     | read | None | the value; None: the key does not exist |
     | write | the value to write | None |
+    | append | the text to add at the end | None |
     | cas | (expected, new) | whether it swapped |
     | delete | None | whether the key existed; None: not known |
     | txn (key: "") | micro-operations ("r", key, None), ("append", key, element) | the same with the values read |
@@ -65,8 +69,8 @@ class Operation:
         """The operation as text: 'write of 3 to "r" by c0 (1.200 to 1.310 s)'."""
         until = f"to {self.end:.3f} s" if self.end < NEVER else "s on, outcome unknown"
         by = f"by {self.client} ({self.start:.3f} {until})"
-        if self.kind == "write":
-            return f'write of {self.value!r} to "{self.key}" {by}'
+        if self.kind in ("write", "append"):
+            return f'{self.kind} of {self.value!r} to "{self.key}" {by}'
         if self.kind == "txn":
             return f"transaction {format_micro_operations(self.result if self.outcome == 'ok' else self.value)} {by}"
         if self.kind == "read":
@@ -95,8 +99,8 @@ def format_micro_operations(steps: Iterable[tuple[str, Any, Any]]) -> str:
 
 def freeze(value: Any) -> Any:
     """The value in hashable form: lists become tuples, mappings sorted tuples of pairs."""
-    if isinstance(value, list | tuple):
-        return tuple(freeze(item) for item in value)
+    if isinstance(value, (list, tuple)):
+        return tuple(map(freeze, value))
     if isinstance(value, dict):
         return tuple(sorted((key, freeze(item)) for key, item in value.items()))
     return value
@@ -173,62 +177,194 @@ def from_text(text: str, place: str = "history") -> tuple[Operation, ...]:
 
 def iter_operations(text: str, place: str) -> Iterator[tuple[Operation, str]]:
     """Each operation with its place ("file:12")."""
-    lines = text.splitlines()
-    if not lines or _object(lines[0], f"{place}:1").get("format") != FORMAT:
-        raise UsageError(
-            "not a history of this version", place=f"{place}:1", remedy=f'begin with {{"format": {FORMAT}}}'
-        )
-    for number, line in enumerate(lines[1:], start=2):
-        if line.strip():
+    return read_lines([text], place)
+
+
+def read_lines(blocks: Iterable[str], place: str) -> Iterator[tuple[Operation, str]]:
+    """The same of a text that comes in blocks."""
+    build, header = OperationBuilder().from_dict, None
+    for text, first in whole_lines(blocks):
+        parse = json_parser(text)
+        for number, line in enumerate(text.split("\n"), first):
             here = f"{place}:{number}"
-            yield operation_from_dict(_object(line, here, last=number == len(lines)), here), here
+            try:
+                data = parse(line)
+            except ValueError:
+                data = None
+            if type(data) is not dict:
+                if not line.strip():
+                    continue
+                data = _object(line, here)
+            if header is not None:
+                yield build(data, here), here
+            elif (header := data.get("format")) != FORMAT:
+                raise _no_header(here)
+    if header is None:
+        raise _no_header(f"{place}:1")
+
+
+def _no_header(place: str) -> UsageError:
+    return UsageError("not a history of this version", place=place, remedy=f'begin with {{"format": {FORMAT}}}')
 
 
 def operation_to_dict(operation: Operation) -> dict[str, Any]:
     """Plain data; `end` is None for an unknown outcome."""
-    return asdict(operation) | {"end": None if operation.end == NEVER else operation.end}
+    return {name: getattr(operation, name) for name in _NAMES} | {
+        "end": None if operation.end == NEVER else operation.end
+    }
 
 
-def _object(line: str, place: str, last: bool = False) -> dict[str, Any]:
+def _object(line: str, place: str) -> dict[str, Any]:
     try:
         data = json.loads(line)
     except ValueError as error:
-        remedy = "the file is incomplete: remove this line, or use --salvage" if last else "one JSON object per line"
-        raise UsageError(f"not JSON: {error}", place=place, remedy=remedy) from None
+        cut = not line.rstrip(", ").endswith("}")
+        remedy = "the file is incomplete: remove this line, or use --salvage" if cut else "one JSON object per line"
+        raise UsageError(
+            f"not JSON: {error}", place=place, remedy=remedy if cut else lookalike(line) or remedy
+        ) from None
     if not isinstance(data, dict):
         raise UsageError("not a JSON object", place=place, remedy="one operation per line")
     return data
 
 
-_FIELDS = {field.name for field in fields(Operation)}
+_NAMES = tuple(field.name for field in fields(Operation))
+_FIELDS = frozenset(_NAMES)
 _NEEDED = ("client", "process", "kind", "key", "start", "outcome")
+_DEFAULTS = {"value": None, "end": None, "result": None, "mode": "", "site": "", "error": "", "revision": 0}
+_in_order = itemgetter(*_NAMES)
+_KINDS = {kind: kind for kind in KINDS}
+_OUTCOMES = {outcome: outcome for outcome in OUTCOMES}
+_STEPS = {"r": "r", "append": "append"}
+_PLAIN = frozenset({int, str, bool, type(None)})
+_NUMBERS = (float, int)
+_LISTS = (list, tuple)
+_Draft = make_dataclass("_Draft", _NAMES, slots=True)
+"""An `Operation` before it is frozen: to fill a frozen dataclass takes as long as to parse its line."""
+MAX_SHARED = 4_000
+"""Recent values that a builder looks equal ones up in."""
+
+
+class OperationBuilder:
+    """Makes the operations of one file from plain data. Equal names and micro-operations are one object, which more
+    than halves the memory. UsageError names the invalid field."""
+
+    def __init__(self) -> None:
+        self._shared: dict[Any, Any] = {}
+
+    def from_dict(self, data: Mapping[str, Any], place: str) -> Operation:
+        whole = data if len(data) == len(_NAMES) else {**_DEFAULTS, **data}
+        try:
+            values = _in_order(whole)
+        except KeyError:
+            values = ()
+        if len(values) != len(whole):
+            for name in data:
+                if name not in _FIELDS:
+                    remedy = f"known: {', '.join(sorted(_FIELDS))}"
+                    raise UsageError(f"unknown field {name!r}", place=place, remedy=remedy)
+            name = next(name for name in _NEEDED if name not in data)
+            raise UsageError(f"{name!r} is missing", place=place, remedy=f"needed: {', '.join(_NEEDED)}")
+        return self.build(values, place, place)
+
+    def build(self, values: tuple[Any, ...], called_at: str, place: str) -> Operation:
+        """`values`: in the order of the fields. `called_at`, `place`: where the call stands, and the answer."""
+        o: Any = _Draft(*values)
+        if len(self._shared) > MAX_SHARED:
+            self._shared.clear()
+        share = self._shared.setdefault
+        try:
+            o.kind, o.outcome, o.process = _KINDS[o.kind], _OUTCOMES[o.outcome], share(o.process, o.process)
+            o.client, o.key = share(o.client, o.client), share(o.key, o.key)
+            if o.mode or o.site:
+                o.mode, o.site = share(o.mode, o.mode), share(o.site, o.site)
+        except (KeyError, TypeError):
+            raise _invalid_word(o, called_at) from None
+        if type(o.key) is not str:
+            o.key = str(o.key)
+        if o.end is None:
+            o.end = NEVER
+        if (
+            not (type(o.start) in _NUMBERS and type(o.end) in _NUMBERS and -NEVER < o.start <= o.end)
+            or o.start == NEVER
+        ):
+            raise _invalid_time(o, place)
+        if type(o.revision) is not int:
+            o.revision = _whole_revision(o.revision, place)
+        if o.kind == "txn":
+            unchanged, o.value = o.result == o.value, self._steps(o.value, called_at)
+            o.result = o.value if unchanged else self._steps(o.result, place) if o.outcome == "ok" else freeze(o.result)
+        else:
+            if type(o.value) not in _PLAIN:
+                o.value = _comparable(o.value, called_at)
+            if type(o.result) not in _PLAIN:
+                o.result = _comparable(o.result, place)
+            if o.kind != "read":
+                check_value(o, called_at)
+        o.__class__ = Operation
+        operation: Operation = o
+        return operation
+
+    def _steps(self, given: Any, place: str) -> tuple[Any, ...]:
+        share, steps = self._shared.setdefault, []
+        try:
+            if type(given) not in _LISTS:
+                raise TypeError
+            for name, key, value in given:
+                if type(key) is not int:
+                    key = freeze(key)
+                if name != "r":
+                    value = share(value, value) if type(value) is int else _comparable(value, place)
+                elif value is not None:
+                    if type(value) not in _LISTS:
+                        raise TypeError
+                    try:
+                        value = tuple(map(share, value, value))
+                    except TypeError:  # its elements are lists
+                        value = freeze(value)
+                step = (_STEPS[name], share(key, key), value)
+                steps.append(share(step, step))
+        except (KeyError, TypeError, ValueError):
+            raise _no_steps(given, place) from None
+        return tuple(steps)
+
+
+def _invalid_word(o: Operation, place: str) -> UsageError:
+    for name, value, known in (("kind", o.kind, KINDS), ("outcome", o.outcome, OUTCOMES)):
+        if value not in known:
+            return UsageError(f"invalid {name} {value!r}", place=place, remedy=f"one of {', '.join(known)}")
+    name = next(name for name in ("process", "client", "key", "mode", "site") if type(getattr(o, name)) not in _PLAIN)
+    return UsageError(f"invalid {name} {getattr(o, name)!r}", place=place, remedy="a word or a number")
+
+
+def _invalid_time(o: Operation, place: str) -> UsageError:
+    for name, value in (("start", o.start), ("end", 0 if o.end == NEVER else o.end)):
+        if type(value) not in _NUMBERS or not math.isfinite(value):
+            remedy = "such as 1.5, without quotes; null for an unknown end"
+            return UsageError(f"{name} {value!r} is not a number of seconds", place=place, remedy=remedy)
+    return UsageError(f"the operation ends at {o.end}, before its start", place=place, remedy="seconds on one clock")
+
+
+def _whole_revision(value: Any, place: str) -> int:
+    if value is None or (type(value) is float and value.is_integer()):
+        return int(value or 0)
+    raise UsageError(f"revision {value!r} is not a whole number", place=place, remedy="0 if there is none")
+
+
+def _comparable(value: Any, place: str) -> Any:
+    if value != value:
+        raise UsageError("NaN is no value: it is not equal to itself", place=place, remedy="null for no value")
+    return freeze(value)
+
+
+def _no_steps(steps: Any, place: str) -> UsageError:
+    remedy = 'a list of ["r", key, null or a list] and ["append", key, element]; those on registers are not checked'
+    return UsageError(f"not the micro-operations of a transaction: {freeze(steps)!r}", place=place, remedy=remedy)
 
 
 def operation_from_dict(data: Mapping[str, Any], place: str) -> Operation:
     """The operation from plain data; UsageError names the invalid field."""
-    for name in data:
-        if name not in _FIELDS:
-            raise UsageError(f"unknown field {name!r}", place=place, remedy=f"known: {', '.join(sorted(_FIELDS))}")
-    for name in _NEEDED:
-        if name not in data:
-            raise UsageError(f"{name!r} is missing", place=place, remedy=f"needed: {', '.join(_NEEDED)}")
-    for name, known in (("kind", KINDS), ("outcome", OUTCOMES)):
-        if data[name] not in known:
-            raise UsageError(f"invalid {name} {data[name]!r}", place=place, remedy=f"one of {', '.join(known)}")
-    end = data.get("end")
-    values = {"value": None, **data, "end": NEVER if end is None else end}
-    for name in ("start", "end"):
-        if type(values[name]) not in (int, float):
-            raise UsageError(
-                f"{name} {values[name]!r} is not a number of seconds", place=place, remedy="null for an unknown end"
-            )
-    operation = Operation(**{**values, "value": freeze(values["value"]), "result": freeze(values.get("result"))})
-    if operation.end < operation.start:
-        raise UsageError(
-            f"the operation ends at {operation.end}, before its start", place=place, remedy="seconds on one clock"
-        )
-    check_value(operation, place)
-    return operation
+    return OperationBuilder().from_dict(data, place)
 
 
 def check_value(operation: Operation, place: str) -> None:
@@ -240,12 +376,14 @@ def check_value(operation: Operation, place: str) -> None:
         )
     if operation.kind == "grant" and type(value) not in (int, float):
         raise UsageError(f"the value of a grant must be seconds, not {value!r}", place=place, remedy="a number")
+    if operation.kind == "append" and not isinstance(value, str):
+        remedy = "an append to a list is a micro-operation of a txn"
+        raise UsageError(f"the value of an append must be a text, not {value!r}", place=place, remedy=remedy)
     if operation.kind != "txn":
         return
     for steps in (value, operation.result) if operation.outcome == "ok" else (value,):
         if not (isinstance(steps, tuple) and all(map(is_micro_operation, steps))):
-            remedy = 'a list of ["r", key, null] and ["append", key, element]'
-            raise UsageError(f"not the micro-operations of a transaction: {steps!r}", place=place, remedy=remedy)
+            raise _no_steps(steps, place)
 
 
 def is_micro_operation(step: Any) -> bool:

@@ -32,6 +32,15 @@ def to_data(verdict: Verdict) -> dict[str, Any]:
     }
 
 
+def headline(verdict: Verdict) -> str:
+    """The reason, for a text that also lists the checks: without the sentence that one of them has."""
+    for result in verdict.results:
+        repeated = f"{result.finding.check}: {result.finding.summary}"
+        if verdict.reason.startswith(repeated):
+            return result.finding.check + verdict.reason.removeprefix(repeated)
+    return verdict.reason
+
+
 def _judged(judged: CheckResult) -> dict[str, Any]:
     finding = judged.finding
     return {

@@ -14,6 +14,7 @@ from cluster.checkers.linearizability.lock_models import LeaseModel, LockModel
 from cluster.checkers.linearizability.models import CasRegister, Model
 from cluster.checkers.linearizability.revisions import find_conflicts, has_revisions
 from cluster.checkers.linearizability.search import Budget, Search, SearchOutcome
+from cluster.checkers.linearizability.text_model import TextRegister
 from cluster.checkers.options import Option, Options
 from cluster.history.record import Operation
 from cluster.history.run import Run
@@ -77,6 +78,8 @@ def _check_key(
     """The first search prunes with hints. If it finds no order, a second one without them finds the longest legal
     beginning, which the hints may cut off."""
     relevant = [n for n in numbers if history[n].outcome == "ok" or _may_take_effect(history[n])]
+    if type(model) is CasRegister and any(history[n].kind == "append" for n in numbers):
+        model = TextRegister([history[n] for n in relevant])
     search = Search(model, history, relevant, budget)
     outcome = search.run()
     if outcome == "ok":
@@ -116,8 +119,8 @@ def _may_take_effect(operation: Operation) -> bool:
 # ── the check of a run ───────────────────────────────────────────────────────────────────────────────────────
 
 KINDS: Mapping[str, tuple[str, ...]] = {
-    "register": ("read", "write", "cas", "delete"),
-    "keyspace": ("read", "write", "cas", "delete"),
+    "register": ("read", "write", "cas", "delete", "append"),
+    "keyspace": ("read", "write", "cas", "delete", "append"),
     "lock": ("acquire", "release", "keepalive"),
     "lease": ("grant", "keepalive", "revoke", "read"),
 }
@@ -155,13 +158,14 @@ def check_linearizable(run: Run, options: Options) -> Finding:
     numbers = select_operations(run.operations, kinds, options["keys"], serializable or name == "keyspace")
     locks = frozenset(o.key for o in run.operations if o.kind == "acquire")
     leases = frozenset(o.key for o in run.operations if o.kind == "grant")
-    numbers = [n for n in numbers if _model_applies(name, run.operations[n].key, locks, leases)]
+    if leases or name in ("lock", "lease"):
+        numbers = [n for n in numbers if _model_applies(name, run.operations[n].key, locks, leases)]
     history = [run.operations[n] for n in numbers]
     answered = sum(o.outcome == "ok" for o in history)
     if not answered:
         which = f" on {', '.join(options['keys'])}" if options["keys"] else ""
         return nothing_to_check(NAME, f"answered operations ({', '.join(kinds)}){which}")
-    if name == "keyspace" and has_revisions(history):
+    if name == "keyspace" and has_revisions(history) and not any(o.kind == "append" for o in history):
         if serializable:
             history = [replace(o, mode="") for o in history]
         return _check_by_revisions(history, numbers, answered)

@@ -5,8 +5,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Sequence
-from dataclasses import dataclass
+from collections.abc import Hashable, Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Any, Protocol
 
 from cluster.history.record import Operation
@@ -27,12 +27,14 @@ class SearchHints:
 
     `required_states`: the only state in which the operation can have its result. `resulting_states`: the state that it
     leaves, if it changes anything. `unobserved`: its outcome is unknown, and no operation can have seen its effect; it
-    is needed only to hide one of `refuted_states`, which other operations found not to be there."""
+    is needed only to hide one of `refuted_states`, which other operations found not to be there. `preconditions`:
+    by the place of an operation of unknown outcome, the only state in which it has an effect."""
 
     required_states: Sequence[State | UnknownState]
     resulting_states: Sequence[State | UnknownState]
     unobserved: Sequence[bool]
     refuted_states: frozenset[State] = frozenset()
+    preconditions: Mapping[int, State] = field(default_factory=dict)
 
 
 def no_hints(operations: Sequence[Operation]) -> SearchHints:
@@ -109,7 +111,8 @@ class CasRegister:
             refuted.add(None)
         states = [_required_and_resulting_state(o) for o in operations]
         unobserved = [_is_unobserved(o, observed) for o in operations]
-        return SearchHints([s for s, _ in states], [s for _, s in states], unobserved, frozenset(refuted))
+        expected = {n: o.value[0] for n, o in enumerate(operations) if o.outcome != "ok" and o.kind == "cas"}
+        return SearchHints([s for s, _ in states], [s for _, s in states], unobserved, frozenset(refuted), expected)
 
 
 def _required_and_resulting_state(o: Operation) -> tuple[State | UnknownState, State | UnknownState]:

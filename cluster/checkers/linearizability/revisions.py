@@ -7,6 +7,7 @@ at any revision after its start, or never; it is used at most once, and only whe
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any
@@ -25,7 +26,7 @@ class RevisionConflict:
     numbers: tuple[int, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class _Observation:
     """An answer about a key at a revision: it has this value, or with `equal` False it has another one."""
 
@@ -51,10 +52,10 @@ def has_revisions(history: Iterable[Operation]) -> bool:
 def find_conflicts(history: Sequence[Operation]) -> list[RevisionConflict]:
     """All contradictions to one order, sorted by revision. Reads without a revision are ignored. Serializable reads may
     be stale, but must fit their revision."""
-    keys: dict[str, _Key] = {}
+    keys: dict[str, _Key] = defaultdict(_Key)
     for number, operation in enumerate(history):
         if operation.kind in KINDS and operation.outcome != "fail":
-            _classify_operation(keys.setdefault(operation.key, _Key()), number, operation)
+            _classify_operation(keys[operation.key], number, operation)
     floors = _latest_answered_before(history)
     found = [*_duplicate_revisions(history, keys.values()), *_backward_revisions(history, floors)]
     for key in keys.values():

@@ -12,6 +12,7 @@ and none can produce it again, and operations on which others wait are tried fir
 from __future__ import annotations
 
 import math
+from bisect import bisect_right
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Literal
@@ -69,7 +70,9 @@ class Search:
         self._starts = [o.start for o in self._operations]
         self._ends = [o.end for o in self._operations]
         self._passive = [model.passive(o) for o in self._operations[: len(self.required)]]
-        self._unobserved, self._refuted = hints.unobserved, hints.refuted_states
+        self._useful = _UsefulOptionals(hints, len(self.required))
+        self._shared = 0
+        """Operations with which both `best` and the current path begin."""
         self._remaining = _RemainingOperations(hints if hinted else no_hints(self._operations))
         self._deadlines = _deadlines(self._ends, hints) if hinted else self._ends
         self._model = model
@@ -98,6 +101,7 @@ class Search:
                 if not frames:
                     return "illegal"
                 index = path.pop()
+                self._shared = min(self._shared, len(path))
                 self._remaining.restore(index)
                 count -= index < total
                 continue
@@ -163,9 +167,9 @@ class Search:
         """Whether this configuration was visited with the same optional operations or fewer; if not, mark it
         visited."""
         before = self._seen.setdefault((low, done, state), [])
-        if any(mask & used == mask for mask in before):
-            return True
         if before:
+            if any(mask & used == mask for mask in before):
+                return True
             self._remembered -= len(before)
             before[:] = [mask for mask in before if mask & used != used]
             self._remembered += len(before)
@@ -185,21 +189,22 @@ class Search:
                 found.append(index)
                 if ends[index] < bound:
                     bound = ends[index]
-        found = [index for index in found if starts[index] <= bound]
-        hiding = state in self._refuted
-        for index in range(total, len(starts)):
-            if starts[index] > bound:
-                break
-            if not used >> (index - total) & 1 and (hiding or not self._unobserved[index]):
-                found.append(index)
-        deadlines = self._deadlines
-        found.sort(key=lambda index: (-deadlines[index], -index))
+        if optional := self._useful.bits(state) & ~used:
+            optional &= (1 << (bisect_right(starts, bound, total) - total)) - 1
+            while optional:
+                bit = optional.bit_length() - 1
+                found.append(total + bit)
+                optional ^= 1 << bit
+        if len(found) > 1:
+            found.sort(reverse=True)
+            found.sort(key=self._deadlines.__getitem__, reverse=True)
         return _Frame(low, done, used, state, found)
 
     def _record_longest_prefix(self, count: int, path: list[int], frame: _Frame) -> None:
         """Call it where a path ends: only there can it be the longest."""
         if count > self.best_count:
-            self.best_count, self.best = count, self._numbers(path)
+            self.best[self._shared :] = self._numbers(path[self._shared :])
+            self.best_count, self._shared = count, len(path)
             self.best_states, self._best_done = [], []
         if count == self.best_count and len(self.best_states) < 16:
             self.best_states.append(frame.state)
@@ -225,6 +230,28 @@ def _drop_irrelevant(
         return list(optional), hints
     kept = [n for n, idle in zip(optional, hints.unobserved[len(required) :], strict=True) if not idle]
     return kept, model.hints([history[n] for n in (*required, *kept)])
+
+
+class _UsefulOptionals:
+    """Which optional operations are worth trying in a state. They stay candidates for ever, so a look at each in
+    every step would take quadratic time."""
+
+    def __init__(self, hints: SearchHints, first: int) -> None:
+        self._refuted = hints.refuted_states
+        self._always = self._hiding = 0
+        self._by_state: dict[State, int] = {}
+        for index in range(first, len(hints.unobserved)):
+            bit = 1 << (index - first)
+            if hints.unobserved[index]:
+                self._hiding |= bit
+            elif index in hints.preconditions:
+                state = hints.preconditions[index]
+                self._by_state[state] = self._by_state.get(state, 0) | bit
+            else:
+                self._always |= bit
+
+    def bits(self, state: State) -> int:
+        return self._always | self._by_state.get(state, 0) | (self._hiding if state in self._refuted else 0)
 
 
 class _RemainingOperations:

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from array import array
+from collections.abc import Mapping, Sequence
 
 from cluster.checkers.checker import Check, Finding, nothing_to_check
 from cluster.checkers.options import Option, Options
 from cluster.checkers.transactions.anomalies import MODELS, describe_anomaly, weakest_forbidding_models
-from cluster.checkers.transactions.cycles import EDGE_NAMES, PROCESS, REALTIME, RW, WR, WW, Cycle, find_cycles
+from cluster.checkers.transactions.cycles import EDGE_NAMES, PROCESS, REALTIME, RW, WR, WW, Cycle
 from cluster.checkers.transactions.explain import describe_transaction, explain_cycle, format_cycle
-from cluster.checkers.transactions.list_append import Anomaly, ListAppendAnalysis, analyze_history, dependency_graph
+from cluster.checkers.transactions.list_append import Anomaly, ListAppendAnalysis, analyze_history, dependency_cycles
 from cluster.history.record import Operation
 from cluster.history.run import Run
 
@@ -19,7 +20,7 @@ MAX_ANOMALIES_PER_KIND = 5
 
 
 def check_list_append(run: Run, options: Options) -> Finding:
-    numbers = [n for n, o in enumerate(run.operations) if o.kind == "txn"]
+    numbers = array("i", (n for n, o in enumerate(run.operations) if o.kind == "txn"))
     history = [run.operations[n] for n in numbers]
     answered = sum(o.outcome == "ok" for o in history)
     if not any(o.outcome == "ok" and any(step[0] == "r" for step in o.value) for o in history):
@@ -33,12 +34,12 @@ def check_list_append(run: Run, options: Options) -> Finding:
     return _finding(options["model"], analysis, numbers, answered)
 
 
-def _finding(model: str, analysis: ListAppendAnalysis, numbers: list[int], answered: int) -> Finding:
+def _finding(model: str, analysis: ListAppendAnalysis, numbers: Sequence[int], answered: int) -> Finding:
     forbidden = MODELS[model]
     edges = WW | WR | RW
     edges |= PROCESS if any(name.endswith("-process") for name in forbidden) else 0
     edges |= REALTIME if any(name.endswith("-realtime") for name in forbidden) else 0
-    found = find_cycles(dependency_graph(analysis), edges)
+    found = dependency_cycles(analysis, edges)
     kinds = [*(a.kind for a in analysis.anomalies), *(c.kind for c in found)]
     figures = {kind: float(kinds.count(kind)) for kind in dict.fromkeys(kinds)}
     bad = [kind for kind in dict.fromkeys(kinds) if kind in forbidden]
@@ -89,7 +90,7 @@ def _op(analysis: ListAppendAnalysis, number: int) -> Operation:
 
 
 def _evidence(
-    analysis: ListAppendAnalysis, found: list[Cycle], bad: list[str], numbers: list[int]
+    analysis: ListAppendAnalysis, found: list[Cycle], bad: list[str], numbers: Sequence[int]
 ) -> dict[str, object]:
     """The first cycle as [from, to, dependency] with numbers of operations, else the operations of the first
     anomaly."""

@@ -7,12 +7,14 @@ list shows all its earlier versions, so the longest read gives the order of vers
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import Any
 
-from cluster.checkers.transactions.cycles import PROCESS, REALTIME, RW, WR, WW
-from cluster.history.record import Operation
+from cluster.checkers.transactions.cycles import PROCESS, REALTIME, RW, WR, WW, Cycle, find_cycles
+from cluster.checkers.transactions.suspects import find_suspects
+from cluster.history.record import NEVER, Operation
 
 Version = tuple[Any, ...]
 
@@ -27,11 +29,55 @@ class Anomaly:
 
 
 @dataclass(slots=True)
+class _List:
+    writers: dict[Any, int] = field(default_factory=dict)
+    """Element to the transaction that appends it."""
+    readers: list[int] = field(default_factory=list)
+    """A transaction that read it before any append of its own, the length that it read, the next transaction, ..."""
+    longest: Version = ()
+    longest_reader: int = -1
+    contradictory: bool = False
+
+
+class _Writers(Mapping[tuple[Any, Any], int]):
+    def __init__(self, lists: Mapping[Any, _List]) -> None:
+        self._lists = lists
+
+    def __getitem__(self, appended: tuple[Any, Any]) -> int:
+        return self._lists[appended[0]].writers[appended[1]]
+
+    def __iter__(self) -> Iterator[tuple[Any, Any]]:
+        return ((key, element) for key, known in self._lists.items() for element in known.writers)
+
+    def __len__(self) -> int:
+        return sum(len(known.writers) for known in self._lists.values())
+
+
+class _Reads(Mapping[int, dict[Any, Version]]):
+    def __init__(self, history: Sequence[Operation]) -> None:
+        self._history = history
+
+    def __getitem__(self, number: int) -> dict[Any, Version]:
+        if not 0 <= number < len(self._history) or (o := self._history[number]).kind != "txn" or o.outcome != "ok":
+            raise KeyError(number)
+        first: dict[Any, Any] = {}
+        for step in o.result:
+            first.setdefault(step[1], step)
+        return {key: tuple(value or ()) for name, key, value in first.values() if name == "r"}
+
+    def __iter__(self) -> Iterator[int]:
+        return (number for number, o in enumerate(self._history) if o.kind == "txn" and o.outcome == "ok")
+
+    def __len__(self) -> int:
+        return sum(1 for _ in self)
+
+
+@dataclass(slots=True)
 class ListAppendAnalysis:
     """What follows from a history of transactions, which are numbered by their places in it."""
 
     history: Sequence[Operation]
-    writers: dict[tuple[Any, Any], int] = field(default_factory=dict)
+    writers: Mapping[tuple[Any, Any], int] = field(default_factory=dict)
     """(key, element) to the transaction that appends it, of whatever outcome."""
     orders: dict[Any, Version] = field(default_factory=dict)
     """Key to its longest version that was read, without keys whose reads contradict each other."""
@@ -40,8 +86,10 @@ class ListAppendAnalysis:
     """Transactions of unknown outcome that took effect, as one of their appends was read."""
     duplicate_appends: list[tuple[Any, Any, int, int]] = field(default_factory=list)
     """(key, element, first, second) for elements that two transactions append: such a key cannot be checked."""
-    reads: dict[int, dict[Any, Version]] = field(default_factory=dict)
+    reads: Mapping[int, dict[Any, Version]] = field(default_factory=dict)
     """Answered transaction to the version of each key that it read before appending to it."""
+    lists: dict[Any, _List] = field(default_factory=dict)
+    """By key. `writers` and `reads` are views, as tables of their own would take more memory than the history."""
 
     def took_effect(self, number: int) -> bool:
         return self.history[number].outcome == "ok" or number in self.observed_unknown
@@ -55,93 +103,97 @@ def micro_operations(operation: Operation) -> Version:
 
 def analyze_history(history: Sequence[Operation]) -> ListAppendAnalysis:
     """All but the dependency graph; linear in the size of the reads."""
-    analysis = ListAppendAnalysis(history)
+    lists: dict[Any, _List] = {}
+    analysis = ListAppendAnalysis(history, _Writers(lists), reads=_Reads(history), lists=lists)
     for number, o in enumerate(history):
         for name, key, element in o.value if o.kind == "txn" else ():
             if name == "append":
-                first = analysis.writers.setdefault((key, element), number)
-                if first != number or _count(o, key, element) > 1:
-                    analysis.duplicate_appends.append((key, element, first, number))
-    bad = {key for key, _, _, _ in analysis.duplicate_appends}
-    longest: dict[Any, tuple[Version, int]] = {}
-    wrong: set[Any] = set(bad)
+                known = lists.get(key) or lists.setdefault(key, _List())
+                if element in known.writers:
+                    analysis.duplicate_appends.append((key, element, known.writers[element], number))
+                    known.contradictory = True
+                else:
+                    known.writers[element] = number
+    updates: list[tuple[int, Any, Version]] = []
     for number, o in enumerate(history):
         if o.kind == "txn" and o.outcome == "ok":
-            analysis.reads[number] = _external_reads(analysis, number, o)
-            for key, version in _all_reads(o):
-                _add_read_version(analysis, longest, wrong, key, version, number)
-    analysis.orders = {key: version for key, (version, _) in longest.items() if key not in wrong}
-    _check_read_elements(analysis, longest)
-    _check_lost_updates(analysis)
+            _add_reads(analysis, number, o.result, updates)
+    analysis.orders = {key: k.longest for key, k in lists.items() if k.longest_reader >= 0 and not k.contradictory}
+    _check_read_elements(analysis)
+    _check_lost_updates(analysis, updates)
     return analysis
 
 
-def _count(o: Operation, key: Any, element: Any) -> int:
-    return sum(step[0] == "append" and step[1:] == (key, element) for step in o.value)
-
-
-def _all_reads(o: Operation) -> Iterator[tuple[Any, Version]]:
-    """All reads, those after the transaction's own appends included."""
-    for name, key, value in o.result:
+def _add_reads(
+    analysis: ListAppendAnalysis, number: int, steps: Version, updates: list[tuple[int, Any, Version]]
+) -> None:
+    lists, touched = analysis.lists, set()
+    for name, key, value in steps:
         if name == "r":
-            yield key, tuple(value or ())
+            version = tuple(value) if value else ()
+            known = lists.get(key) or lists.setdefault(key, _List())
+            if known.longest[: len(version)] != version or known.longest_reader < 0:
+                _add_version(analysis, known, key, version, number)
+            if key not in touched:
+                known.readers += number, len(version)
+                if version and (writer := known.writers.get(version[-1], number)) != number:
+                    _check_intermediate_read(analysis, number, writer, key, version)
+        touched.add(key)
+    if len(touched) < len(steps):
+        _check_within(analysis, number, steps, updates)
 
 
-def _external_reads(analysis: ListAppendAnalysis, number: int, o: Operation) -> dict[Any, Version]:
-    """The transaction's reads of keys to which it had not appended yet. Also finds anomalies within the transaction."""
+def _check_within(
+    analysis: ListAppendAnalysis, number: int, steps: Version, updates: list[tuple[int, Any, Version]]
+) -> None:
+    """Anomalies within a transaction that uses a key twice. `updates` gets what it read and then appended to."""
     first: dict[Any, Version] = {}
     expected: dict[Any, tuple[bool, Version]] = {}
     """Key to (whether the whole list is known, the elements with which it must end)."""
-    for name, key, value in o.result:
+    for name, key, value in steps:
         whole, tail = expected.get(key, (False, ()))
         if name == "append":
             expected[key] = (whole, (*tail, value))
+            if key in first:
+                updates.append((number, key, first[key]))
+                if value in first[key]:
+                    del first[key]
+                    text = f'it read {value!r} in "{key}" before it appended it'
+                    analysis.anomalies.append(Anomaly("future-read", text, (number,)))
             continue
         version = tuple(value or ())
-        if version != tail if whole else version[len(version) - len(tail) :] != tail:
+        if key not in expected:
+            first[key] = version
+        elif version != tail if whole else version[len(version) - len(tail) :] != tail:
             wanted = f"{list(tail)}" if whole else f"a list that ends in {list(tail)}"
             text = f'after its own operations it must read "{key}" as {wanted}, but read {list(version)}'
             analysis.anomalies.append(Anomaly("internal", text, (number,)))
-        if key not in expected:
-            first[key] = version
-            mine = [e for e in version if analysis.writers.get((key, e)) == number]
-            if mine:
-                text = f'it read {mine[0]!r} in "{key}" before it appended it'
-                analysis.anomalies.append(Anomaly("future-read", text, (number,)))
         expected[key] = (True, version)
-    return first
 
 
-def _add_read_version(
-    analysis: ListAppendAnalysis,
-    longest: dict[Any, tuple[Version, int]],
-    wrong: set[Any],
-    key: Any,
-    version: Version,
-    number: int,
-) -> None:
+def _add_version(analysis: ListAppendAnalysis, known: _List, key: Any, version: Version, number: int) -> None:
+    """The first version that is read, or one that is not a prefix of the longest."""
     if len(set(version)) < len(version):
         again = next(e for i, e in enumerate(version) if e in version[:i])
         text = f'it read "{key}" as {list(version)}, with {again!r} twice, which was appended once'
         analysis.anomalies.append(Anomaly("duplicate-elements", text, (number,)))
-        wrong.add(key)
+        known.contradictory = True
         return
-    before, whose = longest.get(key, ((), number))
-    short, long = sorted((before, version), key=len)
-    if long[: len(short)] != short:
-        if key not in wrong:
-            text = f'one read "{key}" as {list(before)}, the other as {list(version)}, and neither is a prefix'
-            analysis.anomalies.append(Anomaly("incompatible-order", text, (whose, number)))
-        wrong.add(key)
-    if len(version) > len(before) or key not in longest:
-        longest[key] = (version, number)
+    before = known.longest
+    if version[: len(before)] != before and not known.contradictory:
+        text = f'one read "{key}" as {list(before)}, the other as {list(version)}, and neither is a prefix'
+        analysis.anomalies.append(Anomaly("incompatible-order", text, (known.longest_reader, number)))
+        known.contradictory = True
+    if len(version) > len(before) or known.longest_reader < 0:
+        known.longest, known.longest_reader = version, number
 
 
-def _check_read_elements(analysis: ListAppendAnalysis, longest: dict[Any, tuple[Version, int]]) -> None:
-    for key, (version, number) in longest.items():
+def _check_read_elements(analysis: ListAppendAnalysis) -> None:
+    for key, known in analysis.lists.items():
+        number = known.longest_reader
         aborted: tuple[Any, int] | None = None
-        for element in version:
-            writer = analysis.writers.get((key, element))
+        for element in known.longest:
+            writer = known.writers.get(element)
             if writer is None:
                 text = f'it read {element!r} in "{key}", which was never appended'
                 analysis.anomalies.append(Anomaly("garbage", text, (number,)))
@@ -157,35 +209,29 @@ def _check_read_elements(analysis: ListAppendAnalysis, longest: dict[Any, tuple[
                 text = f'it appended {element!r} to "{key}" after {aborted[0]!r}, which was rolled back'
                 analysis.anomalies.append(Anomaly("dirty-update", text, (writer, aborted[1])))
                 aborted = None
-    for number, reads in analysis.reads.items():
-        for key, version in reads.items():
-            _check_intermediate_read(analysis, number, key, version)
 
 
-def _check_intermediate_read(analysis: ListAppendAnalysis, number: int, key: Any, version: Version) -> None:
-    writer = analysis.writers.get((key, version[-1])) if version else None
-    if writer is None or writer == number:
-        return
-    appended = [e for name, k, e in analysis.history[writer].value if name == "append" and k == key]
-    if appended and appended[-1] != version[-1]:
+def _check_intermediate_read(
+    analysis: ListAppendAnalysis, number: int, writer: int, key: Any, version: Version
+) -> None:
+    last = version[-1]
+    for name, other, element in analysis.history[writer].value:
+        if other == key and name == "append":
+            last = element
+    if last != version[-1]:
         text = (
             f'it read "{key}" as {list(version)}, which ends in {version[-1]!r}, but the other then appended '
-            f"{appended[-1]!r} to it"
+            f"{last!r} to it"
         )
         analysis.anomalies.append(Anomaly("G1b", text, (number, writer)))
 
 
-def _check_lost_updates(analysis: ListAppendAnalysis) -> None:
+def _check_lost_updates(analysis: ListAppendAnalysis, updates: Iterable[tuple[int, Any, Version]]) -> None:
     changed: dict[tuple[Any, Version], int] = {}
-    for number, reads in analysis.reads.items():
-        o = analysis.history[number]
-        for key, version in reads.items():
-            if key not in analysis.orders or not any(name == "append" and k == key for name, k, _ in o.result):
-                continue
-            first = changed.setdefault((key, version), number)
-            if first != number:
-                text = f'both read "{key}" as {list(version)}, and both appended to it'
-                analysis.anomalies.append(Anomaly("lost-update", text, (first, number)))
+    for number, key, version in dict.fromkeys(updates):
+        if key in analysis.orders and (first := changed.setdefault((key, version), number)) != number:
+            text = f'both read "{key}" as {list(version)}, and both appended to it'
+            analysis.anomalies.append(Anomaly("lost-update", text, (first, number)))
 
 
 # ── the graph ────────────────────────────────────────────────────────────────────────────────────────────────
@@ -198,73 +244,76 @@ many."""
 def dependency_graph(analysis: ListAppendAnalysis) -> list[dict[int, int]]:
     """For each transaction its successors with the bits of `cycles`: dependencies by writes and reads, process order,
     and real time (without edges that follow from others)."""
-    graph: list[dict[int, int]] = [{} for _ in analysis.history]
-    readers: dict[Any, dict[int, list[int]]] = {}
-    for number, reads in analysis.reads.items():
-        for key, version in reads.items():
-            if key in analysis.orders:
-                readers.setdefault(key, {}).setdefault(len(version), []).append(number)
-    unread = _unread_appends(analysis)
-    for key, version in analysis.orders.items():
-        _key_edges(graph, analysis, key, version, readers.get(key, {}))
-        last = analysis.writers.get((key, version[-1])) if version else None
-        for writer in unread.get(key, ())[:MAX_UNREAD_APPENDS]:
-            if last is not None and analysis.took_effect(last):
-                _edge(graph, last, writer, WW)
-            for reader in readers.get(key, {}).get(len(version), ())[:MAX_UNREAD_APPENDS]:
-                _edge(graph, reader, writer, RW)
-    _process_edges(graph, analysis)
-    _time_edges(graph, analysis)
+    return _subgraph(analysis, range(len(analysis.history)))
+
+
+def dependency_cycles(analysis: ListAppendAnalysis, allowed: int) -> list[Cycle]:
+    """`find_cycles` in the dependency graph, which is built only of the transactions that can lie on one."""
+    history = analysis.history
+    edges = chain(_data_edges(analysis, analysis.orders), _process_edges(analysis) if allowed & PROCESS else ())
+    starts = [o.start for o in history] if allowed & REALTIME else [-NEVER] * len(history)
+    nodes = find_suspects(edges, starts, [o.end if o.outcome == "ok" else NEVER for o in history])
+    found = find_cycles(_subgraph(analysis, nodes), allowed) if nodes else []
+    return [Cycle(cycle.kind, tuple((nodes[u], nodes[v], bit) for u, v, bit in cycle.edges)) for cycle in found]
+
+
+def _subgraph(analysis: ListAppendAnalysis, nodes: Sequence[int]) -> list[dict[int, int]]:
+    """Of these transactions, numbered by their places among them."""
+    index = {number: place for place, number in enumerate(nodes)}
+    graph: list[dict[int, int]] = [{} for _ in nodes]
+    used = {step[1] for n in nodes if analysis.history[n].kind == "txn" for step in analysis.history[n].value}
+    keys = (key for key in analysis.orders if key in used)
+    for u, v, bit in chain(_data_edges(analysis, keys), _process_edges(analysis), _time_edges(analysis, nodes)):
+        if u in index and v in index:
+            successors = graph[index[u]]
+            successors[index[v]] = successors.get(index[v], 0) | bit
     return graph
 
 
-def _edge(graph: list[dict[int, int]], u: int, v: int, bit: int) -> None:
-    if u != v:
-        graph[u][v] = graph[u].get(v, 0) | bit
+def _data_edges(analysis: ListAppendAnalysis, keys: Iterable[Any]) -> Iterator[tuple[int, int, int]]:
+    history = analysis.history
+    for key in keys:
+        known = analysis.lists[key]
+        unread, writers, before = known.writers.copy(), [-1], -1
+        for element in known.longest:
+            writer = unread.pop(element, -1)
+            if writer >= 0 and history[writer].outcome == "fail":
+                writer = -1
+            if before >= 0 and before != writer >= 0:
+                yield before, writer, WW
+            writers.append(before := writer)
+        latest, readers = [], iter(known.readers)
+        for reader, length in zip(readers, readers, strict=True):
+            if reader != writers[length] >= 0:
+                yield writers[length], reader, WR
+            if length + 1 == len(writers):
+                latest.append(reader)
+            elif reader != writers[length + 1] >= 0:
+                yield reader, writers[length + 1], RW
+        # Acknowledged appends that no read shows come after all that were read.
+        for writer in [n for n in unread.values() if history[n].outcome == "ok"][:MAX_UNREAD_APPENDS]:
+            if writer != before >= 0:
+                yield before, writer, WW
+            for reader in latest[:MAX_UNREAD_APPENDS]:
+                if reader != writer:
+                    yield reader, writer, RW
 
 
-def _key_edges(
-    graph: list[dict[int, int]], analysis: ListAppendAnalysis, key: Any, version: Version, readers: dict[int, list[int]]
-) -> None:
-    before: int | None = None
-    for place, element in enumerate(version):
-        writer = analysis.writers.get((key, element))
-        if writer is None or analysis.history[writer].outcome == "fail":
-            before = None
-            continue
-        if before is not None:
-            _edge(graph, before, writer, WW)
-        for reader in readers.get(place, ()):
-            _edge(graph, reader, writer, RW)
-        for reader in readers.get(place + 1, ()):
-            _edge(graph, writer, reader, WR)
-        before = writer
+def _process_edges(analysis: ListAppendAnalysis) -> Iterator[tuple[int, int, int]]:
+    history, last = analysis.history, dict[int, int]()
+    for number in sorted(range(len(history)), key=[o.start for o in history].__getitem__):
+        o = history[number]
+        if o.kind == "txn" and (o.outcome == "ok" or analysis.took_effect(number)):
+            if o.process in last:
+                yield last[o.process], number, PROCESS
+            last[o.process] = number
 
 
-def _unread_appends(analysis: ListAppendAnalysis) -> dict[Any, list[int]]:
-    """Key to its acknowledged appends that no read shows: they come after all that were read."""
-    shown = {(key, element) for key, version in analysis.orders.items() for element in version}
-    found: dict[Any, list[int]] = {}
-    for (key, element), writer in analysis.writers.items():
-        if key in analysis.orders and (key, element) not in shown and analysis.history[writer].outcome == "ok":
-            found.setdefault(key, []).append(writer)
-    return found
-
-
-def _process_edges(graph: list[dict[int, int]], analysis: ListAppendAnalysis) -> None:
-    last: dict[int, int] = {}
-    for number in sorted(range(len(analysis.history)), key=lambda n: analysis.history[n].start):
-        if analysis.history[number].kind == "txn" and analysis.took_effect(number):
-            process = analysis.history[number].process
-            if process in last:
-                _edge(graph, last[process], number, PROCESS)
-            last[process] = number
-
-
-def _time_edges(graph: list[dict[int, int]], analysis: ListAppendAnalysis) -> None:
+def _time_edges(analysis: ListAppendAnalysis, nodes: Iterable[int]) -> Iterator[tuple[int, int, int]]:
     """An edge from each answered transaction to those that began after it, unless another one lies between them."""
     events: list[tuple[float, int, int]] = []
-    for number, o in enumerate(analysis.history):
+    for number in nodes:
+        o = analysis.history[number]
         if o.kind == "txn" and analysis.took_effect(number):
             events.append((o.start, 0, number))
             if o.outcome == "ok":
@@ -276,7 +325,7 @@ def _time_edges(graph: list[dict[int, int]], analysis: ListAppendAnalysis) -> No
         if not ended:
             before[number] = tuple(frontier)
             for other in frontier:
-                _edge(graph, other, number, REALTIME)
+                yield other, number, REALTIME
         else:
             for other in before.pop(number, ()):
                 frontier.pop(other, None)

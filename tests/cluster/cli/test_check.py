@@ -28,7 +28,10 @@ def saved(folder: Path, history: list[Operation], format: str = "jsonl") -> str:
 @pytest.mark.parametrize("format", ["jsonl", "edn", "msgpack"])
 def test_a_history_is_judged_in_every_format(tmp_path: Path, format: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["check", saved(tmp_path, GOOD, format)]) == 0
-    assert capsys.readouterr().out.splitlines()[-1] == "holds: linearizable: 2 operations on one key have a legal order"
+    assert capsys.readouterr().out.splitlines() == [
+        "ok        linearizable: 2 operations on one key have a legal order",
+        "holds: linearizable",
+    ]
     assert main(["check", saved(tmp_path, BAD, format)]) == 1
     assert 'read of "x" by c (2.000 to 3.000 s) that returned 7' in capsys.readouterr().out
 

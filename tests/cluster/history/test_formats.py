@@ -106,7 +106,7 @@ BAD_EDN: list[tuple[str, str]] = [
     ("{:type :maybe, :f :read, :value 1, :process 0}", "h:1: unknown type of event 'maybe'"),
     (f"{{{CALL}, :time :noon}}", "h:1: time 'noon' is not a number"),
     ("{:f :read}", "h:1: not an operation: {:f :read}"),
-    ("[1 2)", "h:1: ')' instead of ']' closes '['"),
+    ("{:a [1 2)}", "h:1: ')' instead of ']' closes '['"),
     ("}", "h:1: unmatched '}'"),
     ("{:a}", "h:1: a map has a key without a value"),
     ("; nothing", "h: the file has no operations"),
@@ -160,7 +160,7 @@ BAD_FILES = [
     (dump(recorded(), "msgpack") + b"\x00\x00", "h: record 11: incomplete record: the file ends at byte"),
     (msgpack_format.HEADER + b"\x00\x00\x00\x01\xc1", "h: record 1: damaged"),
     (msgpack_format.HEADER + b"\x00\x00\x00\x01\x05", "h: record 1: not an operation"),
-    (b'{"format": 1}\n\xff', "h: byte 14 is not UTF-8"),
+    (b'{"format": 1}\n\xff', "h:2: byte 0xff is not UTF-8"),
 ]
 
 

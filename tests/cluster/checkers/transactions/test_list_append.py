@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from itertools import permutations
 from random import Random
 from typing import Any
@@ -14,6 +15,9 @@ from cluster.checkers.checker import Finding
 from cluster.checkers.options import Options
 from cluster.checkers.transactions.anomalies import MODELS, forbidding_models, weakest_forbidding_models
 from cluster.checkers.transactions.check import check_list_append
+from cluster.checkers.transactions.cycles import PROCESS, REALTIME, RW, WR, WW, find_cycles
+from cluster.checkers.transactions.list_append import analyze_history, dependency_cycles, dependency_graph
+from cluster.checkers.transactions.suspects import find_suspects
 from cluster.history.record import NEVER, Operation, Outcome
 from cluster.history.run import Meta, Run
 
@@ -264,3 +268,27 @@ def atomic(rng: Random, count: int, clients: int) -> list[Operation]:
 @pytest.mark.parametrize("rng", range(5))
 def test_an_atomic_history_has_no_anomaly(rng: int) -> None:
     assert found(atomic(Random(rng), 300, 6)).outcome == "ok"
+
+
+def with_stale_reads(rng: Random) -> list[Operation]:
+    def stale(step: Any) -> Any:
+        return ("r", step[1], step[2][: -rng.randint(1, 3)]) if step[0] == "r" and rng.random() < 0.05 else step
+
+    return [replace(o, result=tuple(map(stale, o.result))) if o.outcome == "ok" else o for o in atomic(rng, 50, 4)]
+
+
+@pytest.mark.parametrize("more", [0, PROCESS, PROCESS | REALTIME])
+def test_the_suspects_have_the_cycles_of_the_whole_graph(more: int) -> None:
+    cycles = 0
+    for number in range(20):
+        analysis = analyze_history(with_stale_reads(Random(number)))
+        whole = find_cycles(dependency_graph(analysis), WW | WR | RW | more)
+        assert set(dependency_cycles(analysis, WW | WR | RW | more)) == set(whole)
+        cycles += len(whole)
+    assert cycles >= 5
+
+
+def test_only_the_stretch_of_a_cycle_is_suspect() -> None:
+    starts, ends = range(1000), [n + 0.5 for n in range(1000)]
+    assert find_suspects([(500, 502, WR)], starts, ends) == []
+    assert find_suspects([(502, 500, RW)], starts, ends) == [500, 501, 502]
