@@ -176,6 +176,9 @@ def _run(args: Sequence[str]) -> int:
         return 141
     except (OSError, TimeoutError, WireError) as error:
         return _print_error(f"{type(error).__name__}: {error or 'no answer in time'}; see `{program()} status`", broken)
+    except MemoryError as error:
+        traceback.clear_frames(error.__traceback__)
+        return _print_error("out of memory; allow more (`ulimit -v`), or take a shorter run or a smaller file", broken)
     except Exception as error:
         if os.environ.get("CAPSTAN_TRACE"):
             raise

@@ -1,4 +1,4 @@
-"""Availability and staleness on each side of a partition, for each kind of operation.
+"""The ledger: availability and staleness on each side of a partition, for the page of a run and for that of `cap`.
 
 A read is stale if its value had certainly been overwritten before the read began: the read returned the value of write
 W1, write W2 began after W1 had returned, and W2 returned before the read began. Concurrent operations never make a read
@@ -9,10 +9,12 @@ checkers.
 from __future__ import annotations
 
 import bisect
-from collections.abc import Iterable, Mapping, Sequence
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Literal
 
+from cluster.checkers.clients.availability import cut_off
 from cluster.history.record import Operation, freeze
 from cluster.history.run import Run
 from cluster.quantiles import quantile
@@ -20,13 +22,16 @@ from cluster.report.fault_bands import Band, fault_bands
 
 NO_PARTITION = "no partition"
 ALL_CLIENTS = "all clients"
+OperationFate = Literal["fresh", "stale", "written", "lost", "refused", "unanswered"]
+"""The result of one operation. A read was "fresh" or "stale"; an acknowledged write was kept ("written") or "lost";
+"refused": it had no effect; "unanswered": its outcome is unknown."""
 
 
 @dataclass(frozen=True, slots=True)
 class AvailabilityRow:
     """Counts of one kind of operation (`what`) on one side. `period`: the partition's name, or "no partition";
     `strike`: its id. `refused`: failed without effect; `unanswered`: of unknown outcome. `staleness`: seconds for each
-    stale read, sorted."""
+    stale read, sorted. `lost`: acknowledged writes that were missing afterwards."""
 
     period: str
     strike: str
@@ -37,6 +42,7 @@ class AvailabilityRow:
     refused: int
     unanswered: int
     staleness: tuple[float, ...] = ()
+    lost: int = 0
 
     @property
     def stale(self) -> int:
@@ -51,6 +57,8 @@ class AvailabilityRow:
 
 def operation_label(operation: Operation) -> str:
     """The kind of an operation with its consistency: "write", "cas", "linearizable read", ..."""
+    if operation.kind == "read" and operation.key.startswith("http/"):  # as the workload `http` records a request
+        return "HTTP GET"
     return f"{operation.mode} {operation.kind}".strip()
 
 
@@ -87,7 +95,7 @@ class StalenessIndex:
         if read.kind != "read" or read.outcome != "ok" or read.key not in self._starts:
             return 0.0
         if read.result is None:
-            known = float("-inf")
+            known = self._ends.get((read.key, None), float("-inf"))
         else:
             found = self._ends.get((read.key, freeze(read.result)))
             if found is None:
@@ -100,10 +108,34 @@ class StalenessIndex:
         return max(0.0, read.start - overwritten) if overwritten < read.start else 0.0
 
 
+class Ledger(StalenessIndex):
+    """What became of the operations of a history. `lost`: the values of lost writes."""
+
+    def __init__(self, history: Iterable[Operation], lost: Collection[Any] = ()) -> None:
+        super().__init__(history)
+        self._lost = lost
+
+    def fate(self, operation: Operation) -> OperationFate:
+        if operation.outcome != "ok":
+            return "refused" if operation.outcome == "fail" else "unanswered"
+        if operation.kind != "read":
+            return "lost" if operation.value in self._lost else "written"
+        return "stale" if self.staleness(operation) else "fresh"
+
+    def row(self, operations: Sequence[Operation], side: str, period: str = "", strike: str = "") -> AvailabilityRow:
+        """Of operations of one kind."""
+        fates, what, tried = Counter(map(self.fate, operations)), operation_label(operations[0]), len(operations)
+        refused, unanswered = fates["refused"], fates["unanswered"]
+        answered, ages = tried - refused - unanswered, tuple(sorted(filter(None, map(self.staleness, operations))))
+        return AvailabilityRow(period, strike, side, what, tried, answered, refused, unanswered, ages, fates["lost"])
+
+
 def _value(operation: Operation) -> tuple[Any] | None:
     """The value that it may have written, in a tuple; None if it wrote nothing."""
     if operation.outcome == "fail":
         return None
+    if operation.kind == "delete" and operation.result is not False:
+        return (None,)
     if operation.kind == "write":
         return (freeze(operation.value),)
     if operation.kind == "cas" and (operation.outcome == "unknown" or operation.result):
@@ -116,10 +148,11 @@ def availability_rows(run: Run) -> list[AvailabilityRow]:
     cuts = [
         band for band in fault_bands(run) if band.strike.action in ("partition", "isolate") and not band.strike.error
     ]
-    index = StalenessIndex(run.operations)
+    ledger = Ledger(run.operations)
     rows: dict[tuple[str, str, str, str], list[Operation]] = {}
     layouts = [(band, layout(band, run)) for band in cuts]
-    for operation in run.operations:
+    unfinished = cut_off(run)
+    for operation in (o for number, o in enumerate(run.operations) if number not in unfinished):
         in_partition = False
         for band, groups in layouts:
             if band.since <= operation.start < band.until:
@@ -131,16 +164,7 @@ def availability_rows(run: Run) -> list[AvailabilityRow]:
             rows.setdefault(("", NO_PARTITION, ALL_CLIENTS, operation_label(operation)), []).append(operation)
     order = {band.strike.id: number for number, band in enumerate(cuts)}
     keys = sorted(rows, key=lambda key: (order.get(key[0], len(order)), key[2], "read" in key[3], key[3]))
-    return [_row(key, rows[key], index) for key in keys]
-
-
-def _row(key: tuple[str, str, str, str], operations: Sequence[Operation], index: StalenessIndex) -> AvailabilityRow:
-    strike, period, side, what = key
-    answered, refused, unanswered = (
-        sum(o.outcome == outcome for o in operations) for outcome in ("ok", "fail", "unknown")
-    )
-    stale = tuple(sorted(age for o in operations if (age := index.staleness(o)) > 0))
-    return AvailabilityRow(period, strike, side, what, len(operations), answered, refused, unanswered, stale)
+    return [ledger.row(rows[strike, period, side, what], side, period, strike) for strike, period, side, what in keys]
 
 
 def layout(band: Band, run: Run) -> dict[str, tuple[str, ...]]:

@@ -10,9 +10,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields
 from typing import Any
 
-from cluster.api.meta import controller_of, key_of, labels_of, name_of, uid_of
+from cluster.api.meta import condition, controller_of, key_of, labels_of, name_of, uid_of
 from cluster.api.views import pod_node, pod_terminal
-from cluster.checkers.failover_timeline import FailoverStep, FailoverTimeline
+from cluster.checkers.failover_timeline import STEPS, FailoverStep, FailoverTimeline
 from cluster.config import Timing
 from cluster.history.run import Run
 from cluster.report.fault_bands import Band, fault_bands
@@ -22,13 +22,16 @@ NODE_LOSS_ACTIONS = ("poweroff", "kill", "pause", "isolate", "partition", "crash
 """Actions that can stop a node or disconnect it from the apiservers."""
 RENEWALS = ("lease.renew", "lease.update", "lease.patch")
 _ENDPOINT = "endpoint"
+_REPLACING = STEPS[STEPS.index("evicted") + 1 :]
+"""Steps that follow an eviction, also if the node is back."""
 
 
 @dataclass(frozen=True, slots=True)
 class NodeFailover:
     """The failover of one workload from one node. `strike`: name of the fault. `since`: start of the measurement, the
     last renewal of the node's Lease; `how`: what this time is taken from. `victims`: the workload's pods on the node.
-    `staying`: pods of DaemonSets, which tolerate a lost node and are not evicted."""
+    `staying`: pods of DaemonSets, which tolerate a lost node and are not evicted. `not_due`: steps that did not
+    happen because the node was back, or the run over, before their time."""
 
     node: str
     workload: str
@@ -38,6 +41,7 @@ class NodeFailover:
     steps: tuple[FailoverStep, ...]
     victims: tuple[str, ...]
     staying: tuple[str, ...]
+    not_due: tuple[str, ...] = ()
 
 
 def compare_to_prediction(step: FailoverStep) -> str:
@@ -95,19 +99,41 @@ def _of_node(node: str, band: Band, run: Run, timing: Timing, messages: Sequence
     for workload, labels, service in _workloads(leaving, objects["Service"].values()):
         clock = FailoverTimeline(node, labels, service)
         clock.start([pod for pod in objects["Pod"].values() if labels.items() <= labels_of(pod).items()])
-        for event in run.events:
-            if event.time >= band.since:
-                clock.feed(event.kind, event.type, event.object, event.time)
+        _follow(clock, band, run, timing)
         detected = clock.seen.get("detected")
         if detected is None and band.until - band.since < timing.node_monitor_grace:
             continue
         renewed, how = _renewed(node, band, run, messages, detected[0] if detected else band.since)
         steps = [s for s in clock.steps(renewed, timing) if service or not s.name.startswith(_ENDPOINT)]
+        ends = dict.fromkeys(_REPLACING, run.meta.seconds) if "evicted" in clock.seen else {}
+        not_due = [
+            s.name for s in steps if s.seconds is None and renewed + s.predicted[1] > ends.get(s.name, band.until)
+        ]
         victims = tuple(sorted(clock.victims.values()))
         yield NodeFailover(
             node, workload, band.strike.name or band.strike.action, renewed, how, tuple(steps), victims,
-            tuple(sorted(map(name_of, staying))),
+            tuple(sorted(map(name_of, staying))), tuple(not_due),
         )  # fmt: skip
+
+
+def _follow(clock: FailoverTimeline, band: Band, run: Run, timing: Timing) -> None:
+    """Until the node is back with its pods: what happens then belongs to a later fault."""
+    for event in run.events:
+        if event.time < band.since:
+            continue
+        if event.time > band.until and "evicted" not in clock.seen:
+            if "detected" not in clock.seen and event.time > band.until + timing.node_monitor_grace:
+                return
+            if event.kind == "Node" and name_of(event.object) == clock.node and _is_back(event.object):
+                return
+        clock.feed(event.kind, event.type, event.object, event.time)
+        if clock.done():
+            return
+
+
+def _is_back(node: Mapping[str, Any]) -> bool:
+    evicting = any(taint.get("effect") == "NoExecute" for taint in node.get("spec", {}).get("taints") or ())
+    return not evicting and (condition(node, "Ready") or {}).get("status") == "True"
 
 
 def _as_of(run: Run, time: float) -> dict[str, dict[str, Mapping[str, Any]]]:

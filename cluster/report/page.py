@@ -6,6 +6,7 @@ contains all operations and messages of the run.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
@@ -29,6 +30,7 @@ from cluster.report import (
 )
 from cluster.report import fault_bands as faults
 from cluster.report.counterexample import Limits
+from cluster.report.verdict import headline
 
 __all__ = ["Limits", "render_report"]
 
@@ -59,7 +61,7 @@ def render_report(run: Run, verdict: Verdict, limits: Limits | None = None) -> s
         "sections": SECTIONS,
         "meta": run.meta,
         "outcome": verdict.outcome,
-        "reason": verdict.reason,
+        "reason": headline(verdict) if len(verdict.results) == 1 else verdict.reason,
         "teaches": scenario_description(run),
         "facts": run_facts(run),
         "judged": verdict.results,
@@ -68,6 +70,7 @@ def render_report(run: Run, verdict: Verdict, limits: Limits | None = None) -> s
         "moments": run.moments,
         "text": run.scenario,
         "operations": run.operations,
+        "errors": Counter(page_data.explain_error(o) for o in run.operations if o.error).most_common(10),
         "bands": bands,
         "plots": plots,
         "overall": latency.overall(run.operations),
@@ -116,11 +119,17 @@ def run_facts(run: Run) -> list[tuple[str, str]]:
         ("Engine", meta.engine),
         ("Timing", meta.profile),
         ("Duration", f"{meta.seconds:.3f} s"),
-        ("Machines", str(len(set(meta.machines.values())))),
+        ("Machines", _machines(run)),
         ("Operations", f"{len(run.operations):,}"),
         ("Phases", ", ".join(steps)),
     ]
     return [(name, value) for name, value in found if value]
+
+
+def _machines(run: Run) -> str:
+    """Those of the cluster by role; the one that only has the run's clients and observer is none of them."""
+    roles = Counter(machine.rpartition("-")[0] for machine in set(run.meta.machines.values()))
+    return ", ".join(f"{roles[role]} {role}{'s' * (roles[role] > 1)}" for role in ("master", "worker") if roles[role])
 
 
 def _counterexample_drawings(run: Run, verdict: Verdict, limits: Limits) -> dict[int, Sequence[Any]]:
@@ -144,14 +153,19 @@ def layout_failover(clock: failover_clocks.NodeFailover) -> dict[str, Any]:
     rows = [
         {
             "step": step,
-            "comparison": failover_clocks.compare_to_prediction(step),
+            "comparison": "not due" if step.name in clock.not_due else failover_clocks.compare_to_prediction(step),
             "from": x(step.predicted[0]),
             "to": x(step.predicted[1]),
             "at": None if step.seconds is None else x(step.seconds),
         }
         for step in clock.steps
     ]
-    return {"clock": clock, "rows": rows, "ticks": [(x(mark), f"{mark:g} s") for mark in marks]}
+    off = [
+        f"{s.name} {row['comparison']}"
+        for s, row in zip(clock.steps, rows, strict=True)
+        if row["comparison"] not in ("as predicted", "not due")
+    ]
+    return {"clock": clock, "off": off, "rows": rows, "ticks": [(x(mark), f"{mark:g} s") for mark in marks]}
 
 
 def _traffic(found: traffic.Traffic, timelines: Sequence[hosts.HostTimeline]) -> dict[str, Any]:

@@ -13,8 +13,10 @@ from typing import Any
 from cluster.api.meta import condition, deleting, key_of
 from cluster.api.views import pod_node, pod_phase, pod_ready
 from cluster.checkers.kubernetes.containers import container_runs
+from cluster.errors import REASONS
 from cluster.history.record import NEVER, Operation
 from cluster.history.run import ObjectEvent, Run
+from cluster.report.availability import operation_label
 from cluster.report.fault_bands import Band
 from cluster.report.hosts import HostTimeline, leaders_by_term
 from cluster.report.latency import OUTCOMES, Series
@@ -47,6 +49,14 @@ def micros(seconds: float) -> int:
     return round(seconds * 1e6)
 
 
+def explain_error(operation: Operation) -> str:
+    """The name of its error, with what that means."""
+    name = operation.error
+    if name == "StreamBroken":  # to a client; the registry speaks of the streams of the bus
+        return f"{name} (the connection could not be made, or ended before the whole answer)"
+    return f"{name} ({REASONS[name].doc})" if name in REASONS else name
+
+
 def operations_table(operations: Iterable[Operation], header: dict[str, Any]) -> dict[str, list[int]]:
     """`took` is -1 for an operation of unknown outcome. Clients are in the order of their first operation."""
     clients, kinds, keys, modes, sites, texts = (
@@ -57,21 +67,24 @@ def operations_table(operations: Iterable[Operation], header: dict[str, Any]) ->
         StringTable(),
         StringTable(""),
     )
+    labels, errors = StringTable(), {}
     rows: list[tuple[int, ...]] = []
     for number, o in enumerate(operations):
+        if o.error:
+            errors[str(texts.index_of(o.error))] = explain_error(o)
         took = -1 if o.end == NEVER else micros(o.end) - micros(o.start)
         rows.append((
             micros(o.start), took, clients.index_of(o.client), o.process, kinds.index_of(o.kind), keys.index_of(o.key),
             OUTCOMES.index(o.outcome), modes.index_of(o.mode), sites.index_of(o.site), texts.index_of(text_of(o.value)),
-            texts.index_of(text_of(o.result)), texts.index_of(o.error), number,
+            texts.index_of(text_of(o.result)), texts.index_of(o.error), labels.index_of(operation_label(o)), number,
         ))  # fmt: skip
     rows.sort(key=lambda row: (row[0], row[-1]))
     header["operations"] = {
         "clients": clients.list, "kinds": kinds.list, "keys": keys.list, "modes": modes.list, "sites": sites.list,
-        "texts": texts.list, "outcomes": list(OUTCOMES),
+        "texts": texts.list, "outcomes": list(OUTCOMES), "labels": labels.list, "errors": errors,
     }  # fmt: skip
     names = ("+start", "took", "client", "process", "kind", "key", "outcome", "mode", "site", "value", "result",
-             "error", "+number")  # fmt: skip
+             "error", "label", "+number")  # fmt: skip
     return _columns(names, rows)
 
 
@@ -196,6 +209,8 @@ def build_page_data(
         "operations": operations_table(run.operations, header),
         "messages": messages_table(messages, hosts, header),
     }
+    times = (o.start if o.end == NEVER else o.end for o in run.operations)
+    header["operations"]["stopped"] = micros(max([meta.phases.get("timeline", (0, meta.seconds))[1], *times]))
     return header, tables
 
 

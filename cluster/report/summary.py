@@ -10,6 +10,7 @@ from cluster.history.run import Run
 from cluster.report import latency, templates
 from cluster.report.fault_bands import fault_bands
 from cluster.report.page import downgrade_incomplete
+from cluster.report.verdict import headline
 
 _COLOURS = {"holds": "32", "ok": "32", "violated": "31", "unknown": "33"}
 SENTENCES = 4
@@ -20,12 +21,13 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     """The text, without a line break at its end. The verdict is first, the command that repeats the run last."""
     verdict = downgrade_incomplete(run, verdict)
     meta = run.meta
+    reason = headline(verdict) if len(verdict.results) == 1 else verdict.reason
 
     def painted(word: str, text: str) -> str:
         return f"\x1b[1;{_COLOURS[word]}m{text}\x1b[0m" if colour else text
 
     lines = [
-        f"{painted(verdict.outcome, verdict.outcome.upper())}  {meta.title or meta.scenario}: {verdict.reason}",
+        f"{painted(verdict.outcome, verdict.outcome.upper())}  {meta.title or meta.scenario}: {reason}",
         f"{meta.world}, seed {meta.seed}, engine {meta.engine}, {meta.seconds:.1f} s, {len(run.records):,} records",
     ]
     if not meta.complete:
@@ -49,7 +51,9 @@ def _checks(judged: Sequence[CheckResult], painted: Callable[[str, str], str]) -
         seen = f" (up to revision {finding.revision})" if finding.revision else ""
         lines.append(f"  {word}  {finding.check:<{width}}  {finding.summary}{seen}{expected}")
         if not j.as_expected:
-            lines += [f"            {sentence}" for sentence in finding.because[:SENTENCES]]
+            lines += [
+                f"            {sentence}" for sentence in finding.because[:SENTENCES] if sentence != finding.summary
+            ]
             if len(finding.because) > SENTENCES:
                 lines.append(f"            and {len(finding.because) - SENTENCES} more sentences")
     return lines

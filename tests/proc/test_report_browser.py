@@ -10,6 +10,8 @@ from typing import Any
 import pytest
 
 from cluster.checkers.registry import ManualCheckRequest, evaluate
+from cluster.cli.main import main
+from cluster.history.record import NEVER, Operation
 from cluster.history.run import Run
 from cluster.report.compare import compare
 from cluster.report.page import render_report
@@ -424,3 +426,48 @@ def test_three_hundred_thousand_records_open_and_can_be_moved_through(browser: B
     write = browser.ask("capstan.head.writes.findLast((w) => w[5] === 'bind')")
     steps = browser.ask("capstan.Causes.ofWrite(capstan.head.writes.findLast((w) => w[5] === 'bind')).steps.length")
     assert steps > 10, write
+
+
+def test_rates_and_bars_are_drawn_at_their_time(browser: Browser, tmp_path: Path) -> None:
+    def get(start: float, end: float, outcome: Any, error: str = "") -> Operation:
+        return Operation("c", 0, "read", "http/web", None, start, end, outcome, mode="serializable", error=error)
+
+    answered = [get(n / 10, n / 10 + 0.01, "ok") for n in range(50)]
+    operations = (*answered, get(5.5, 5.6, "fail", "StreamBroken"), get(5.99, NEVER, "unknown"))
+    machines = {"store-0": "master-0", "c": "client"}
+    meta = replace(store_run().meta, seconds=10.0, phases={"timeline": (0.0, 6.0)}, machines=machines)
+    (tmp_path / "p.html").write_text(render_report(Run(meta, "", operations), verdict()))
+    browser.open(tmp_path / "p.html", READY)
+    show(browser, "#rate-plot")
+    drawn = """[[0.1, 10], [4.9, 10], [4.9, 0], [5.1, 10], [5.1, 0]].map(([time, rate]) => {
+        const plot = capstan.Charts.plots[1];
+        const [x, y] = [plot.valToPos(time, "x", true), plot.valToPos(rate, "y", true)];
+        return plot.ctx.isPointInStroke(plot.series[1]._paths.stroke, x, y);
+    })"""
+    assert browser.ask(drawn) == [True, True, False, False, True]
+    assert browser.ask("capstan.Operations.until(51)") == 6e6
+    assert browser.ask("capstan.Operations.words(51)[1]") == "outcome unknown: still open when the clients stopped"
+    assert "StreamBroken (the connection" in browser.ask("capstan.Operations.words(50)[1]")
+    text = browser.ask("document.body.innerText")
+    assert ["HTTP GET" in text, "serializable" in text, "1 master\n" in text] == [True, False, True]
+    assert "50 (98.0 %)" in text, "of 51: the one that was cut off is not counted"
+
+
+def test_many_faults_do_not_make_the_page_taller(browser: Browser, tmp_path: Path) -> None:
+    run = cluster_run()
+    many = tuple(replace(run.strikes[0], id=f"s{n}") for n in range(40))
+    (tmp_path / "p.html").write_text(render_report(replace(run, strikes=many), verdict()))
+    browser.open(tmp_path / "p.html", READY)
+    assert browser.box("#failover")["height"] + browser.box("#operations")["height"] < 600
+    browser.click_on("#failover summary")
+    assert browser.box("#failover")["height"] > 600
+
+
+def test_the_page_of_cap_explains_its_words_and_fits_a_phone(browser: Browser, tmp_path: Path) -> None:
+    main(["cap", "--world", "sim", "--seconds", "3", "--out", str(tmp_path / "cap")])
+    browser.size(390, 800, phone=True)
+    browser.open(tmp_path / "cap" / "cap.html", "document.querySelector('code.command')")
+    right = "Math.max(...[...document.querySelectorAll('td, th, .card')].map((n) => n.getBoundingClientRect().right))"
+    assert browser.ask(right) <= 390
+    terms = browser.ask("[...document.querySelectorAll('dt')].map((n) => n.innerText.split(' ')[0])")
+    assert terms == ["C:", "A:", "P:", "Linearizable", "Serializable", "Lease"]

@@ -26,9 +26,20 @@ const Charts = {
       )),
       this.plot($("rate-plot"), [times, rates.ok, rates.fail, rates.unknown], { x: { time: false }, y: { range: (_, low, high) => [0, Math.max(high, 1) * 1.1] } }, (value) => `${value}/s`, [
         ["answered", "ok"], ["failed", "fail"], ["unknown", "unknown"],
-      ].map(([label, colour]) => ({ label, stroke: Theme.get(colour), width: 1.8, paths: uPlot.paths.stepped({ align: 0 }), value: (_, v) => (v == null ? "-" : `${v.toFixed(1)}/s`) }))),
+      ].map(([label, colour]) => ({ label, stroke: Theme.get(colour), width: 1.8, paths: (...where) => this.steps(...where), value: (_, v) => (v == null ? "-" : `${v.toFixed(1)}/s`) }))),
     ];
     this.follow();
+  },
+
+  // A rate holds for its whole interval, and its time is the middle. uPlot's own steps begin or end at the time.
+  steps(plot, line, first, last) {
+    const { times, width } = this.series;
+    const stroke = new Path2D();
+    for (let i = Math.max(first - 1, 0); i <= Math.min(last + 1, times.length - 1); i++) {
+      const y = plot.valToPos(plot.data[line][i], "y", true);
+      for (const time of [i * width, 2 * times[i] - i * width]) stroke.lineTo(plot.valToPos(time, "x", true), y);
+    }
+    return { stroke, flags: 1 };
   },
 
   plot(place, data, scales, format, lines) {

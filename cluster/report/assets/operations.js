@@ -11,7 +11,7 @@ const Operations = {
     this.lane = count > 40 ? 8 : count > 16 ? 14 : 20;
     this.longest = 0;
     this.next = new Float64Array(table.rows);
-    const following = new Float64Array(count).fill(View.longest * 1e6);
+    const following = new Float64Array(count).fill(names.stopped);
     for (let i = table.rows - 1; i >= 0; i--) {
       this.next[i] = following[table.client[i]];
       following[table.client[i]] = table.start[i];
@@ -26,7 +26,8 @@ const Operations = {
     });
   },
 
-  // Where the bar ends, in microseconds. Without an answer it lasts until the client's next operation.
+  // Where the bar ends, in microseconds. Without an answer it lasts until the client's next operation, or until
+  // the clients stopped.
   until(i) {
     const table = this.table;
     return table.took[i] >= 0 ? table.start[i] + table.took[i] : this.next[i];
@@ -124,15 +125,16 @@ const Operations = {
     const { table, names } = this;
     const start = table.start[i] / 1e6;
     const kind = names.kinds[table.kind[i]];
-    const mode = names.modes[table.mode[i]];
     const outcome = ["answered", "failed without effect", "outcome unknown"][table.outcome[i]];
     const took = table.took[i] >= 0 ? ` after ${duration(table.took[i] / 1e6)}` : "";
     const value = names.texts[table.value[i]];
     const result = names.texts[table.result[i]];
-    const error = names.texts[table.error[i]];
+    const reason = names.texts[table.error[i]];
+    const open = table.took[i] < 0 && this.next[i] === names.stopped;
+    const error = names.errors[table.error[i]] || reason || (open ? "still open when the clients stopped" : "");
     const site = names.sites[table.site[i]];
     return [
-      `${mode ? `${mode} ` : ""}${kind} of ${names.keys[table.key[i]]}${value ? `: ${value}` : ""}`,
+      `${names.labels[table.label[i]]} of ${names.keys[table.key[i]]}${value ? `: ${value}` : ""}`,
       `${outcome}${took}${error ? `: ${error}` : ""}`,
       result || (kind === "read" && !table.outcome[i]) ? `result: ${result || "nothing"}` : "",
       `${names.clients[table.client[i]]} (process ${table.process[i]})${site ? ` at ${site}` : ""}, started at ${seconds(start, 0.01)}`,

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from cluster.history.record import NEVER, Operation
-from cluster.report.cap.ledger import OperationFate, classify_operation, operation_label
+from cluster.report.availability import Ledger, OperationFate, operation_label
 from cluster.report.cap.report import KINDS, SIDES, CapReport
 from cluster.report.cap.text import SERVER_NAMES
 
@@ -68,13 +68,13 @@ class Scale:
 def layout_lanes(report: CapReport) -> CapLanes:
     """A row for each side and kind of operation."""
     scale = Scale(report)
-    writes = [o for o in report.history if o.kind == "write"]
+    ledger = Ledger(report.history, report.lost)
     lanes: list[CapLane] = []
     y = TOP
     for side in SIDES:
         for what in KINDS:
             selected = [o for o in report.history if (o.site, operation_label(o)) == (side, what) and scale.shows(o)]
-            marks = tuple(_mark(o, scale, classify_operation(o, writes, report.values, report.lost)) for o in selected)
+            marks = tuple(_mark(o, scale, ledger.fate(o)) for o in selected)
             lanes.append(CapLane(f"{SERVER_NAMES[side]} {what}", y, marks))
             y += LANE
         y += GAP

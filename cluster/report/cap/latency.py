@@ -8,7 +8,7 @@ from typing import Any
 
 from cluster.history.record import Operation
 from cluster.quantiles import quantile
-from cluster.report.cap.ledger import operation_label, staleness
+from cluster.report.cap.ledger import by_side_and_kind, ledger_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,12 +28,11 @@ class LatencyRow:
 def latencies(history: Sequence[Operation], order: Sequence[Any]) -> list[LatencyRow]:
     """One row for each side and kind of operation, in the order of the history. `order`: the values in the order of
     their writes."""
-    writes = [o for o in history if o.kind == "write"]
+    ledger = ledger_of(history, order)
     rows: list[LatencyRow] = []
-    for side, what in dict.fromkeys((o.site, operation_label(o)) for o in history):
-        selected = [o for o in history if (o.site, operation_label(o)) == (side, what)]
+    for (side, what), selected in by_side_and_kind(history).items():
         took = sorted(o.end - o.start for o in selected if o.outcome == "ok")
         p50, p99 = (quantile(took, share) if took else None for share in (0.5, 0.99))
-        stale = sum(staleness(o, writes, order) for o in selected if o.kind == "read")
+        stale = ledger.row(selected, side).stale
         rows.append(LatencyRow(side, what, len(selected), len(took), p50, p99, stale))
     return rows

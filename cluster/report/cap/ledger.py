@@ -1,26 +1,20 @@
-"""Counts of answered, refused, unanswered, stale and lost operations for each side of a partition and kind of
-operation.
-
-Whether the history is linearizable is up to the checkers.
-"""
+"""The ledger (`cluster.report.availability`) of the CAP experiment, whose sides are the sites of its clients."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import asdict, dataclass
-from typing import Any, Literal
+from itertools import takewhile
+from typing import Any
 
-from cluster.history.record import Operation
-
-OperationFate = Literal["fresh", "stale", "written", "lost", "refused", "unanswered"]
-"""The result of one operation. A read was "fresh" or "stale"; an acknowledged write was kept ("written") or "lost";
-"refused": it had no effect; "unanswered": its outcome is unknown."""
+from cluster.history.record import NEVER, Operation
+from cluster.report.availability import Ledger, OperationFate, operation_label
 
 
 @dataclass(frozen=True, slots=True)
 class LedgerRow:
     """`side`: minority or majority. `what`: write, linearizable read or serializable read. `unanswered`: of unknown
-    outcome. `stale`: returned a value older than one that had been acknowledged before the read began. `lost`:
+    outcome. `stale`: returned a value that had certainly been overwritten before the read began. `lost`:
     acknowledged, but missing after the partition."""
 
     side: str
@@ -39,45 +33,42 @@ class LedgerRow:
         return asdict(self)
 
 
-def operation_label(operation: Operation) -> str:
-    return "write" if operation.kind == "write" else f"{operation.mode} read"
+def ledger_of(history: Sequence[Operation], order: Sequence[Any], lost: Collection[Any] = ()) -> Ledger:
+    """`order`: all values in the order of their writes, with those that were written before this part of a history."""
+    written = {o.value for o in history if o.kind == "write"}
+    earlier = [
+        Operation("", 0, "write", key, value, -NEVER, -NEVER, "ok")
+        for key in {o.key for o in history}
+        for value in takewhile(lambda value: value not in written, order)
+    ]
+    return Ledger([*earlier, *history], lost)
+
+
+def by_side_and_kind(history: Iterable[Operation]) -> dict[tuple[str, str], list[Operation]]:
+    groups: dict[tuple[str, str], list[Operation]] = {}
+    for operation in history:
+        groups.setdefault((operation.site, operation_label(operation)), []).append(operation)
+    return groups
 
 
 def staleness(read: Operation, writes: Sequence[Operation], order: Sequence[Any]) -> bool:
-    """Whether `read` returned a value older than one that had been acknowledged before it began. `order`: the values in
-    the order of their writes. Writes of other keys are ignored."""
-    if read.outcome != "ok":
-        return False
-    same_key = (w for w in writes if w.key == read.key)
-    known = [order.index(w.value) for w in same_key if w.outcome == "ok" and w.end <= read.start and w.value in order]
-    rank = order.index(read.result) if read.result in order else -1
-    return bool(known) and rank < max(known)
+    """Whether one read is stale."""
+    return classify_operation(read, writes, order, ()) == "stale"
 
 
 def classify_operation(
     operation: Operation, writes: Sequence[Operation], order: Sequence[Any], lost: Collection[Any]
 ) -> OperationFate:
     """The result of one operation. `lost`: the values of lost writes."""
-    if operation.outcome != "ok":
-        return "refused" if operation.outcome == "fail" else "unanswered"
-    if operation.kind == "write":
-        return "lost" if operation.value in lost else "written"
-    return "stale" if staleness(operation, writes, order) else "fresh"
+    return ledger_of(writes, order, lost).fate(operation)
 
 
 def ledger(history: Iterable[Operation], order: Sequence[Any], lost: Collection[Any] = ()) -> list[LedgerRow]:
     """One row for each side (`Operation.site`) and kind of operation. `lost`: the values of lost writes."""
     operations = sorted(history, key=lambda o: (o.site, o.kind != "write", o.mode))
-    writes = [o for o in operations if o.kind == "write"]
-    rows: list[LedgerRow] = []
-    for side, what in dict.fromkeys((o.site, operation_label(o)) for o in operations):
-        selected = [o for o in operations if o.site == side and operation_label(o) == what]
-        fates = [classify_operation(o, writes, order, lost) for o in selected]
-        ok, refused, unknown = (sum(o.outcome == outcome for o in selected) for outcome in ("ok", "fail", "unknown"))
-        rows.append(
-            LedgerRow(side, what, len(selected), ok, refused, unknown, fates.count("stale"), fates.count("lost"))
-        )
-    return rows
+    whole = ledger_of(operations, order, lost)
+    rows = (whole.row(group, side) for (side, _), group in by_side_and_kind(operations).items())
+    return [LedgerRow(r.side, r.what, r.tried, r.answered, r.refused, r.unanswered, r.stale, r.lost) for r in rows]
 
 
 def lost_writes(during: Sequence[Operation], history: Sequence[Operation], final: Any) -> list[str]:

@@ -18,6 +18,12 @@ from cluster.report.cap.text import (
     outcome_lines,
 )
 
+ENGINES = {
+    "raft": "Capstan's own store. Its members elect a leader, and a write counts when a majority has it (Raft).",
+    "eventual": "A store without a leader. Each member answers by itself and passes its writes on; the latest wins.",
+    "raftos": "A small, published Raft library for Python, run as it is. It breaks several of Raft's rules.",
+    "etcd": "The store of Kubernetes itself, built on Raft.",
+}
 FATES = (
     ("fresh", "read, up to date"),
     ("stale", "read, stale"),
@@ -30,8 +36,8 @@ STEPS = (
     (
         "before",
         "Two sides, one register",
-        "The store has three members and one register with the value v0. G1 is one member: the leader, if the engine "
-        "has one. G2 is the other two.",
+        "The store has three members and one register, a single key, with the value v0. G1 is one member: the leader, "
+        "if the engine has one. G2 is the other two.",
     ),
     (
         "cut",
@@ -83,6 +89,7 @@ def render_page(content: CapPage) -> str:
         page=content,
         engines=[report.engine for report in reports],
         columns=[_engine_column(report) for report in reports],
+        about=ENGINES,
         steps=STEPS,
         fates=FATES,
         ledger=_grouped(list(ledger_lines(reports))),

@@ -51,7 +51,7 @@ def test_what_to_hold_it_against_follows_from_its_operations(
     assert main(["check", saved(tmp_path, [txn]), "--model", "snapshot-isolation"]) == 0
     assert "satisfy snapshot-isolation" in capsys.readouterr().out
     assert main(["check", saved(tmp_path, locks)]) == 1
-    assert "a believed that it held" in capsys.readouterr().out
+    assert 'a held "m" from 1.000 s to the end' in capsys.readouterr().out
 
 
 def test_a_check_by_name_with_options(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -168,7 +168,7 @@ def test_bad_words_are_one_line_and_status_2(
     real = [{"FILE": path, "FOLDER": str(tmp_path)}.get(word, word) for word in words]
     assert main(["check", *real]) == 2
     error = capsys.readouterr().err.strip()
-    assert said.replace("FILE", path) in error
+    assert said.replace("FILE:", f"{path}:") in error
     assert "\n" not in error
     assert error.startswith("error: ")
 

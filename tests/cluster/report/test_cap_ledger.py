@@ -95,3 +95,11 @@ def test_only_answered_operations_have_a_latency() -> None:
     assert rows["minority", "serializable read"].stale == 1
     unanswered = latencies([write("minority", "x", 1, outcome="unknown")], ["x"])[0]
     assert (unanswered.p50, unanswered.p99, unanswered.answered) == (None, None, 0)
+
+
+def test_concurrent_writes_and_deletes_make_no_read_stale() -> None:
+    both = [write("majority", "v1", 1, 2), write("minority", "x1", 1.5, 1.6)]
+    assert classify_operation(read("majority", "v1", 3), both, ORDER, ()) == "fresh"
+    assert classify_operation(read("majority", "v0", 3), both, ORDER, ()) == "stale", "written before this part"
+    deleted = [*both, Operation("c", 2, "delete", "r", None, 2.5, 2.6, "ok", True)]
+    assert [classify_operation(read("majority", v, 3), deleted, ORDER, ()) for v in (None, "v1")] == ["fresh", "stale"]

@@ -69,3 +69,21 @@ def test_unknown_fields_of_the_timing_are_ignored() -> None:
     run = cluster_run()
     newer = replace(run, meta=replace(run.meta, timing={**run.meta.timing, "from_the_future": 1.0}))
     assert timing_of(newer) == timing_of(run) is not None
+
+
+def test_a_step_is_missing_only_if_the_node_was_away_at_its_time() -> None:
+    run = cluster_run()
+    (whole,) = node_failovers(run)
+    back = whole.since + whole.steps[STEPS.index("evicted")].seconds - 0.2
+    run = replace(run, events=tuple(event for event in run.events if event.time < back))
+    (short,) = node_failovers(replace(run, strikes=(replace(run.strikes[0], until=back),)))
+    assert short.not_due == STEPS[3:]
+    (long,) = node_failovers(replace(run, strikes=(replace(run.strikes[0], until=back + 60),)))
+    assert (long.not_due, compare_to_prediction(long.steps[3])) == ((), "not observed")
+
+
+def test_the_failover_of_a_later_fault_is_not_that_of_an_earlier_one() -> None:
+    run = cluster_run()
+    since = run.strikes[0].since
+    later = tuple(replace(e, time=e.time + 30) if e.time > since else e for e in run.events)
+    assert node_failovers(replace(run, strikes=(replace(run.strikes[0], until=since + 0.5),), events=later)) == []
