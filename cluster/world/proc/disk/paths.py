@@ -5,17 +5,19 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
+from cluster.durable import sync_folder
+
 ASIDE = ".aside"
 """Folder of replacements that are not finished; emptied at boot."""
 
 
 class DiskPaths:
-    def __init__(self, top: Path) -> None:
+    def __init__(self, top: Path, *, clean: bool = True) -> None:
         self._top = top
         self._durable: set[Path] = set()
         """Folders whose own name is durable."""
         aside = top / ASIDE
-        if aside.is_dir():
+        if clean and aside.is_dir():
             for path in aside.iterdir():
                 path.unlink()
 
@@ -42,16 +44,10 @@ class DiskPaths:
 
     def sync(self, folder: Path) -> None:
         """Make the names in `folder` durable, and those of new folders above it, the disk's own included."""
-        top = self._top.parent
-        first = True
-        while first or folder not in self._durable:
-            first = False
-            fd = os.open(folder, os.O_RDONLY | os.O_CLOEXEC)
-            try:
-                os.fsync(fd)
-            finally:
-                os.close(fd)
-            self._durable.add(folder)
-            if folder == top:
-                return
+        sync_folder(folder)
+        new = []
+        while folder != self._top.parent and folder not in self._durable:
+            new.append(folder)
             folder = folder.parent
+            sync_folder(folder)
+        self._durable.update(new)  # only now: another thread must not rely on half of the way

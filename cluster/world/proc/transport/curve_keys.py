@@ -5,7 +5,6 @@ The files have ZeroMQ's format (zmq.auth): Z85 in a few lines of text.
 
 from __future__ import annotations
 
-import os
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -13,6 +12,7 @@ import zmq
 from zmq.auth import load_certificate
 from zmq.utils import z85
 
+from cluster.durable import replace_file
 from cluster.errors import UsageError
 
 CLIENT_KEY_NAME = "admin"
@@ -50,12 +50,7 @@ class KeyPair:
             f'metadata\ncurve\n    public-key = "{z85.encode(self.public).decode()}"\n'
             f'    secret-key = "{z85.encode(self.secret).decode()}"\n'
         )
-        aside = path.with_name(path.name + ".aside")
-        aside.unlink(missing_ok=True)
-        fd = os.open(aside, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
-        with os.fdopen(fd, "w") as file:
-            file.write(text)
-        aside.replace(path)
+        replace_file(path, text.encode(), 0o600, sync=False)
 
 
 class KeyFolder:
@@ -70,7 +65,7 @@ class KeyFolder:
     def ensure(self, name: str) -> KeyPair:
         """The pair that is there, or a new one. UsageError if the file is damaged."""
         path = self.path(name)
-        if path.exists():
+        if path.exists() and path.stat().st_size:  # a loss of power may leave a new file empty
             return KeyPair.read(path)
         self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         pair = KeyPair.new()
