@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from pathlib import Path
 
 
 def main() -> None:
+    if sys.getfilesystemencoding() == "ascii" and "-Xutf8" not in sys.orig_argv:
+        # The locale C with Python's UTF-8 mode turned off: paths and arguments beyond ASCII would not be text.
+        os.execv(sys.executable, [sys.executable, "-Xutf8", *sys.orig_argv[1:]])
     from cluster.program import called_as
 
     called_as(Path(sys.argv[0]).name)

@@ -56,6 +56,7 @@ class Balancer:
         tls = ssl.create_default_context(cafile=self._config.ca) if self._config.ca else None
         self._host.links.on_change(self._on_network_change)
         listener = await asyncio.start_server(self._serve, self._config.address, self._config.port, backlog=BACKLOG)
+        self._host.note("listening", {})
         async with listener, asyncio.TaskGroup() as group:
             for server in self._servers:
                 group.create_task(

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import sys
 import time
 from collections import deque
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 from typing import Any
@@ -15,9 +17,12 @@ from cluster.cli.session import folder
 from cluster.errors import UsageError
 from cluster.world.journal import Reader
 from cluster.world.journal_text import format_record
+from cluster.world.proc.journal import journal_files
 from cluster.world.proc.layout import Layout
 
 CHUNK = 1 << 20
+HEAD = 24
+"""Bytes that hold the time of the first line: a new file may get the inode of one that was removed."""
 POLL = 0.2
 """Seconds between two looks for new lines."""
 
@@ -62,42 +67,32 @@ class ComponentLog:
         self._folder = layout.root / ("journal" if journal else "log")
         self._component = component
         self._journal = journal
-        self._read: dict[int, tuple[int, _TextLines | _JournalLines]] = {}
-        """By inode, because a journal that has become too long is renamed: how far it was read, and by what."""
+        self._read: dict[tuple[int, bytes], tuple[int, _TextLines | _JournalLines]] = {}
+        """By inode and first bytes, because a full file is renamed: how far it was read, and by what."""
         if not self.paths():
             what = "journal" if journal else "log"
-            known = ", ".join(sorted({_component(path, journal) for path in _files(self._folder)}))
+            known = ", ".join(sorted({name for name, _ in self._files()}))
             remedy = f"one of: {known}" if known else "start the cluster with `up`"
             raise UsageError(f"there is no {what} of {component!r}", place=str(self._folder), remedy=remedy, status=1)
 
     def paths(self) -> list[Path]:
-        """Oldest first: a journal has a file for each boot, and an older half if it became too long."""
-        found = [path for path in _files(self._folder) if _component(path, self._journal) == self._component]
-        return sorted(found, key=_age)
+        """Oldest first: a journal has files for each boot, and what became too long goes on in a new file."""
+        return [path for component, path in self._files() if component == self._component]
+
+    def _files(self) -> list[tuple[str, Path]]:
+        if self._journal:
+            return [(file.host, file.path) for file in journal_files(self._folder)]
+        return [(path.name.rpartition(".log")[0], path) for path in sorted(self._folder.glob("*.log*"), reverse=True)]
 
     def new_lines(self) -> Iterator[Line]:
         for path in self.paths():
-            with open(path, "rb") as file:
-                inode = path.stat().st_ino
-                start, lines = self._read.get(inode) or (0, _JournalLines() if self._journal else _TextLines())
+            with suppress(FileNotFoundError), open(path, "rb") as file:
+                identity = os.fstat(file.fileno()).st_ino, file.read(HEAD)
+                start, lines = self._read.get(identity) or (0, _JournalLines() if self._journal else _TextLines())
                 file.seek(start)
                 while data := file.read(CHUNK):
                     yield from lines.feed(data)
-                self._read[inode] = file.tell(), lines
-
-
-def _files(folder: Path) -> list[Path]:
-    return list(folder.iterdir()) if folder.is_dir() else []
-
-
-def _component(path: Path, journal: bool) -> str:
-    """log/NAME.log, journal/NAME.BOOT and journal/NAME.BOOT.old."""
-    return path.name.removesuffix(".old").rpartition(".")[0] if journal else path.name.removesuffix(".log")
-
-
-def _age(path: Path) -> tuple[int, bool]:
-    boot = path.name.removesuffix(".old").rpartition(".")[2]
-    return int(boot) if boot.isdecimal() else 0, not path.name.endswith(".old")
+                self._read[identity] = file.tell(), lines
 
 
 async def print_component_log(cluster: str, flags: Mapping[str, Any]) -> int:

@@ -20,6 +20,7 @@ import click
 from cluster.errors import StatusError, UsageError
 from cluster.program import program
 from cluster.wire import WireError
+from cluster.world.proc.os_errors import explain
 
 SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
     "Cluster": {
@@ -175,7 +176,11 @@ def _run(args: Sequence[str]) -> int:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # so that the last flush does not fail
         return 141
     except (OSError, TimeoutError, WireError) as error:
-        return _print_error(f"{type(error).__name__}: {error or 'no answer in time'}; see `{program()} status`", broken)
+        if known := explain(error):
+            return _print_error(str(known), broken)
+        return _print_error(
+            f"{type(error).__name__}: {str(error) or 'no answer in time'}; see `{program()} status`", broken
+        )
     except MemoryError as error:
         traceback.clear_frames(error.__traceback__)
         return _print_error("out of memory; allow more (`ulimit -v`), or take a shorter run or a smaller file", broken)

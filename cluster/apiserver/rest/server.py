@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import signal
 import ssl
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Any
 
@@ -174,7 +174,7 @@ async def serve_https(server: Apiserver, config: HttpsConfig) -> None:
     loop = asyncio.get_running_loop()
     loop.add_signal_handler(signal.SIGTERM, terminated.set)
     https = HttpsServer(config, InstrumentedHandlers(handlers, metrics))
-    running = asyncio.ensure_future(https.run())
+    running = asyncio.ensure_future(https.run(lambda: server.host.note("listening", {})))
     waiting = asyncio.ensure_future(terminated.wait())
     try:
         await asyncio.wait((running, waiting), return_when=asyncio.FIRST_COMPLETED)
@@ -219,7 +219,7 @@ class HttpsServer:
         request.protocol.stream = running  # type: ignore[attr-defined]
         return running
 
-    async def run(self) -> None:
+    async def run(self, on_listening: Callable[[], None] = lambda: None) -> None:
         """Until `stop`; OSError when the address is in use."""
         server = _HttpServer(
             self._serve,
@@ -234,6 +234,7 @@ class HttpsServer:
         site = web.TCPSite(runner, config.address, config.port, ssl_context=tls_context(config), backlog=512)
         try:
             await site.start()
+            on_listening()
             await self._stopping.wait()
         finally:
             await runner.cleanup()

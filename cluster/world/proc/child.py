@@ -7,16 +7,22 @@ import os
 import socket
 import sys
 from collections.abc import Coroutine, Mapping
+from contextlib import suppress
 from typing import Any
 
 from cluster.errors import HaltError, UsageError
 from cluster.world.interface import Spec, resolve
 from cluster.world.proc import drifting_loop
 from cluster.world.proc.host import HostHandle, build_host
+from cluster.world.proc.os_errors import explain
 from cluster.world.proc.supervisor.os_process import set_process_name
 from cluster.world.proc.text_log import EventHook, configure, logger
 from cluster.world.proc.transport.curve_auth import CurveAuth
 from cluster.world.proc.transport.network_state import NetworkState
+
+BEGUN, RECOVERED, LISTENING = START_STEPS = ("begun", "recovered", "listening")
+"""Reported to the supervisor: the component has run up to its first wait; it has noted that its disk is read; that its
+port is bound."""
 
 
 def main(control: socket.socket, name: str) -> None:
@@ -24,7 +30,7 @@ def main(control: socket.socket, name: str) -> None:
     set_process_name(name)
     network = NetworkState(control, on_end=lambda: os._exit(1))
     settings = network.receive_settings()
-    log_event = configure(name, settings["log_level"])
+    log_event = configure(name, settings["log_level"], settings["log"])
     if settings["drifting"]:
         network.drifting_loop = drifting_loop.DriftingLoop(settings["drift"])
         drifting_loop.run(_run_component(network, settings, log_event), network.drifting_loop)
@@ -43,28 +49,36 @@ def run_event_loop(body: Coroutine[Any, Any, None]) -> None:
 
 async def _run_component(network: NetworkState, settings: Mapping[str, Any], log_event: EventHook) -> None:
     target = settings["target"]
+
+    def on_event(host: str, event: str, data: Mapping[str, Any]) -> None:
+        log_event(host, event, data)
+        if event in START_STEPS:
+            network.send({"op": "reached", "step": event})
+
     try:
         component = resolve(Spec(target, settings["config"]))
-        handle = build_host(network, settings, CurveAuth(), log_event)
+        handle = build_host(network, settings, CurveAuth(), on_event)
     except UsageError as error:
         network.send({"op": "failed", "error": str(error)})
         logger.error("cannot start: %s", error)
         _exit(None, 1)
     except Exception as error:  # an import may raise anything
-        network.send({"op": "failed", "error": f"{type(error).__name__}: {error}"})
+        network.send({"op": "failed", "error": _reason(error)})
         logger.exception("cannot start %s", target)
         _exit(None, 1)
     asyncio.get_running_loop().set_exception_handler(_callback_failed(handle))
     logger.info("started (boot %d, pid %d)", handle.host.boot, os.getpid())
     handle.host.note("boot", {})
     network.send({"op": "running"})
+    asyncio.get_running_loop().call_soon(network.send, {"op": "reached", "step": BEGUN})
     try:
         await component(handle.host)
     except asyncio.CancelledError:
         raise
     except BaseException as error:
-        if isinstance(error, HaltError):
-            logger.error("ended: %s", error)
+        network.send({"op": "ended", "error": _reason(error)})
+        if _outside_cause(error):
+            logger.error("ended: %s", _reason(error))
         else:
             logger.exception("ended by an error that it does not handle")
         handle.host.note("exit", {"error": repr(error)})
@@ -72,6 +86,22 @@ async def _run_component(network: NetworkState, settings: Mapping[str, Any], log
     logger.info("ended: its work is done")
     handle.host.note("exit", {"error": ""})
     _exit(handle, 0)
+
+
+def _first(error: BaseException) -> BaseException:
+    return _first(error.exceptions[0]) if isinstance(error, BaseExceptionGroup) else error
+
+
+def _outside_cause(error: BaseException) -> BaseException | None:
+    """The error with its remedy; None for a bug."""
+    error = _first(error)
+    return error if isinstance(error, HaltError | UsageError) else explain(error)
+
+
+def _reason(error: BaseException) -> str:
+    """In one line."""
+    error = _first(error)
+    return " ".join(str(_outside_cause(error) or f"{type(error).__name__}: {error}").splitlines())[:2000]
 
 
 def _callback_failed(handle: HostHandle) -> Any:
@@ -82,6 +112,7 @@ def _callback_failed(handle: HostHandle) -> Any:
         loop.default_exception_handler(context)
         error = context.get("exception")
         if error is not None and "handle" in context:
+            handle.network.send({"op": "ended", "error": _reason(error)})
             handle.host.note("exit", {"error": repr(error)})
             _exit(handle, 1)
 
@@ -93,6 +124,7 @@ def _exit(handle: HostHandle | None, status: int) -> None:
     if handle is not None:
         handle.journal.flush()
         handle.network.report_counts()
-    sys.stdout.flush()
-    sys.stderr.flush()
+    with suppress(OSError):
+        sys.stdout.flush()
+        sys.stderr.flush()
     os._exit(status)

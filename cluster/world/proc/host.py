@@ -78,7 +78,14 @@ def build_host(
     name, boot, seed = settings["name"], settings["boot"], settings["seed"]
     network.configure(settings)
     where = settings["journal"]
-    journal = Journal(Path(where["path"]), where["level"], where["cap"], log_event)
+    journal = Journal(
+        Path(where["path"]),
+        where["level"],
+        where["cap"],
+        log_event,
+        numbered=where.get("numbered", False),
+        on_error=lambda error: network.send({"op": "journal-failed", "error": error}),
+    )
     keys = KeyPair.read(Path(settings["key"])) if settings.get("key") else None
     bus = ZmqBus(auth, BusOptions(name, boot, seed, keys), network, journal)
     network.attach(bus.loop)

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import os
-from collections.abc import Iterator, Mapping
+import re
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from cluster.errors import UsageError
 from cluster.world.journal import Reader, Record, frame, merge
 from cluster.world.proc.layout import Layout
+from cluster.world.proc.os_errors import explain
 from cluster.world.proc.text_log import EventHook
 
 LEVELS = ("off", "events", "messages")
@@ -18,13 +22,41 @@ GATHER = 0.002
 """Seconds for which records are collected before they are written: what a SIGKILL may lose."""
 MAX_BYTES = 64 * 1024 * 1024
 """Of one file. Then it is renamed to NAME.BOOT.old, which replaces the one before, and a new one begins."""
+RETRY = 1.0
+"""Seconds after a failed write in which records are dropped."""
+_NAME = re.compile(r"(.+)\.(\d+)(\.old(\d*))?")
+
+
+class JournalFile(NamedTuple):
+    """Sorts by host, then oldest first. `last`: it is the file of its boot that is, or was, written last."""
+
+    host: str
+    boot: int
+    last: bool
+    part: int
+    path: Path
+
+
+def journal_files(folder: Path) -> list[JournalFile]:
+    matches = filter(None, map(_NAME.fullmatch, os.listdir(folder) if folder.is_dir() else ()))
+    return sorted(JournalFile(m[1], int(m[2]), not m[3], int(m[4] or 0), folder / m[0]) for m in matches)
 
 
 class Journal:
-    """`messages`: whether to record sends, deliveries and drops; callers check it before they build a record."""
+    """`messages`: whether to record sends, deliveries and drops; callers check it before they build a record.
+
+    `numbered`: full files become NAME.BOOT.old1, .old2 and so on, for `retention.py` to remove. A journal that cannot
+    be written does not end its process: records are dropped, and `on_error` gets cause and remedy."""
 
     def __init__(
-        self, path: Path, level: str = "messages", cap: int = MAX_BYTES, log_event: EventHook | None = None
+        self,
+        path: Path,
+        level: str = "messages",
+        cap: int = MAX_BYTES,
+        log_event: EventHook | None = None,
+        *,
+        numbered: bool = False,
+        on_error: Callable[[str], None] = lambda error: None,
     ) -> None:
         if level not in LEVELS:
             raise UsageError(f"unknown journal level {level!r}", remedy=f"one of {', '.join(LEVELS)}")
@@ -33,6 +65,10 @@ class Journal:
         self._path = path
         self._cap = cap
         self._log_event = log_event
+        self._numbered = numbered
+        self._on_error = on_error
+        self._parts = 0
+        self._retry_at = 0.0
         self._size = 0
         self._fd = -1
         self._records: list[Record] = []
@@ -62,14 +98,31 @@ class Journal:
             return
         data = b"".join(map(frame, self._records))
         self._records.clear()
+        if self._retry_at and time.monotonic() < self._retry_at:
+            return
+        try:
+            self._write(data)
+        except OSError as error:
+            with suppress(OSError):
+                os.ftruncate(self._fd, self._size)  # half a record would hide all later ones
+            self._retry_at = time.monotonic() + RETRY
+            self._on_error(str(explain(error, str(self._path)) or error))
+
+    def _write(self, data: bytes) -> None:
         if self._fd < 0 or self._size > self._cap:
             self._open()
-        self._size += os.write(self._fd, data)
+        written = os.write(self._fd, data)
+        while written < len(data):
+            written += os.write(self._fd, data[written:])
+        self._size += written
 
     def _open(self) -> None:
         if self._fd >= 0:
+            self._parts += 1
+            with suppress(FileNotFoundError):
+                self._path.rename(f"{self._path}.old{self._parts if self._numbered else ''}")
             os.close(self._fd)
-            self._path.rename(self._path.with_name(self._path.name + ".old"))
+            self._fd = -1
         self._fd = os.open(self._path, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_CLOEXEC, 0o644)
         self._size = os.fstat(self._fd).st_size
 
@@ -85,16 +138,20 @@ CHUNK = 1 << 20
 
 def read_all(layout: Layout) -> Iterator[Record]:
     """The records of every boot of every host, causes before effects. Files are read piece by piece."""
-    paths = sorted(path for path in (layout.root / "journal").iterdir() if not path.name.endswith(".old"))
-    return merge([read_one(path) for path in paths])
+    boots: dict[tuple[str, int], list[Path]] = {}
+    for file in journal_files(layout.root / "journal"):
+        boots.setdefault((file.host, file.boot), []).append(file.path)
+    return merge([_read(paths) for paths in boots.values()])
 
 
 def read_one(path: Path) -> Iterator[Record]:
     """The records of one boot of one host."""
-    older = path.with_name(path.name + ".old")
-    for part in (older, path):
-        if part.exists():
-            reader = Reader()
-            with open(part, "rb") as file:
-                while data := file.read(CHUNK):
-                    yield from reader.feed(data)
+    return _read([file.path for file in journal_files(path.parent) if f"{file.host}.{file.boot}" == path.name])
+
+
+def _read(paths: list[Path]) -> Iterator[Record]:
+    for path in paths:
+        reader = Reader()
+        with suppress(FileNotFoundError), open(path, "rb") as file:
+            while data := file.read(CHUNK):
+                yield from reader.feed(data)

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import os
 import shutil
+import signal
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
@@ -14,7 +15,9 @@ from typing import Any
 from cluster.config import parse
 from cluster.errors import UsageError
 from cluster.world.proc.layout import Layout
+from cluster.world.proc.process_table import FORK_SERVER, RootProcess, root_processes
 from cluster.world.proc.supervisor.control_protocol import call_blocking
+from cluster.world.proc.supervisor.os_process import descendants, is_alive
 from cluster.world.proc.supervisor.prefork import PreforkProcess, prefork_pool
 from cluster.world.proc.supervisor.registry import ProcConfig, default_address, is_free
 from cluster.world.proc.supervisor.strays import end_strays_of_cluster
@@ -30,7 +33,8 @@ def launch(directory: Path | str, config: ProcConfig | Mapping[str, Any] | None 
     UsageError if it is up already, a port is in use, the folder is of another version, or the tree fails."""
     layout = Layout.of(directory)
     config = config if isinstance(config, ProcConfig) else parse(ProcConfig, config or {}, place="proc")
-    lock = layout.take_lock()
+    end_orphans(layout)
+    lock = take_folder(layout)
     try:
         layout.check_version()
         _check_ports(config)
@@ -40,6 +44,49 @@ def launch(directory: Path | str, config: ProcConfig | Mapping[str, Any] | None 
     finally:
         os.close(lock)
     return ProcWorld(layout.root)
+
+
+def is_running(layout: Layout) -> bool:
+    """Also if its lock file, or its whole folder, was deleted."""
+    return layout.is_up() or bool(root_processes(layout.root))
+
+
+def take_folder(layout: Layout) -> int:
+    """`Layout.take_lock`, which alone does not notice a cluster whose lock file was deleted."""
+    try:
+        str(layout.root).encode()
+    except UnicodeEncodeError:
+        shown = os.fsencode(layout.root).decode(errors="backslashreplace")
+        raise UsageError(
+            "the path is not UTF-8", place=shown, remedy="rename it, or work in another folder", status=1
+        ) from None
+    if not layout.lock.exists() and root_processes(layout.root):
+        remedy = "use it, or `down` first"
+        raise UsageError("the cluster is up already", place=str(layout.root), remedy=remedy, status=1)
+    return layout.take_lock()
+
+
+def end_orphans(layout: Layout) -> bool:
+    """End the processes of an earlier cluster whose folder had this name and was deleted. Whether there were any."""
+    orphans = [process for process in root_processes(layout.root) if process.orphaned]
+    _terminate(orphans)
+    return bool(orphans)
+
+
+def _terminate(roots: list[RootProcess]) -> None:
+    """Without the supervisor's help: on SIGTERM a fork server ends all processes of its tree."""
+    for process in roots:
+        if process.name == FORK_SERVER:
+            _signal(process.pid, signal.SIGTERM)
+        _signal(process.pid, signal.SIGCONT)
+    if not _wait(lambda: any(is_alive(process.pid) for process in roots)):
+        for pid in [pid for process in roots for pid in (*descendants(process.pid), process.pid)]:
+            _signal(pid, signal.SIGKILL)
+
+
+def _signal(pid: int, number: int) -> None:
+    with suppress(ProcessLookupError):
+        os.kill(pid, number)
 
 
 def _check_ports(config: ProcConfig) -> None:
@@ -79,31 +126,31 @@ def down(directory: Path | str, *, wipe: bool = False) -> None:
     """SIGKILL to all processes, and wait until they have ended; `wipe`: remove the folder too. UsageError if the
     cluster is not up, unless there is something to wipe."""
     layout = Layout.of(directory)
-    root = 0
-    if not layout.is_up():
+    if not is_running(layout):
         end_strays_of_cluster(layout.root)
-    if layout.is_up():
+    roots = root_processes(layout.root)
+    if roots or layout.is_up():
+        end_orphans(layout)
         try:
-            root = int(call_blocking(layout.control, "ping")["fork_server"])
-            call_blocking(layout.control, "down")
-        except UsageError as error:
-            if layout.is_up() and not _wait_gone(layout):
-                raise UsageError(f"the supervisor does not answer: {error}", place=str(layout.root), status=1) from None
-        if not _wait_gone(layout):
+            call_blocking(layout.control, "down", timeout=TIMEOUT)
+        except (UsageError, OSError):  # its socket is gone, it is stopped, or it hangs
+            _terminate(root_processes(layout.root))
+        if not _wait(lambda: layout.is_up() or any(is_alive(process.pid) for process in roots)):
             raise UsageError(f"processes still run after {TIMEOUT:g} s", place=str(layout.root), status=1)
     elif not wipe:
         raise UsageError("no cluster is up here", place=str(layout.root), remedy="start it with `up`", status=1)
-    if root:
+    for process in roots:
         with suppress(ChildProcessError):  # a child of this process if it called `launch`: leave no zombie
-            os.waitpid(root, 0)
+            os.waitpid(process.pid, 0)
     layout.clear_all()
     if wipe:
         shutil.rmtree(layout.root, ignore_errors=True)
 
 
-def _wait_gone(layout: Layout) -> bool:
+def _wait(running: Callable[[], bool]) -> bool:
+    """Whether it has become False in time."""
     end = time.monotonic() + TIMEOUT
-    while layout.is_up():
+    while running():
         if time.monotonic() > end:
             return False
         time.sleep(0.002)

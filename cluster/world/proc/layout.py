@@ -14,9 +14,11 @@ import hashlib
 import os
 import stat
 import tempfile
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from cluster.durable import make_folder, replace_file, sync_folder
 from cluster.errors import UsageError
 
 VERSION = "capstan 1"
@@ -92,9 +94,11 @@ class Layout:
         """Make the folders and the version file, and remove what a killed cluster left. Call it with the lock held.
         Only its owner may read the folder: it holds Secrets that pods mount, tokens, logs and audit logs."""
         self.root.chmod(0o700)
+        if not self.version.exists():  # first: data without it is refused
+            replace_file(self.version, f"{VERSION}\n".encode())
         for name in FOLDERS:
-            (self.root / name).mkdir(parents=True, exist_ok=True)
-        self.version.write_text(VERSION + "\n")
+            (self.root / name).mkdir(exist_ok=True)
+        sync_folder(self.root)
         sockets, run = self.sockets, self.root / "run"
         if sockets != run:
             sockets.mkdir(mode=0o700, exist_ok=True)
@@ -117,6 +121,20 @@ class Layout:
         if self.sockets != self.root / "run" and self.sockets.is_dir():
             self.sockets.rmdir()
 
+    def is_working_directory(self) -> bool:
+        """For the cluster's own processes, which work in its folder: False once that was deleted or moved. What has
+        its name then belongs to another cluster."""
+        try:
+            return os.path.samefile(".", self.root)
+        except (FileNotFoundError, NotADirectoryError):
+            return False
+
+    def clear_own(self) -> None:
+        """`clear_all`, for the cluster's own processes when they end."""
+        with suppress(OSError):
+            if self.is_working_directory() or not self.lock.exists():
+                self.clear_all()
+
     def check_version(self) -> None:
         """UsageError if the folder has data of another version, or is not a cluster's."""
         try:
@@ -137,7 +155,7 @@ class Layout:
     def take_lock(self) -> int:
         """A descriptor that holds the folder's lock. Processes that inherit it share the lock, and the kernel frees it
         when the last of them ends. UsageError if the cluster is up."""
-        self.root.mkdir(parents=True, exist_ok=True)
+        make_folder(self.root)
         fd = os.open(self.lock, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         try:
             fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -150,10 +168,11 @@ class Layout:
 
     def is_up(self) -> bool:
         """Whether the cluster's processes hold the lock."""
-        if not self.lock.exists():
-            return False
         try:
-            os.close(self.take_lock())
-        except UsageError:
+            with open(self.lock, "rb") as file:
+                fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)  # shared: two that look do not see each other
+        except (FileNotFoundError, NotADirectoryError):
+            return False
+        except BlockingIOError:
             return True
         return False

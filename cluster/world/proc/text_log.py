@@ -6,13 +6,19 @@ It has what `logger` is given, the events of the process's journal in words, and
 from __future__ import annotations
 
 import logging
+import os
+import sys
 from collections.abc import Callable, Mapping
+from io import TextIOWrapper
+from logging.handlers import RotatingFileHandler
 from typing import Any
 
 from cluster.errors import UsageError
 from cluster.world.journal_text import describe, level_of, timestamp
 
 LEVELS = ("debug", "info", "warning", "error")
+MAX_BYTES, FILES = 10_000_000, 5
+"""Of one file, and how many a process has: NAME.log, and the older NAME.log.1 to .4."""
 logger = logging.getLogger("capstan")
 
 EventHook = Callable[[str, str, Mapping[str, Any]], None]
@@ -24,11 +30,26 @@ class _Formatter(logging.Formatter):
         return timestamp(record.created)
 
 
-def configure(component: str, level: str) -> EventHook:
-    """Set up the log of this process; what it calls for each event of its journal."""
+class _LogFile(RotatingFileHandler):
+    def _open(self) -> TextIOWrapper:
+        stream = super()._open()
+        for fd in (1, 2):  # what is printed follows into the new file
+            os.dup2(stream.fileno(), fd)
+        return stream
+
+    def handleError(self, record: logging.LogRecord) -> None:
+        if not isinstance(sys.exception(), OSError):  # that could only be reported in the file that has failed
+            super().handleError(record)
+
+
+def configure(component: str, level: str, path: str = "") -> EventHook:
+    """Set up the log of this process; what it calls for each event of its journal. `path`: of the log,
+    which is then rotated."""
     if level not in LEVELS:
         raise UsageError(f"unknown log level {level!r}", place="log_level", remedy=f"one of {', '.join(LEVELS)}")
-    handler = logging.StreamHandler()
+    handler: logging.Handler = logging.StreamHandler()
+    if path:
+        handler = _LogFile(path, "a", MAX_BYTES, FILES - 1, "utf-8", errors="backslashreplace")
     handler.setFormatter(_Formatter(f"%(asctime)s %(levelname)-7s {component} %(message)s"))
     logging.getLogger().handlers[:] = [handler]
     logger.setLevel(level.upper())

@@ -19,7 +19,9 @@ from cluster.world.journal import Record, latest_peer
 from cluster.world.proc.host import HostHandle, build_host
 from cluster.world.proc.journal import GATHER, read_all, read_one
 from cluster.world.proc.layout import Layout
+from cluster.world.proc.process_table import root_processes
 from cluster.world.proc.supervisor.control_protocol import ControlClient, call_blocking, encode_frame, error_from
+from cluster.world.proc.supervisor.standstill import StandstillWatch
 from cluster.world.proc.transport.curve_auth import CurveAuth
 from cluster.world.proc.transport.network_state import NetworkState
 from cluster.world.ruleset import Count
@@ -29,6 +31,8 @@ STATES: Mapping[str, Literal["running", "paused", "down"]] = {
     "running": "running",
     "stopped": "paused",
 }
+PING_TIMEOUT = 60.0
+"""Seconds, for a supervisor that hangs although it is not stopped."""
 
 
 class ProcWorld:
@@ -43,12 +47,22 @@ class ProcWorld:
         self._auth: CurveAuth | None = None
         self._joined_hosts: dict[Address, HostHandle] = {}
         self._epoch: float | None = None
+        self._since = time.monotonic()
 
     @classmethod
     async def connect(cls, directory: Path | str) -> ProcWorld:
         """UsageError if no cluster is up in `directory`."""
         world = cls(directory)
-        await world.call("ping")
+        try:
+            await asyncio.wait_for(world.call("ping"), PING_TIMEOUT)
+        except TimeoutError:
+            await world.close()
+            text = f"the supervisor has not answered for {PING_TIMEOUT:g} s"
+            remedy = "the machine may be overloaded or its disk may hang; `down` ends the cluster"
+            raise UsageError(text, place=str(world.layout.root), remedy=remedy, status=1) from None
+        except BaseException:
+            await world.close()
+            raise
         return world
 
     async def close(self) -> None:
@@ -65,8 +79,18 @@ class ProcWorld:
     async def call(self, op: str, **fields: Any) -> Any:
         """Any operation of `supervisor/control_server.py`."""
         if self._client is None:
-            self._client = await ControlClient.open(self.layout.control)
+            self._client = await self._open()
         return await self._client.call(op, **fields)
+
+    async def _open(self) -> ControlClient:
+        try:
+            return await ControlClient.open(self.layout.control)
+        except UsageError:
+            if not (found := root_processes(self.layout.root)):
+                raise
+        text = f"the cluster runs (pid {found[0].pid}), but its control socket is missing"
+        remedy = "unless it is just starting or ending: `down`, then `up`"
+        raise UsageError(text, place=str(self.layout.control), remedy=remedy, status=1)
 
     # ── World ────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -128,7 +152,7 @@ class ProcWorld:
             await loop.sock_connect(sock, str(self.layout.control))
             await loop.sock_sendall(sock, encode_frame({"op": "join", "req": 1, "name": name, "machine": machine}))
             network = NetworkState(sock, on_end=lambda: self._supervisor_gone(name))
-            answer = await network.receive_settings_async()
+            answer = await StandstillWatch(sock).wait(loop.create_task(network.receive_settings_async()))
             if "error" in answer:
                 raise error_from(answer["error"])
             if self._auth is None:
@@ -181,8 +205,11 @@ class ProcWorld:
         return latest_peer(read_one(self.layout.journal(name, boot)), pattern)
 
     async def journal(self) -> Sequence[Record]:
-        """Every process writes first what it still holds."""
-        await self.call("status")
+        """Every process writes first what it still holds. UsageError if records were lost during this connection."""
+        status = await self.call("status")
+        lost = status.get("journal_error")
+        if lost and lost["time"] >= self._since + status["epoch"]:
+            raise UsageError(f"the journal is incomplete: {lost['error']}", status=1)
         await asyncio.sleep(2 * GATHER)
         return list(read_all(self.layout))
 

@@ -12,6 +12,7 @@ import contextlib
 import os
 import selectors
 import socket
+import time
 from collections import deque
 from collections.abc import Callable, Mapping
 from pathlib import Path
@@ -20,6 +21,8 @@ from typing import Any, cast
 from cluster import framing
 from cluster.errors import UsageError
 from cluster.wire import WireError, pack, unpack
+from cluster.world.proc.os_errors import explain
+from cluster.world.proc.supervisor.standstill import LOOK_EVERY, StandstillWatch
 
 MAX_CONTROL = 64 * 1024 * 1024
 """Bytes of one frame. A connection that announces more is closed."""
@@ -49,6 +52,7 @@ class FrameReader:
 
 def error_body(error: Exception) -> Message:
     """An exception as data. Other types than UsageError are named in the message."""
+    error = explain(error) or error
     if isinstance(error, UsageError):
         text = error.args[0] if error.args else ""
         return {"message": text, "place": error.place, "remedy": error.remedy, "status": error.status}
@@ -79,9 +83,16 @@ def call_blocking(path: Path, op: str, *, timeout: float = 30.0, **fields: Any) 
             raise _not_up(path) from None
         sock.sendall(encode_frame({"op": op, "req": 1, **fields}))
         reader = FrameReader()
+        watch, end = StandstillWatch(sock), time.monotonic() + timeout
+        sock.settimeout(min(timeout, LOOK_EVERY))
         while True:
             try:
                 data = sock.recv(1 << 16)
+            except TimeoutError:
+                if time.monotonic() > end:
+                    raise
+                watch.look()
+                continue
             except ConnectionResetError:
                 data = b""
             if not data:
@@ -153,16 +164,17 @@ class ControlClient:
         return client
 
     async def call(self, op: str, **fields: Any) -> Any:
-        """The answer. UsageError from the supervisor, or if it ends before it answers."""
+        """The answer. UsageError from the supervisor, or if it ends or is stopped before it answers."""
         if self._protocol.transport is None:
             raise _not_up(self._path)
+        watch = StandstillWatch(self._protocol.transport.get_extra_info("socket"))
         self._next += 1
         req = self._next
         future: asyncio.Future[Message] = asyncio.get_running_loop().create_future()
         self._waiting[req] = future
         self._protocol.send({"op": op, "req": req, **fields})
         try:
-            return _result(await future)
+            return _result(await watch.wait(future))
         finally:
             self._waiting.pop(req, None)
 

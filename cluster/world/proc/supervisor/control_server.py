@@ -10,7 +10,8 @@ Operations, each {op, req, ...} -> ok:
     fault {rules: [data], for: seconds} -> {ids, silent}     heal {id: str | None} -> {healed, silent}
     join {name, machine} -> settings (this connection is the new host's control socket from now on)   leave {name} -> {}
     leash {end} -> {}: do "down" or "heal" when this connection ends; "": nothing
-    hosts {} -> {name: {machine, ip, port, state, boot}}     address {machine} -> {ip}
+    hosts {} -> {name: {machine, ip, port, state, boot, reached, reason}}     address {machine} -> {ip}
+    clear {limits} -> {}: remove old journals now (`retention.py`), unless a run needs them
     status {} -> {hosts: {...}, seats, rules: [...], started, now, config, pid, ...}     ping {} -> {pid, time, epoch}
     wait-events {after: n, timeout} -> {events: [...], last: n}                          down {} -> {}
 """
@@ -21,17 +22,22 @@ import asyncio
 import os
 import socket
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from dataclasses import asdict
 from typing import Any
 
 from cluster.errors import UsageError
 from cluster.wire import pack
+from cluster.world.proc.retention import Retention
 from cluster.world.proc.supervisor.control_protocol import FrameProtocol, Message, error_body
 from cluster.world.proc.supervisor.os_process import resident_bytes, set_process_name
 from cluster.world.proc.supervisor.registry import HostRecord, ProcessChannel
 from cluster.world.proc.supervisor.supervisor import Supervisor, SupervisorContext
+from cluster.world.proc.text_log import logger
 
 Handler = Callable[["Connection", Message], Awaitable[Any]]
+HOUSEKEEPING = 2.0
+"""Seconds between two looks at the cluster's folder."""
 
 
 class Connection:
@@ -63,6 +69,7 @@ class Connection:
         self.protocol.send({"req": message["req"], **answer})
 
     def _ended(self) -> None:
+        self.service.runs.discard(self)
         if self.channel is not None:
             self.service.spawn(self.service.supervisor.leave(self.channel.record.name))
         if self.leash == "down":
@@ -75,6 +82,8 @@ class ControlServer:
     def __init__(self, supervisor: Supervisor) -> None:
         self.supervisor = supervisor
         self.over = asyncio.Event()
+        self.runs: set[Connection] = set()
+        """Connections with a leash: runs, whose checks need every record of the journals."""
         self._tasks: set[asyncio.Task[Any]] = set()
         s = supervisor
         self.verbs: dict[str, Handler] = {
@@ -87,6 +96,7 @@ class ControlServer:
             "evidence": self._evidence,
             "drift": lambda c, m: s.faults.drift(m["machine"], float(m["rate"])),
             "leash": self._leash,
+            "clear": self._clear,
             "remove": lambda c, m: s.remove(m["name"]),
             "pause": lambda c, m: s.pause(m["name"]),
             "resume": lambda c, m: s.resume(m["name"]),
@@ -132,7 +142,27 @@ class ControlServer:
         if message["end"] not in ("", "down", "heal"):
             raise UsageError(f"unknown end {message['end']!r}")
         connection.leash = message["end"]
+        (self.runs.add if connection.leash else self.runs.discard)(connection)
         return {}
+
+    async def _clear(self, connection: Connection, message: Message) -> Message:
+        if not self.runs:
+            self.supervisor.clear_old(Retention(**message["limits"]))
+        return {}
+
+    async def keep_house(self) -> None:
+        """A cluster whose folder was deleted or moved ends: no command finds it, and its processes, which know their
+        files by name, would write into those of the next cluster."""
+        s = self.supervisor
+        while True:
+            await asyncio.sleep(HOUSEKEEPING)
+            with suppress(OSError):
+                if not s.layout.is_working_directory():
+                    break
+            if s.config.retention and not self.runs:
+                s.clear_old(Retention())
+        logger.error("%s was deleted or moved: the cluster ends", s.layout.root)
+        await self.end()
 
     async def _evidence(self, connection: Connection, message: Message) -> Any:
         """The counts as of now: every process that runs reports them first."""
@@ -141,7 +171,15 @@ class ControlServer:
 
     async def _hosts(self, connection: Connection, message: Message) -> Message:
         return {
-            r.name: {"machine": r.machine, "ip": r.ip, "port": r.port, "state": r.state, "boot": r.boot}
+            r.name: {
+                "machine": r.machine,
+                "ip": r.ip,
+                "port": r.port,
+                "state": r.state,
+                "boot": r.boot,
+                "reached": r.reached,
+                "reason": r.reason or r.failure or r.ending,
+            }
             for r in self.supervisor.registry.sorted()
         }
 
@@ -168,6 +206,7 @@ class ControlServer:
             "skews": {machine: list(skew) for machine, skew in s.faults.skews.items()},
             "rules": [{**rule, **s.broadcaster.rule_totals(rule["id"])} for rule in s.faults.data()],
             "silent": silent,
+            "journal_error": s.journal_error,
             "config": asdict(s.config),
         }
 
@@ -187,7 +226,9 @@ class ControlServer:
             record.killed = True
         await s.fork.call("shutdown")
         s.event_log.close()
-        s.layout.clear()
+        if s.config.retention and s.layout.is_working_directory():
+            s.clear_old(Retention())
+        s.layout.clear_own()
         asyncio.get_running_loop().call_later(0.01, self.over.set)
 
 
@@ -199,6 +240,7 @@ def describe(record: HostRecord) -> Message:
         "pid": record.pid if record.lives else 0,
         "boot": record.boot,
         "state": record.ending if record.state == "exited" else record.state,
+        "reason": record.reason or record.failure,
         "since": record.since,
         "rss": resident_bytes(record.pid) if record.lives else 0,
         "ip": record.ip,
@@ -221,5 +263,6 @@ async def serve(context: SupervisorContext, ready: Callable[[], None]) -> None:
     loop = asyncio.get_running_loop()
     server = await loop.create_unix_server(lambda: Connection(service).protocol, sock=listener, backlog=256)
     ready()
+    service.spawn(service.keep_house())
     await service.over.wait()
     server.close()

@@ -77,7 +77,7 @@ class ForkServer:
             for key, events in self._selector.select(self._timestamps.pause()):
                 key.data(events)
         self._teardown(spare=0)
-        self._context.layout.clear_all()
+        self._context.layout.clear_own()
         os._exit(0)
 
     def _terminated(self, number: int, frame: Any) -> None:

@@ -91,6 +91,12 @@ def is_alive(pid: int) -> bool:
     return _stat(pid)[:1] not in ("Z", "X")
 
 
+def parent_of(pid: int) -> int:
+    """0 if unknown."""
+    fields = _stat(pid).split()
+    return int(fields[1]) if fields else 0
+
+
 def _stat(pid: int) -> str:
     """/proc/PID/stat, from the state on."""
     try:

@@ -30,7 +30,14 @@ class PreforkProcess:
         with child_end:
             self.process = subprocess.Popen(
                 # -P: not a folder `cluster` in the working directory.
-                [sys.executable, "-P", "-m", "cluster.world.proc", str(child_end.fileno())],
+                [
+                    sys.executable,
+                    "-P",
+                    f"-Xutf8={sys.flags.utf8_mode}",
+                    "-m",
+                    "cluster.world.proc",
+                    str(child_end.fileno()),
+                ],
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.DEVNULL,
                 start_new_session=True,

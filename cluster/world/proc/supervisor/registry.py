@@ -12,6 +12,7 @@ from typing import Any
 
 from cluster.addresses import machine_ip
 from cluster.errors import UsageError
+from cluster.world.proc.boots import BootCounter
 from cluster.world.proc.journal import MAX_BYTES
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.supervisor.control_protocol import FrameProtocol
@@ -46,6 +47,8 @@ class ProcConfig:
     """The bus is encrypted, and accepts only keys of this cluster."""
     drifting: bool = False
     """Processes run on a slower event loop, whose clock can drift (`World.drift`)."""
+    retention: bool = False
+    """Old journals are removed by the limits of `retention.py`: for a cluster that lives long."""
 
 
 @dataclass(slots=True)
@@ -73,6 +76,13 @@ class HostRecord:
     """Connections that this boot refused, as last reported: "peer: reason" -> how often."""
     killed: bool = False
     failure: str = ""
+    """Why this boot did not get as far as running its component."""
+    reason: str = ""
+    """Why this boot ended by itself, in its own words."""
+    reached: list[str] = field(default_factory=list)
+    """The steps of its start that this boot has reported (`child.START_STEPS`)."""
+    control: socket.socket | None = None
+    """A copy of the socket of `channel`, for the last words of the process."""
     channel: ProcessChannel | None = None
     ready: asyncio.Future[None] | None = None
     gone: asyncio.Future[None] | None = None
@@ -126,7 +136,7 @@ class Registry:
     def __init__(self, layout: Layout, config: ProcConfig) -> None:
         self.records: dict[str, HostRecord] = {}
         self.machines: dict[str, str] = dict(config.machines)
-        self._layout = layout
+        self._boots = BootCounter(layout)
         self._config = config
         self._extra = 0
         self._keys = KeyFolder(layout.bus_keys) if config.curve else None
@@ -181,15 +191,8 @@ class Registry:
     def table(self) -> dict[str, list[Any]]:
         return {r.name: r.entry() for r in self.records.values()}
 
-    def next_boot(self, name: str) -> int:
-        """Boots are counted over `down`, `up` and removal, so that an answer to an earlier boot never matches."""
-        path = self._layout.boots(name)
-        try:
-            boot = int(path.read_text()) + 1
-        except (FileNotFoundError, ValueError):
-            boot = 1
-        path.write_text(str(boot))
-        return boot
+    def next_boot(self, name: str, *, client: bool = False) -> int:
+        return self._boots.next(name, client=client)
 
     def address(self, machine: str) -> str:
         """The IP address of a machine; a new machine gets one."""

@@ -21,6 +21,7 @@ from cluster.world.host import VOLATILE
 from cluster.world.proc import text_log
 from cluster.world.proc.journal import Journal
 from cluster.world.proc.layout import Layout
+from cluster.world.proc.retention import Retention, clear_old
 from cluster.world.proc.supervisor.broadcast import Broadcaster, FaultRegistry
 from cluster.world.proc.supervisor.containers import kill_group
 from cluster.world.proc.supervisor.control_protocol import FrameProtocol, Message
@@ -49,12 +50,16 @@ class Supervisor:
         self.time = WorldTime(WorldTime.new_epoch())
         self.started = self.time()
         self.fork = ForkClient(context.link, self._fork_event, self._fork_server_gone)
-        boot = self.registry.next_boot(SUPERVISOR)
+        self.journal_error: Message | None = None
+        """{time, error} of the last write to a journal that failed, in any process."""
+        boot = self._boot = self.registry.next_boot(SUPERVISOR)
         journal = Journal(
             self.layout.journal(SUPERVISOR, boot),
             self.config.journal,
             self.config.journal_bytes,
-            text_log.configure(SUPERVISOR, self.config.log_level),
+            text_log.configure(SUPERVISOR, self.config.log_level, str(self.layout.log(SUPERVISOR))),
+            numbered=self.config.retention,
+            on_error=self._journal_failed,
         )
         journal.attach(asyncio.get_running_loop())
         self.event_log = EventLog(self.time, boot, journal)
@@ -63,17 +68,23 @@ class Supervisor:
         self._seed = context.config.seed or os.urandom(8).hex()
         self._containers: dict[str, int] = {}
         self._by_pid: dict[int, HostRecord] = {}
+        self._early_exits: dict[int, Message] = {}
+        """By pid: the end of a process may be reported together with its start."""
 
     # ── hosts ────────────────────────────────────────────────────────────────────────────────────────────────
 
     async def start(self, name: str, machine: str, target: str, config: Mapping[str, Any]) -> HostRecord:
-        """Add a host and boot it. Returns when its bus is bound. If it fails: UsageError, and the host is removed."""
+        """Add a host and boot it. Returns when its bus is bound. If it fails: UsageError, and the host is taken out
+        again. Its disk stays: it may have the data of earlier boots."""
         record = self.registry.add(name, machine)
         record.target, record.config = target, config
-        await self.boot(record)
-        if record.failure:
-            await self.remove(name)
-            raise UsageError(record.failure, place=name, remedy=f"see {self.layout.log(name)}", status=1)
+        try:
+            await self.boot(record)
+            if record.failure:
+                raise UsageError(record.failure, place=name, remedy=f"see {self.layout.log(name)}", status=1)
+        except (OSError, UsageError):
+            await self.remove(name, keep_disk=True)
+            raise
         return record
 
     async def daemon(self, name: str, target: str, config: Mapping[str, Any]) -> None:
@@ -88,6 +99,7 @@ class Supervisor:
         loop = asyncio.get_running_loop()
         record.boot = self.registry.next_boot(record.name)
         record.killed, record.failure, record.ending = False, "", ""
+        record.reason, record.reached = "", []
         record.ready, record.gone = loop.create_future(), loop.create_future()
         self._change(record, "starting")
         # Before anything is awaited: then the settings of hosts that start together have the addresses of all of them.
@@ -96,14 +108,21 @@ class Supervisor:
         protocol = FrameProtocol(lambda m: self.on_message(channel, m), lambda: channel.release())
         channel = ProcessChannel(record, protocol)
         try:
+            record.control = own_end.dup()
             await loop.create_unix_connection(lambda: protocol, sock=own_end)
             channel.acked, record.channel = self.broadcaster.version, channel
             protocol.send({**self.host_settings(record), "target": record.target, "config": dict(record.config)})
             log = str(self.layout.log(record.name))
             record.pid = (await self.fork.call("spawn", fds=(child_end.fileno(),), name=record.name, log=log))["pid"]
+        except (OSError, UsageError):  # there is no process
+            self._change(record, "dead")
+            self._disconnect(record)
+            raise
         finally:
             child_end.close()
         self._by_pid[record.pid] = record
+        if record.pid in self._early_exits:
+            self._fork_event(self._early_exits.pop(record.pid))
         await record.ready
         await self.broadcaster.wait_acknowledged(version)
 
@@ -120,6 +139,7 @@ class Supervisor:
             "peers": self.registry.table(),
             "rules": self.faults.data(),
             "skew": self.faults.skew_of(record.machine),
+            "log": str(self.layout.log(record.name)),
             "log_level": self.config.log_level,
             "drifting": self.config.drifting,
             "drift": self.faults.drifts.get(record.machine, 1.0),
@@ -130,6 +150,7 @@ class Supervisor:
                 "path": str(self.layout.journal(record.name, record.boot)),
                 "level": self.config.journal,
                 "cap": self.config.journal_bytes,
+                "numbered": self.config.retention,
             },
             "sync_in_thread": self.config.sync_in_thread,
         }
@@ -157,12 +178,13 @@ class Supervisor:
         if record.failure:
             raise UsageError(record.failure, place=name, remedy=f"see {self.layout.log(name)}", status=1)
 
-    async def remove(self, name: str) -> None:
+    async def remove(self, name: str, *, keep_disk: bool = False) -> None:
         """Crash it; remove its address and its disk."""
         await self.crash(name)
         record = self.registry.forget(name)
         self._note(record, "remove", {})
-        shutil.rmtree(self.layout.data(name), ignore_errors=True)
+        if not keep_disk:
+            shutil.rmtree(self.layout.data(name), ignore_errors=True)
         if all(other.machine != record.machine for other in self.registry.sorted()):
             await self.fork.call("poweroff", machine=record.machine, forget=True)
         await self.broadcaster.send({"op": "peers", "set": {}, "gone": [name]})
@@ -224,7 +246,7 @@ class Supervisor:
     async def join(self, name: str, machine: str, protocol: FrameProtocol) -> tuple[HostRecord, ProcessChannel]:
         """Make the process behind `protocol` a host. The caller sends it its settings before it awaits anything."""
         record = self.registry.add(name, machine, client=True)
-        record.boot = self.registry.next_boot(name)
+        record.boot = self.registry.next_boot(name, client=True)
         version = self.broadcaster.send_nowait({"op": "peers", "set": self._entry(record), "gone": []})
         await self.broadcaster.wait_acknowledged(version)
         record.channel = ProcessChannel(record, protocol)
@@ -256,6 +278,22 @@ class Supervisor:
             set_done(record.ready)
         elif op == "failed":
             record.failure = str(message["error"])
+        elif op == "ended":
+            record.reason = str(message["error"])
+        elif op == "reached" and message["step"] not in record.reached:
+            record.reached.append(message["step"])
+        elif op == "journal-failed":
+            self._journal_failed(str(message["error"]))
+
+    def _journal_failed(self, error: str) -> None:
+        if self.journal_error is None or self.time() > self.journal_error["time"] + 60:
+            text_log.logger.warning("records of journals are dropped: %s", error)
+        self.journal_error = {"time": self.time(), "error": error}
+
+    def clear_old(self, limits: Retention) -> None:
+        live = {r.name: r.boot for r in self.registry.records.values() if r.lives or r.is_client}
+        with suppress(OSError):  # `doctor` reports a folder that cannot be written
+            clear_old(self.layout, {**live, SUPERVISOR: self._boot}, limits)
 
     def _entry(self, record: HostRecord) -> dict[str, list[Any]]:
         return {record.name: record.entry()}
@@ -266,6 +304,8 @@ class Supervisor:
             record = self._by_pid.pop(event["pid"], None)
             if record is not None:
                 self._exited(record, event)
+            else:
+                self._early_exits[event["pid"]] = event
         elif kind == "container":
             self._containers[event["id"]] = event["pid"]
         elif kind == "container-exited":
@@ -277,9 +317,24 @@ class Supervisor:
         if record.killed:
             self._change(record, "dead", "crash", data)
         else:
+            self._read_last_words(record)
+            if record.state == "starting":
+                record.failure = record.failure or f"it ended by itself ({how})"
             record.ending = how
             self._change(record, "exited", "exited", data)
-            record.failure = record.failure or f"it ended by itself ({how})"
+        self._disconnect(record)
+
+    def _read_last_words(self, record: HostRecord) -> None:
+        """The fork server's report may overtake them."""
+        if record.control is not None and record.channel is not None:
+            with suppress(OSError):
+                while data := record.control.recv(1 << 16, socket.MSG_DONTWAIT):
+                    record.channel.protocol.data_received(data)
+
+    def _disconnect(self, record: HostRecord) -> None:
+        if record.control is not None:
+            record.control.close()
+            record.control = None
         if record.channel is not None:
             record.channel.release()
             record.channel.protocol.close()
@@ -294,7 +349,7 @@ class Supervisor:
         for pid in self._by_pid:
             with suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
-        self.layout.clear_all()
+        self.layout.clear_own()
         os._exit(1)
 
     def _change(self, record: HostRecord, state: str, event: str = "", data: Mapping[str, Any] | None = None) -> None:
