@@ -33,7 +33,7 @@ from cluster.apiserver.registry.service_allocator import ServiceRanges
 from cluster.apiserver.registry.writes import WriteVerbs
 from cluster.apiserver.storage.broadcaster import WatchBroadcaster
 from cluster.apiserver.storage.cacher import Cacher
-from cluster.apiserver.storage.encryption import Reencryption, load_encryption_keys
+from cluster.apiserver.storage.encryption import Reencryption, load_encryption_keys, report_unreadable
 from cluster.apiserver.storage.health import StoreHealth
 from cluster.apiserver.storage.objects import ObjectStorage
 from cluster.apiserver.storage.watch_cache import WatchCache
@@ -117,6 +117,7 @@ class Apiserver:
     async def run(self) -> None:
         BusHandlers(self).register()
         self._reencryption.register(self.rpc, self.wait_until_ready)
+        self.rpc.serve("encryption.unreadable", partial(report_unreadable, self.cache))
         async with asyncio.TaskGroup() as group:
             background = (
                 self.cacher.run(self.config.prefer),

@@ -39,12 +39,14 @@ BACKOFF = Backoff(MIN_BACKOFF, MAX_BACKOFF)
 
 class ListOptions(TypedDict, total=False):
     """`labels`, `fields`: selectors in kubectl's syntax. `resource_version`: "" for the store's latest state, "0" for
-    the apiserver's cache as it is, else not older than that. `limit` and `continue_`: pages of one snapshot."""
+    the apiserver's cache as it is, else not older than that. `limit` and `continue_`: pages of one snapshot.
+    `skip_unreadable`: leave out objects that cannot be decrypted, instead of an error."""
 
     labels: str
     fields: str
     limit: int
     continue_: str
+    skip_unreadable: bool
     resource_version: str
 
 
@@ -65,6 +67,7 @@ class WatchOptions(TypedDict, total=False):
     resource_version: str
     labels: str
     fields: str
+    skip_unreadable: bool
 
 
 class PatchOptions(TypedDict, total=False):
@@ -151,6 +154,7 @@ class Client:
             resourceVersion=options.get("resource_version", ""),
             labels=options.get("labels", ""),
             fields=options.get("fields", ""),
+            skipUnreadable=options.get("skip_unreadable", False),
         )
         server = self.servers.current
         name, body = _bus_request(kind, "watch", body)
@@ -350,6 +354,7 @@ def _list_body(options: ListOptions) -> dict[str, Any]:
     return {
         "labels": options.get("labels", ""),
         "fields": options.get("fields", ""),
+        "skipUnreadable": options.get("skip_unreadable", False),
         "limit": options.get("limit", 0),
         "continue": options.get("continue_", ""),
         "resourceVersion": options.get("resource_version", ""),

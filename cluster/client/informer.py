@@ -23,6 +23,8 @@ class Informer(Reflector):
         """`scope`: namespace ("" for all), label selector, field selector."""
         super().__init__(client)
         self.kind = kind
+        self.skip_unreadable = False
+        """Go on without the objects that cannot be decrypted. Only where their absence leads to nothing harmful."""
         self.namespace, self.labels, self.fields = scope
         self.cache = cache if cache is not None else Cache()
         self.cache.track(
@@ -42,6 +44,7 @@ class Informer(Reflector):
             labels=self.labels,
             fields=self.fields,
             resource_version=str(self.revision) if self.revision else "",
+            skip_unreadable=self.skip_unreadable,
         )
         revision = revision_of(answer)
         self.cache.replace(self.kind, answer["items"], revision)
@@ -54,6 +57,7 @@ class Informer(Reflector):
             labels=self.labels,
             fields=self.fields,
             resource_version=str(self.revision),
+            skip_unreadable=self.skip_unreadable,
         )
         async with watch as events:
             async for event in events:

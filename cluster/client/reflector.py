@@ -39,6 +39,7 @@ class Reflector:
         loop, rng = asyncio.get_running_loop(), self.client.rpc.host.rng
         backoff = Backoff(MIN_BACKOFF, MAX_BACKOFF)
         delays = backoff.delays(rng)
+        reported = ""
         while True:
             started = loop.time()
             try:
@@ -50,6 +51,9 @@ class Reflector:
                     self._relist = True
                 elif not error.retry and error.reason not in ("Timeout", "InternalError"):
                     raise  # an invalid selector or unknown kind stays one
+                elif error.reason == "InternalError" and error.definite and error.message != reported:
+                    reported = error.message
+                    self.client.rpc.host.note("watch-failed", {"error": reported})
             if loop.time() - started > MAX_BACKOFF:
                 delays = backoff.delays(rng)  # it went well for a while
             await asyncio.sleep(next(delays))

@@ -54,6 +54,8 @@ from cluster.world.host import Host
 LEASE = "kube-controller-manager"
 IGNORED_KINDS = ("Event",)
 """Kinds that no controller needs."""
+DISPENSABLE_KINDS = ("Secret", "ConfigMap")
+"""The controllers go on without those that cannot be decrypted. Of other kinds they would take them for deleted."""
 YIELD_EVERY = 32
 """Reconciliations with an empty plan before other tasks get their turn."""
 CONTROLLERS = (
@@ -100,6 +102,8 @@ async def run(host: Host, config: Config) -> None:
     informers = InformerSet(client, timing)
     controllers = (*CONTROLLERS, *pki_controllers(config.identity))
     runners = [Runner(host, timing, client, informers, controller) for controller in controllers]
+    for informer in informers:
+        informer.skip_unreadable = informer.kind in DISPENSABLE_KINDS
     if any(controller.all_kinds for controller in controllers):
         rest = informers.add_metadata_informer(exclude=IGNORED_KINDS)
         for runner in runners:

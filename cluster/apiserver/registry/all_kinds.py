@@ -126,14 +126,16 @@ class AllKinds:
                 if kind is None or not kind.namespaced or (key in DELETED_LAST) is not (kinds is DELETED_LAST):
                     continue
                 stored = self._cache.list(key, Selection(namespace))
-                readable = {key_of(each.obj) for each in stored}
-                unreadable = [name for name in self._cache.unreadable(key, namespace) if name not in readable]
+                unreadable = dict.fromkeys(self._cache.unreadable(key, namespace))
+                stored = [each for each in stored if key_of(each.obj) not in unreadable]
                 if stored or unreadable:
                     found[key] = len(stored) + len(unreadable)
                     if waiting := [each.obj for each in stored if deleting(each.obj)]:
                         held[f"{kind.plural}.{kind.group}"] = waiting
                     try:
                         await self._delete_all(kind, stored, call)
+                        for name in unreadable:
+                            await self._writes.remove_unreadable(kind, name, call)
                     except StatusError as error:
                         if not error.definite:
                             raise

@@ -184,7 +184,7 @@ class ReadVerbs:
 
         await self._catch_up(revision, sink.timeout)
         self._cacher.report_stale_read(sink.user, "watch", kind.key)
-        self._cache.check(kind.key, selection.namespace)
+        self._check_readable(kind, selection, args)
         watcher = CacheWatcher(kind.key, selection, sink.send, end, sink.codec, sink.user)
         # No await from here to `add`: an event in between would be lost.
         events = self._first(kind, selection, revision, sink)
@@ -197,6 +197,13 @@ class ReadVerbs:
             await ended
         finally:
             self._broadcaster.remove(watcher)
+
+    def _check_readable(self, kind: Kind, selection: Selection, args: Arguments) -> None:
+        """InternalError if the answer could lack an object that cannot be decrypted, unless the client accepts that."""
+        if not args.flag("skipUnreadable"):
+            name = selection.fields.exact("metadata.name")
+            key = f"{selection.namespace}/{name}" if name and selection.namespace else ""
+            self._cache.check(kind.key, selection.namespace, key)
 
     def _first(self, kind: Kind, selection: Selection, revision: int | None, sink: WatchSink) -> Events:
         """The first events of a watch: all changes since `revision`, or all objects."""
@@ -243,7 +250,7 @@ class ReadVerbs:
             await self._cacher.fresh(call.time_left())
         else:
             await self._wait_for_revision(revision, call)
-        self._cache.check(kind.key, selection.namespace)
+        self._check_readable(kind, selection, args)
         self._cacher.report_stale_read(call.client, "list", kind.key)
         return self._cache.page(kind.key, selection, limit, token)
 

@@ -335,6 +335,10 @@ class WriteVerbs:
         change = partial(strategy.prepare_delete, kind, options=options, now=now)
         return await self._modify(kind, key, call, change, operation=(DELETE, ""))
 
+    async def remove_unreadable(self, kind: Kind, key: str, call: Call) -> None:
+        call.wrote = True
+        await self._storage.delete_unreadable(kind, key, call.time_left())
+
     def _owning(self, kind: Kind, call: Call, change: PrepareChange, subresource: str) -> PrepareChange:
         manager = field_manager.manager_of_call(kind, call, self._host.clock.now(), subresource)
         return lambda old: field_manager.carry_owners(old, change(old), manager)

@@ -4,6 +4,8 @@ encryption.keys    {} -> {"resources": {resource: {"first": key, "sealed": {key:
 encryption.reload  {} -> the keys as they stand in the file now: {"known": [key], "first": {resource: key}}
 encryption.reseal  {} -> {"resealed": n}: what is encrypted with another key than the first, or not at all, is
                    encrypted again (in Kubernetes: kubectl get secrets -A -o json | kubectl replace -f -)
+encryption.discard     {"key": key} -> {"deleted": ["secrets/default/x"]}: all that a lost key has encrypted
+encryption.unreadable  {} -> {why: ["Secret default/x"]}, from the cache, so that it needs no majority
 """
 
 from __future__ import annotations
@@ -15,7 +17,10 @@ from functools import partial
 from typing import Any
 
 from cluster.api.kinds import KINDS
+from cluster.apiserver.arguments import Arguments
+from cluster.apiserver.errors import not_ready
 from cluster.apiserver.storage.objects import PAGE, ObjectStorage
+from cluster.apiserver.storage.watch_cache import WatchCache
 from cluster.errors import StatusError, UsageError
 from cluster.pki.encryption_at_rest import (
     DecryptionError,
@@ -61,6 +66,7 @@ class Reencryption:
     def register(self, rpc: Rpc, ready: Callable[[], Awaitable[object]]) -> None:
         for name, work in (("keys", self.keys), ("reload", self.reload), ("reseal", self.reseal)):
             rpc.serve(f"encryption.{name}", partial(self._serve, work, ready))
+        rpc.serve("encryption.discard", lambda request: self._serve(partial(self.discard, request), ready, request))
 
     async def _serve(
         self,
@@ -101,6 +107,16 @@ class Reencryption:
                     resealed += await self._renew(encryption, resource, kv)
         return {"resealed": resealed}
 
+    async def discard(self, request: Request, encryption: EncryptionKeys) -> dict[str, list[str]]:
+        key, deleted = Arguments(request.body).text("key"), []
+        if not key or key in encryption.keys.keys:
+            raise StatusError("BadRequest", f"the key {key!r} is not lost: this apiserver has it")
+        for resource in encryption.keys.write_keys:
+            async for kv in self._values(resource):
+                if encryption_key_name(kv.value) == key and await self._storage.delete_value(kv, self._timeout):
+                    deleted.append(kv.key.decode(errors="replace").removeprefix("/registry/"))
+        return {"deleted": deleted}
+
     async def _renew(self, encryption: EncryptionKeys, resource: str, kv: KeyValue) -> int:
         try:
             value = encryption.encrypt(resource, kv.key, encryption.decrypt(kv.key, kv.value))
@@ -124,6 +140,12 @@ class Reencryption:
                 return
             start = page.kvs[-1].key + b"\0"
             await asyncio.sleep(0)
+
+
+async def report_unreadable(cache: WatchCache, request: Request) -> dict[str, list[str]]:
+    if not cache.revision:
+        raise not_ready()
+    return cache.unreadable_by_reason()
 
 
 def prefix_of(resource: str) -> bytes:

@@ -14,7 +14,7 @@ from cluster.errors import StatusError
 from cluster.pki.encryption_at_rest import ENCRYPTED_PREFIX, DecryptionError, EncryptionKeys
 from cluster.wire import WireError, pack, unpack
 from store.engines import KeySpace
-from store.mvcc.values import Compare, Delete, Op, Put, Range, RangeResult, prefix_end
+from store.mvcc.values import Compare, Delete, KeyValue, Op, Put, Range, RangeResult, prefix_end
 
 Object = dict[str, Any]
 
@@ -117,6 +117,21 @@ class ObjectStorage:
         namespace_changed = bool(namespace) and revisions.pop(0) != [version]
         quota_changed = any(now != [each.expected] for now, each in zip(revisions, write.quota_updates, strict=True))
         return WriteResult(0, _stored(found[0], self.encryption_keys), taken, namespace_changed, quota_changed)
+
+    async def delete_unreadable(self, kind: Kind, key: str, timeout: float) -> None:
+        """Without admission and finalizers, which need the object. Nothing if it can be read."""
+        try:
+            for kv in (await self.store.range(_key(kind, key), timeout=timeout)).kvs:
+                found = decode(kv.key, kv.value, kv.mod_revision, self.encryption_keys)
+                if found is not None and found.unreadable:
+                    await self.delete_value(kv, timeout)
+        except StatusError as error:
+            raise _translated(error, write=True) from None
+
+    async def delete_value(self, kv: KeyValue, timeout: float) -> bool:
+        """False if it has changed since it was read."""
+        unchanged = Compare(kv.key, "mod", "=", kv.mod_revision)
+        return (await self.store.txn([unchanged], [Delete(kv.key)], [], timeout=timeout)).succeeded
 
     async def load(self, timeout: float) -> tuple[int, list[StoreEvent]]:
         """All objects as of one revision, linearizable: (revision, objects)."""

@@ -202,6 +202,13 @@ class WatchCache:
         found = self._kind_cache(kind).unreadable
         return [key for key in found if key.startswith(namespace + "/")] if namespace and found else list(found)
 
+    def unreadable_by_reason(self) -> dict[str, list[str]]:
+        found: dict[str, list[str]] = {}
+        for kind, cached in self._kind_caches.items():
+            for key, why in cached.unreadable.items():
+                found.setdefault(why, []).append(f"{kind} {key}")
+        return found
+
     def check(self, kind: str, namespace: str = "", key: str = "") -> None:
         """InternalError if an object of that kind (in that namespace, at that key) cannot be read."""
         found = self._kind_cache(kind).unreadable

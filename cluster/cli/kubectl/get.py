@@ -17,7 +17,7 @@ from cluster.cli import output as out
 from cluster.cli.kubectl.kinds import ResourceTarget, api_kind, resolve, split, with_type_meta
 from cluster.cli.kubectl.objects import namespace_options, print_error, scope
 from cluster.cli.session import Session, command
-from cluster.client.client import Client
+from cluster.client.client import Client, WatchOptions
 from cluster.errors import StatusError, UsageError
 
 Object = dict[str, Any]
@@ -220,7 +220,7 @@ async def _follow(client: Client, target: ResourceTarget, view: GetOptions, seen
     namespace = scope(target.kind, view.namespace)
     while True:
         try:
-            options = {"resource_version": seen.version, "labels": view.labels, "fields": fields}
+            options: WatchOptions = {"resource_version": seen.version, "labels": view.labels, "fields": fields}
             async with client.watch(api_kind(target.kind), namespace, **options) as events:
                 async for event in events:
                     obj = event["object"]

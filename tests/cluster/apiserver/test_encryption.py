@@ -12,6 +12,7 @@ from cluster.apiserver import component
 from cluster.apiserver.storage.encryption import EncryptionConfig
 from cluster.client.client import Client
 from cluster.config import PROFILES, ClusterSpec
+from cluster.controllers import manager
 from cluster.experiments.cluster_setup import connect_client, start_cluster_hosts
 from cluster.pki.encryption_at_rest import build_encryption_config, encryption_key_name
 from cluster.rpc import Rpc
@@ -150,6 +151,43 @@ def test_a_secret_that_becomes_unreadable_ends_watches_instead_of_looking_delete
         await other_client.delete("Secret", "x", "default")
         await pause()
         assert (await client.list("Secret", "default"))["items"] == []
+
+    with_keys(story, OLD)
+
+
+def test_what_a_lost_key_has_encrypted_can_be_skipped_and_discarded() -> None:
+    async def story(real: Real) -> None:
+        await (await real.client()).create(secret("x"))
+        blind = await other(real, "apiserver-7", NEW)
+        mine = await blind.create(secret("mine"))
+        ask = partial(blind.rpc.call, "apiserver-7", timeout=2.0)
+        assert (await blind.list("Secret", skip_unreadable=True))["items"] == [mine]
+        assert (await blind.list("Secret", "default", fields="metadata.name=mine"))["items"] == [mine]
+        await refused(blind.list("Secret", "default", fields="metadata.name=x"), "InternalError")
+        assert list((await ask("encryption.unreadable", {})).values()) == [["Secret default/x"]]
+        for key in ("new", ""):
+            await refused(ask("encryption.discard", {"key": key}), "BadRequest")
+        assert await ask("encryption.discard", {"key": "old"}) == {"deleted": ["secrets/default/x"]}
+        assert (await blind.list("Secret"))["items"] == [mine]
+
+    with_keys(story, OLD)
+
+
+def test_what_an_unreadable_secret_owns_is_not_garbage() -> None:
+    async def story(real: Real) -> None:
+        client = await real.client()
+        uid = (await client.create(secret("x")))["metadata"]["uid"]
+        for name in ("x", "gone"):
+            owned = config_map(name)
+            owner = {"apiVersion": "v1", "kind": "Secret", "name": name, "uid": uid if name == "x" else "none"}
+            owned["metadata"]["ownerReferences"] = [owner]
+            await client.create(owned)
+        await other(real, "apiserver-7", NEW)
+        real.world.add(
+            "manager", "master-9", partial(manager.run, config=manager.Config(("apiserver-7",), real.timing))
+        )
+        await pause(10.0)
+        assert [obj["metadata"]["name"] for obj in (await client.list("ConfigMap", "default"))["items"]] == ["x"]
 
     with_keys(story, OLD)
 
