@@ -25,6 +25,7 @@ import click
 from cluster.checkers.checker import Verdict
 from cluster.checkers.registry import CHECKS, evaluate
 from cluster.cli import output as out
+from cluster.cli.run_folders import new_folder
 from cluster.cli.session import STATE, load_spec
 from cluster.cli.session import folder as cluster_folder
 from cluster.errors import UsageError
@@ -115,14 +116,7 @@ def replaying(file: str, world: str, seed: int, *, schedule: str = "", on: str =
 
 
 def _new_folder(scenario: Scenario, world: str, seed: int) -> Path:
-    """A new folder."""
-    base = Path.cwd() / STATE / "runs"
-    name, count = f"{scenario.name}-{world}-{seed}", 0
-    while True:
-        path = base / (f"{name}-{count}" if count else name)
-        if not path.exists():
-            return path
-        count += 1
+    return new_folder(Path.cwd() / STATE / "runs", f"{scenario.name}-{world}-{seed}")
 
 
 def _meta(scenario: Scenario, environment: RunEnvironment, seed: int) -> Meta:
