@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from datetime import UTC, datetime
 from ipaddress import IPv4Network
 from pathlib import Path
@@ -14,6 +13,7 @@ from cluster.addresses import BALANCER, machine_ip, service_cidr
 from cluster.cli import output as out
 from cluster.cli.session import command, folder, load_spec
 from cluster.config import ClusterSpec
+from cluster.durable import replace_file
 from cluster.errors import UsageError
 from cluster.topology import API_PORT, masters, workers
 
@@ -55,7 +55,7 @@ def make_identities(where: Path, spec: ClusterSpec, days: int = DAYS) -> None:
     store = CertificateStore(where / PKI)
     made = store.ensure_certificates(where.name, certificate_requests(spec), datetime.now(UTC), days)
     store.ensure_keys()
-    if made or not (where / KUBECONFIG).exists():
+    if made or not (where / KUBECONFIG).exists() or not (where / KUBECONFIG).stat().st_size:
         write_kubeconfig(where, spec, store)
 
 
@@ -69,11 +69,7 @@ def write_kubeconfig(where: Path, spec: ClusterSpec, store: CertificateStore) ->
         for machine in (BALANCER, *masters(spec))
     }
     text = kubeconfig(name, servers, store.read_pair(CA).cert, store.read_pair(ADMIN))
-    aside = where / f"{KUBECONFIG}.aside"
-    fd = os.open(aside, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
-    with os.fdopen(fd, "w") as file:
-        file.write(text)
-    aside.replace(where / KUBECONFIG)
+    replace_file(where / KUBECONFIG, text.encode(), 0o600, sync=False)
 
 
 def _certificates(cluster: str) -> tuple[Path, CertificateStore]:
@@ -125,18 +121,29 @@ async def check_command(cluster: str, output: str) -> int:
 @click.option("--days", type=LIFETIME, default=DAYS, show_default=True, help="Days until the new ones expire.")
 @command
 async def renew_command(names: tuple[str, ...], days: int, cluster: str) -> int:
-    """Renew all certificates, or those named, and write a new kubeconfig. Apiservers use theirs after a restart."""
+    """Renew all certificates, or those named, and write a new kubeconfig. Apiservers use theirs after a restart.
+
+    An authority that is lost is made anew, and all certificates with it."""
     from cluster.pki.certificate_store import CA
 
     where, store = _certificates(cluster)
-    known = [name for name in store.names() if name != CA]
+    spec, now = load_spec(where), datetime.now(UTC)
+    wanted = certificate_requests(spec)
+    known = sorted({*store.names(), *wanted} - {CA})
     for name in names:
         if name not in known:
             raise UsageError(
                 f"there is no certificate {name!r}", place="certs renew", remedy=f"one of {', '.join(known)}"
             )
+    lost = store.defect(CA)
+    if lost and not names:
+        store.renew_authority(where.name, now, days)
+    store.ensure_certificates(where.name, wanted, now, days)
     chosen = list(names) or known
-    store.renew(chosen, datetime.now(UTC), days)
-    write_kubeconfig(where, load_spec(where), store)
-    print(f"renewed for {days} days: {', '.join(chosen)}; restart the apiservers to use theirs")
+    store.renew(chosen, now, days)
+    write_kubeconfig(where, spec, store)
+    if lost:
+        print(f"the certificate authority is made anew ({lost}); copies of the kubeconfig may need to be replaced")
+    then = "`down` if it runs, then `up`, to use them" if lost else "restart the apiservers to use theirs"
+    print(f"renewed for {days} days: {', '.join(chosen)}; {then}")
     return 0

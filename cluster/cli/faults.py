@@ -13,6 +13,7 @@ import click
 from cluster.cli import output as out
 from cluster.cli.live_cluster import LiveCluster, PermanentAction
 from cluster.cli.session import Session, command
+from cluster.cli.startup import wait_started
 from cluster.cli.traffic import warn_of_unreached
 from cluster.errors import UsageError
 from cluster.experiments.targets import select_amount
@@ -65,12 +66,21 @@ class HostCommand:
             live = LiveCluster(session, self.action)
             hosts = await session.world.call("hosts")
             found = [await self._resolve(live, parse(_tidy(word)), hosts) for word in words]
+            failures = []
             for names, text in found:
                 for name in names:
                     await self._act(live, name, hosts)
+                    try:
+                        if self.action in ("restart", "poweron"):
+                            await wait_started(session, _hosts_of(name, hosts))
+                    except UsageError as error:
+                        failures.append(str(error))
+                        continue
                     on = [] if name in hosts else _hosts_of(name, hosts)
                     note = ": ".join(filter(None, (text, ", ".join(on))))
                     print(f"{name} {self.done}{f' ({note})' if note else ''}", flush=True)
+            if failures:
+                raise UsageError("; ".join(failures), status=1)
 
     async def _resolve(self, live: LiveCluster, target: Target, hosts: Mapping[str, Any]) -> tuple[list[str], str]:
         """The names that the target means, and its text where that says more than they do. "one of" and "2 of" choose

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import shutil
 import sys
 import time
 import zlib
+from contextlib import suppress
 from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
@@ -18,14 +20,16 @@ from cluster.addresses import BALANCER, machine_ip
 from cluster.api.meta import name_of, parse_time
 from cluster.cli import audit_policy as cli_audit_policy
 from cluster.cli import output as out
+from cluster.cli import startup
 from cluster.cli.certs import DAYS, KUBECONFIG, LIFETIME, PKI, make_identities
+from cluster.cli.doctor import running
+from cluster.cli.doctor.folder import check_audit_policy, check_spec
 from cluster.cli.image import local_registry
-from cluster.cli.session import CLIENT_MACHINE, Session, command, folder, load_spec, save_spec
+from cluster.cli.session import CLIENT_MACHINE, SPEC, Session, command, folder, has_run, load_spec, save_spec, suggest
 from cluster.cli.store import options
 from cluster.cli.store.etcd_options import check_reachable, etcd_of, etcd_options, flags_of
 from cluster.config import ENGINES, PROFILES, ClusterSpec
 from cluster.errors import StatusError, UsageError
-from cluster.experiments.cap.clients import find_leader
 from cluster.experiments.cluster_setup import wait_nodes_ready
 from cluster.topology import (
     ENGINE_MODULES,
@@ -34,20 +38,26 @@ from cluster.topology import (
     ClusterPaths,
     Placement,
     masters,
-    members,
     placements,
     store_machines,
     worker_hosts,
     workers,
 )
-from cluster.world.proc.launch import down, launch
+from cluster.world.proc.launch import down, end_orphans, is_running, launch
+from cluster.world.proc.layout import Layout
+from cluster.world.proc.retention import JOURNAL_FILE_BYTES
 from cluster.world.proc.supervisor.registry import ProcConfig, is_free
+from cluster.world.proc.supervisor.strays import end_strays_of_cluster
 from cluster.world.proc.text_log import LEVELS
 from cluster.world.proc.world import ProcWorld
 from store.engines import engine
 
 BOOT_LIMIT = 60.0
 """Timeout, in seconds, of waiting for Ready nodes."""
+SLOW_BOOT = 3.0
+"""Seconds after which `up` reads the members' disks, to see whether it waits in vain."""
+STATUS_TIMEOUT = 2.0
+"""Seconds that `status` waits for a member or an apiserver, if no other gives the answer."""
 
 
 def endpoint(spec: ClusterSpec, placement: Placement) -> tuple[str, int]:
@@ -94,8 +104,10 @@ def _launch(spec: ClusterSpec, where: Path, log_level: str) -> ProcWorld:
     """Start the supervisor, without hosts. The cluster's folder is removed again if that fails and it was new."""
     new = not where.exists()
     try:
-        return launch(where, replace(proc_config(spec), log_level=log_level))
-    except UsageError:
+        return launch(
+            where, replace(proc_config(spec), log_level=log_level, retention=True, journal_bytes=JOURNAL_FILE_BYTES)
+        )
+    except (UsageError, OSError):
         if new:
             shutil.rmtree(where, ignore_errors=True)
         raise
@@ -111,7 +123,7 @@ async def wait_ready(session: Session, want: list[str], limit: float = BOOT_LIMI
     try:
         await wait_nodes_ready(await session.client(), want, limit)
     except TimeoutError as error:
-        logs = f"see `status` and the logs in {session.folder / 'log'}"
+        logs = f"see {suggest(session.folder, 'doctor')} and the logs in {session.folder / 'log'}"
         raise UsageError(str(error), remedy=logs, status=1) from None
 
 
@@ -131,6 +143,31 @@ async def wait_renewed(session: Session, nodes: list[str], stamp: float, limit: 
         if all(parse_time(lease["spec"].get("renewTime") or "1970-01-01T00:00:00Z") >= stamp for lease in known):
             return
         await asyncio.sleep(0.05)
+
+
+async def _wait_booted(session: Session, hosts: list[str], stamp: float) -> None:
+    """Until the nodes are Ready, or it is certain that they will not be."""
+
+    async def ready() -> None:
+        await wait_renewed(session, workers(session.spec), stamp)
+        await wait_ready(session, workers(session.spec))
+
+    waiting, surveyed = asyncio.create_task(ready()), False
+    try:
+        while not (await asyncio.wait((waiting,), timeout=SLOW_BOOT))[0]:
+            await startup.wait_started(session, hosts)
+            if not surveyed:
+                surveyed = True
+                found = await startup.disk_findings(session.world.layout, session.spec)
+                startup.report(finding for finding in found if finding.level == "error")
+        waiting.result()
+    finally:
+        waiting.cancel()
+    await startup.wait_started(session, hosts)
+    for finding in await running.check_unreadable(
+        session, {"hosts": await session.world.call("hosts")}, STATUS_TIMEOUT
+    ):
+        print(f"warning: {finding}", file=sys.stderr)
 
 
 @click.command("up")
@@ -176,18 +213,27 @@ async def up_command(
     where, policy = folder(cluster), cli_audit_policy.read(audit_policy)
     context = click.get_current_context()
     given = [k for k in flags if context.get_parameter_source(k) is not ParameterSource.DEFAULT]
+    if end_orphans(Layout.of(where)):
+        print(
+            f"warning: ended the processes of an earlier cluster {cluster!r}, whose folder was deleted", file=sys.stderr
+        )
+    if (where / SPEC).exists() or (has_run(where) and not {"masters", "workers", "subnet"} <= set(given)):
+        startup.report(check_spec(where))
     spec = make_spec(where, **with_saved_flags(where, flags, given))
     if warning := engine(spec.engine).warning:
         print(f"warning: {warning}", file=sys.stderr)
     if spec.etcd is not None:
-        await check_reachable(spec.etcd, fresh=not (where / "cluster.json").exists())
+        await check_reachable(spec.etcd, fresh=not (where / SPEC).exists() and not has_run(where))
+    if not is_running(Layout.of(where)):  # else starting says so
+        await startup.check_before_start(where, spec)
+        startup.report(check_audit_policy(where) if policy is None else ())
     world, placed = await start_cluster(spec, where, policy, cert_days, log_level)
     started = time.monotonic()
     await world.close()
     async with Session(cluster) as session:
+        await startup.wait_started(session, [p.name for p in placed])
         if wait:
-            await wait_renewed(session, workers(spec), stamp)
-            await wait_ready(session, workers(spec))
+            await _wait_booted(session, [p.name for p in placed], stamp)
     ready = time.monotonic()
     report = {
         "cluster": cluster,
@@ -258,7 +304,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
 
 def free_subnet(name: str) -> int:
     """The second octet of addresses that are not in use; the same one for the same cluster if possible."""
-    first = zlib.crc32(name.encode()) % 200
+    first = zlib.crc32(os.fsencode(name)) % 200
     for step in range(200):
         subnet = 20 + (first + step) % 200
         if all(
@@ -276,11 +322,15 @@ def free_subnet(name: str) -> int:
 async def down_command(cluster: str, wipe: bool) -> int:
     """Stop every process of the cluster. `up` starts it again with its data."""
     where = folder(cluster)
-    if not where.exists():
-        raise UsageError(f"there is no cluster {cluster!r} here", remedy="nothing to stop", status=1)
-    if not ProcWorld(where).layout.is_up() and not wipe:
-        raise UsageError(f"cluster {cluster!r} is down already", remedy="`down --wipe` deletes its files", status=1)
-    outside = wipe and (where / "cluster.json").exists() and load_spec(where).etcd is not None
+    if not is_running(Layout.of(where)):
+        if not _is_cluster(where):
+            raise UsageError(f"there is no cluster {cluster!r} here", remedy="nothing to stop", status=1)
+        if not wipe:
+            end_strays_of_cluster(where)
+            raise UsageError(f"cluster {cluster!r} is down already", remedy="`down --wipe` deletes its files", status=1)
+    outside = False
+    with suppress(UsageError):  # a damaged folder can be wiped too
+        outside = wipe and load_spec(where).etcd is not None
     down(where, wipe=wipe)
     print(f"cluster {cluster!r} is down{', its files are removed' if wipe else ''}")
     if outside:
@@ -288,6 +338,12 @@ async def down_command(cluster: str, wipe: bool) -> int:
             "etcd still has its objects: `etcdctl del --prefix /registry/` deletes them, for another cluster to use it"
         )
     return 0
+
+
+def _is_cluster(where: Path) -> bool:
+    """Other folders beside those of clusters hold runs and reports."""
+    names = set(os.listdir(where)) if where.is_dir() else None
+    return names is not None and (not names or not names.isdisjoint((SPEC, "VERSION", "lock", "data", PKI)))
 
 
 def _megabytes(octets: int) -> str:
@@ -301,11 +357,13 @@ async def status_command(cluster: str, output: str) -> int:
     """Show machines and processes, the number of network faults in force, and the store's leader."""
     async with Session(cluster) as session:
         status = dict(await session.world.status())
+        await session.rpc()
+        status["leader"], unreadable = await asyncio.gather(
+            running.store_leader(session, status, STATUS_TIMEOUT),
+            running.check_unreadable(session, status, STATUS_TIMEOUT),
+        )
+        status["problems"] = [str(found) for found in (*running.check_failures(session.folder, status), *unreadable)]
         status["hosts"] = list(status["hosts"].values())
-        running = [host["name"] for host in status["hosts"] if host["state"] == "running"]
-        asked = [m for m in members(session.spec) if m in running or session.spec.etcd is not None]
-        found = await find_leader(await session.store(), asked)
-        status["leader"] = found.name if found is not None else ""
     if output == "json":
         print(out.to_json(status))
         return 0
@@ -315,6 +373,8 @@ async def status_command(cluster: str, output: str) -> int:
     ]
     print(out.render_table(["MACHINE", "HOST", "PID", "BOOT", "STATE", "RSS"], rows))
     print(f"\nstore leader: {status['leader'] or 'none'}; faults in force: {len(status['rules'])}")
+    for problem in status["problems"]:
+        print(problem)
     for host in status["hosts"]:
         for row, times in host.get("unheard", {}).items():
             print(f"{host['name']} refused a peer: {row} ({times} {'time' if times == 1 else 'times'})")
@@ -360,6 +420,7 @@ async def add_worker(session: Session, machine: str | None = None) -> str:
         raise UsageError(f"{machine!r} is not a worker's name", place="node add", remedy="such as worker-3")
     placed = worker_hosts(session.spec, machine, folders(session.folder, session.world))
     await asyncio.gather(*(session.world.start(p.name, p.machine, p.spec) for p in placed))
+    await startup.wait_started(session, [p.name for p in placed])
     return machine
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -11,7 +10,7 @@ import click
 
 from cluster.cli import output as out
 from cluster.cli.certs import PKI
-from cluster.cli.session import API_TIMEOUT, Session, command, folder, load_spec
+from cluster.cli.session import API_TIMEOUT, Session, command, folder, load_spec, suggest
 from cluster.errors import StatusError, UsageError
 from cluster.pki import encryption_at_rest
 from cluster.pki.certificate_store import ENCRYPTION_FILE, CertificateStore
@@ -42,9 +41,7 @@ def import_keys(where: Path, file: Path) -> None:
         raise UsageError(
             "there are keys already", place=str(there), remedy="merge the keys of both files there", status=1
         )
-    there.parent.mkdir(parents=True, exist_ok=True)
-    there.touch(0o600)
-    shutil.copyfile(file, there)
+    CertificateStore(where / PKI).import_encryption_keys(file)
 
 
 @secrets_command.command("keys")
@@ -92,6 +89,7 @@ async def rotate_command(output: str, cluster: str) -> int:
 
     Exit status 1 if an apiserver did not answer: it uses an old key until this is repeated, or it is restarted."""
     certificates = certificate_store(cluster)
+    certificates.encryption_config()  # without the file, the apiservers would drop the last copy of its keys
     async with Session(cluster) as session:
         await _call_first_apiserver(session, "keys")  # an error if none answers, before a key is made
         name = certificates.add_encryption_key()
@@ -131,13 +129,42 @@ async def forget_command(key: str, cluster: str) -> int:
     return 0
 
 
-async def _call_first_apiserver(session: Session, what: str, timeout: float = API_TIMEOUT) -> dict[str, Any]:
+@secrets_command.command("import")
+@click.argument("file", type=click.Path(path_type=Path))
+@command
+async def import_command(file: Path, cluster: str) -> int:
+    """Add the keys of FILE, a copy of pki/encryption.yaml, so that what they have encrypted can be read again."""
+    added = certificate_store(cluster).import_encryption_keys(file)
+    then = f"if the cluster is up: {suggest(folder(cluster), 'restart kind:apiserver')}"
+    print(f"added {', '.join(added)}; {then}" if added else f"the cluster has all keys of {file} already")
+    return 0
+
+
+@secrets_command.command("discard")
+@click.argument("key")
+@command
+async def discard_command(key: str, cluster: str) -> int:
+    """Delete the objects that are encrypted with KEY, a key that is lost for good."""
+    keys = certificate_store(cluster).encryption_config()
+    async with Session(cluster) as session:
+        rows = table(keys, await _call_first_apiserver(session, "keys"))
+        if not any(row["key"] == key and row["state"] == "missing" for row in rows):
+            raise UsageError(f"{key!r} is not a missing key", place="secrets discard", remedy="see `secrets keys`")
+        answer = await _call_first_apiserver(session, "discard", REENCRYPT_TIMEOUT, key=key)
+    for name in answer["deleted"]:
+        print(f"{name} deleted")
+    return 0
+
+
+async def _call_first_apiserver(
+    session: Session, what: str, timeout: float = API_TIMEOUT, **body: str
+) -> dict[str, Any]:
     """The answer of the first apiserver that gives one."""
     client = await session.client()
     failure: StatusError | None = None
     for name in client.servers.names:
         try:
-            answer: dict[str, Any] = await (await session.rpc()).call(name, f"encryption.{what}", {}, timeout=timeout)
+            answer: dict[str, Any] = await (await session.rpc()).call(name, f"encryption.{what}", body, timeout=timeout)
             return answer
         except StatusError as error:
             failure = error

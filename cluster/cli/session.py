@@ -17,6 +17,7 @@ import click
 
 from cluster.client.client import Client
 from cluster.config import ClusterSpec, parse
+from cluster.durable import replace_file
 from cluster.errors import StatusError, UsageError
 from cluster.program import program
 from cluster.rpc import Rpc
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
     from store.engines import Store
 
 STATE = ".capstan"
+SPEC, SPEC_COPY = "cluster.json", "cluster.json.copy"
 CLIENT_MACHINE = "client"
 """The machine that commands run on: outside of the cluster, so that no partition between its machines cuts it off."""
 
@@ -36,8 +38,9 @@ STORE_TIMEOUT = 0.3
 """Timeout, in seconds, of a request for a store member's leader."""
 
 
-def _start_over() -> str:
-    return f"start over with `{program()} down --wipe` and `up`"
+def suggest(where: Path, words: str) -> str:
+    """A command for the cluster in `where`, as a message shows it."""
+    return f"`{program()} {words}{'' if where.name == 'dev' else f' --name {where.name}'}`"
 
 
 def folder(name: str) -> Path:
@@ -47,28 +50,35 @@ def folder(name: str) -> Path:
     return Path.cwd() / STATE / name
 
 
-def load_spec(path: Path) -> ClusterSpec:
+def has_run(path: Path) -> bool:
+    """Whether the folder is of a cluster that was started or restored before."""
+    return (path / "boots" / "apiserver-0").exists() or any(path.glob("data/store-*/*"))
+
+
+def load_spec(path: Path, name: str = SPEC) -> ClusterSpec:
     """The cluster's spec, as `up` has saved it."""
-    file = path / "cluster.json"
+    file = path / name
     try:
-        data = json.loads(file.read_text())
+        return parse(ClusterSpec, json.loads(file.read_bytes()), place=name)
     except FileNotFoundError:
-        raise UsageError(
-            f"there is no cluster {path.name!r} here", remedy=f"start one with `{program()} up`", status=1
-        ) from None
+        if not has_run(path):
+            raise UsageError(
+                f"there is no cluster {path.name!r} here", remedy=f"start one with `{program()} up`", status=1
+            ) from None
+        problem = "it is missing, and the cluster's data fits only the options that it had"
     except ValueError as error:
-        raise UsageError(f"not JSON: {error}", place=str(file), remedy=_start_over(), status=1) from None
-    try:
-        return parse(ClusterSpec, data, place=str(file))
+        problem = f"not JSON: {error}"
     except UsageError as error:
-        raise UsageError(f"written by another version: {error}", remedy=_start_over(), status=1) from None
+        problem = f"damaged, or written by another version: {error}"
+    raise UsageError(problem, place=str(file), remedy=f"{suggest(path, 'doctor')} shows the way back", status=1)
 
 
 def save_spec(path: Path, spec: ClusterSpec) -> None:
-    """Replace the file as a whole: the next `up` and every command read it."""
-    aside = path / "cluster.json.aside"
-    aside.write_text(json.dumps(asdict(spec), indent=1))
-    aside.replace(path / "cluster.json")
+    """The next `up` and every command read the file; `doctor --fix` reads the copy."""
+    data = json.dumps(asdict(spec), indent=1).encode()
+    for file in (path / SPEC, path / SPEC_COPY):
+        if not file.exists() or file.read_bytes() != data:
+            replace_file(file, data, sync=file.name == SPEC)
 
 
 class Session:

@@ -9,8 +9,10 @@ from datetime import UTC, datetime, timedelta
 from ipaddress import ip_address
 
 from cryptography import x509
+from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.asymmetric.types import PrivateKeyTypes
 from cryptography.hazmat.primitives.serialization import (
     Encoding,
     NoEncryption,
@@ -57,9 +59,12 @@ class CertificateInfo:
     is_ca: bool = False
 
 
-def create_ca(name: str, now: datetime, days: int) -> CertificateKeyPair:
-    """A new self-signed certificate authority."""
-    key = ec.generate_private_key(ec.SECP256R1())
+def create_ca(name: str, now: datetime, days: int, old_key: bytes = b"") -> CertificateKeyPair:
+    """A self-signed certificate authority. With the name and the key of an old one, what that has signed stays valid;
+    if `old_key` is no such key, it gets a new one."""
+    key = _private_key(old_key)
+    if not isinstance(key, ec.EllipticCurvePrivateKey):
+        key = ec.generate_private_key(ec.SECP256R1())
     subject = Subject(name)
     builder = _builder(subject.x509(), subject.x509(), key.public_key(), now, days)
     usage = x509.KeyUsage(True, False, True, False, False, True, True, False, False)
@@ -107,6 +112,32 @@ def parse_certificate(pem: bytes, source: str = "certificate") -> CertificateInf
         is_ca = False
     times = (cert.not_valid_before_utc, cert.not_valid_after_utc)
     return CertificateInfo(subject_of(cert.subject), subject_of(cert.issuer).name, *times, hosts, is_ca)
+
+
+def defect_of(pair: CertificateKeyPair, ca: bytes = b"") -> str:
+    """Why it cannot be used, "" if it can. `ca`: the certificate that must have signed it."""
+    try:
+        cert = x509.load_pem_x509_certificate(pair.cert)
+    except ValueError:
+        return "the certificate is damaged"
+    key = _private_key(pair.key)
+    if key is None:
+        return "its key is damaged"
+    try:
+        if key.public_key() != cert.public_key():
+            return "its key is that of another certificate"
+        if ca:
+            cert.verify_directly_issued_by(x509.load_pem_x509_certificate(ca))
+    except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
+        return "it is not signed by the cluster's authority" if ca else "the certificate is damaged"
+    return ""
+
+
+def _private_key(pem: bytes) -> PrivateKeyTypes | None:
+    try:
+        return load_pem_private_key(pem, password=None)
+    except (ValueError, TypeError, UnsupportedAlgorithm):
+        return None
 
 
 def subject_of(name: x509.Name) -> Subject:

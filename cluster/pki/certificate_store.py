@@ -6,7 +6,8 @@
     tokens.csv         static tokens
     encryption.yaml    keys that encrypt Secrets in the store
 
-Only their owner can read private keys (0600). Existing files are never overwritten, except by `renew`.
+Only their owner can read private keys (0600). A certificate that can be used is replaced only by `renew`.
+What cannot be made again is synced: all but the certificates that the authority issues.
 """
 
 from __future__ import annotations
@@ -18,9 +19,18 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from pathlib import Path
 
+from cluster.durable import make_folder, replace_file
 from cluster.errors import UsageError
 from cluster.pki import encryption_at_rest
-from cluster.pki.ca import CertificateInfo, CertificateKeyPair, Subject, create_ca, issue_certificate, parse_certificate
+from cluster.pki.ca import (
+    CertificateInfo,
+    CertificateKeyPair,
+    Subject,
+    create_ca,
+    defect_of,
+    issue_certificate,
+    parse_certificate,
+)
 from cluster.pki.token_keys import new_signing_key
 from cluster.program import program
 
@@ -55,7 +65,7 @@ class CertificateStore:
         try:
             return CertificateKeyPair(self.cert_path(name).read_bytes(), self.key_path(name).read_bytes())
         except FileNotFoundError as error:
-            remedy = f"run `{program()} down --wipe`, then `{program()} up`, for new certificates"
+            remedy = f"`{program()} certs renew` makes new ones"
             raise UsageError("a certificate is missing", place=str(error.filename), remedy=remedy, status=1) from None
 
     def names(self) -> list[str]:
@@ -67,10 +77,15 @@ class CertificateStore:
     def ensure_certificates(
         self, cluster: str, wanted: Mapping[str, CertificateRequest], now: datetime, days: int = CERTIFICATE_DAYS
     ) -> list[str]:
-        """Issues each certificate that is missing or lacks a wanted subject or host; returns their names."""
-        self.directory.mkdir(parents=True, exist_ok=True)
-        if not (self.cert_path(CA).exists() and self.key_path(CA).exists()):
-            self._write(CA, create_ca(f"capstan-{cluster}", now, max(CA_DAYS, days)))
+        """Issues each certificate that cannot be used or lacks a wanted subject or host; returns their names.
+        UsageError if there was an authority, and it is lost."""
+        make_folder(self.directory)
+        if not self.names():
+            self.renew_authority(cluster, now, days)
+        if defect := self.defect(CA):
+            remedy = f"put it back from a copy, or `{program()} certs renew`"
+            text = f"the certificate authority cannot be used: {defect}"
+            raise UsageError(text, place=str(self.directory), remedy=remedy, status=1)
         ca, issued = self.read_pair(CA), []
         for name, request in wanted.items():
             if self._is_current(name, request):
@@ -79,14 +94,27 @@ class CertificateStore:
             issued.append(name)
         return issued
 
+    def defect(self, name: str) -> str:
+        """Why that certificate cannot be used, "" if it can; its dates are not looked at."""
+        for path in (self.cert_path(name), self.key_path(name)):
+            if not path.exists():
+                return f"{path.name} is missing"
+        return defect_of(self.read_pair(name), b"" if name == CA else self.read_pair(CA).cert)
+
+    def renew_authority(self, cluster: str, now: datetime, days: int) -> None:
+        """With the key that it had, if that is still there."""
+        make_folder(self.directory)
+        key = self.key_path(CA).read_bytes() if self.key_path(CA).exists() else b""
+        self._write(CA, create_ca(f"capstan-{cluster}", now, max(CA_DAYS, days), key))
+
     def ensure_keys(self) -> None:
         """Creates what is missing: the key that signs ServiceAccount tokens, an empty file for static tokens, and a key
         that encrypts Secrets."""
         if not self.key_path(SERVICE_ACCOUNT_KEY).exists():
-            self._write_file(self.key_path(SERVICE_ACCOUNT_KEY), new_signing_key(), 0o600)
+            replace_file(self.key_path(SERVICE_ACCOUNT_KEY), new_signing_key(), 0o600)
         tokens = self.directory / TOKENS_FILE
         if not tokens.exists():
-            self._write_file(tokens, b'# token,user,uid,"group1,group2"; apiservers read it when they start\n', 0o600)
+            replace_file(tokens, b'# token,user,uid,"group1,group2"; apiservers read it when they start\n', 0o600)
         if not (self.directory / ENCRYPTION_FILE).exists():
             self.add_encryption_key()
 
@@ -101,6 +129,23 @@ class CertificateStore:
         self._write_encryption_keys([(encryption_at_rest.key_name_of(key), key), *old.items()])
         return encryption_at_rest.key_name_of(key)
 
+    def import_encryption_keys(self, file: Path) -> list[str]:
+        """Adds those of another EncryptionConfiguration, to decrypt with. Returns the names of the new ones."""
+        given = encryption_at_rest.read_encryption_config(str(file)).keys
+        if not (self.directory / ENCRYPTION_FILE).exists():
+            make_folder(self.directory)
+            replace_file(self.directory / ENCRYPTION_FILE, file.read_bytes(), 0o600)
+            return list(given)
+        own = self.encryption_config().keys
+        for name, key in given.items():
+            if own.get(name, key) != key:
+                remedy = f"put the right one into {self.directory / ENCRYPTION_FILE}"
+                raise UsageError(f"the cluster has another key called {name}", place=str(file), remedy=remedy, status=1)
+        new = [name for name in given if name not in own]
+        if new:
+            self._write_encryption_keys(list({**own, **given}.items()))
+        return new
+
     def remove_encryption_key(self, name: str) -> None:
         keys = self.encryption_config().keys
         self._write_encryption_keys([(other, key) for other, key in keys.items() if other != name])
@@ -110,7 +155,7 @@ class CertificateStore:
         path = self.directory / ENCRYPTION_FILE
         resources = [name for name, key in self.encryption_config().write_keys.items() if key] if path.exists() else []
         document = encryption_at_rest.build_encryption_config(keys, resources or [encryption_at_rest.SECRETS])
-        self._write_file(path, json.dumps(document, indent=2).encode() + b"\n", 0o600)  # JSON is YAML
+        replace_file(path, json.dumps(document, indent=2).encode() + b"\n", 0o600)  # JSON is YAML
 
     def renew(self, names: Iterable[str], now: datetime, days: int) -> None:
         """Issues new certificates for the same subjects and hosts. UsageError if the authority expires earlier."""
@@ -125,19 +170,12 @@ class CertificateStore:
             self._write(name, issue_certificate(ca, old.subject, now, days, old.hosts))
 
     def _is_current(self, name: str, request: CertificateRequest) -> bool:
-        if not (self.cert_path(name).exists() and self.key_path(name).exists()):
+        if self.defect(name):
             return False
         old = self.read_info(name)
         return old.subject == request.subject and set(request.hosts) <= set(old.hosts)
 
     def _write(self, name: str, pair: CertificateKeyPair) -> None:
         """The key first: a certificate that exists always has its key."""
-        self._write_file(self.key_path(name), pair.key, 0o600)
-        self._write_file(self.cert_path(name), pair.cert, 0o644)
-
-    def _write_file(self, path: Path, data: bytes, mode: int) -> None:
-        aside = path.with_suffix(path.suffix + ".aside")
-        fd = os.open(aside, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, mode)
-        with os.fdopen(fd, "wb") as file:
-            file.write(data)
-        aside.replace(path)
+        replace_file(self.key_path(name), pair.key, 0o600, sync=name == CA)
+        replace_file(self.cert_path(name), pair.cert, 0o644, sync=name == CA)

@@ -228,7 +228,7 @@ def test_a_member_with_a_damaged_log_stops_with_a_remedy(shell: Operator) -> Non
         byte = file.read(1)[0]
         file.seek(2000)
         file.write(bytes((byte ^ 1,)))
-    shell.run("restart", hurt)
+    assert f"{hurt} did not start: wal/0000000000000001: a record" in shell.run("restart", hurt, status=1)
     log = shell.home / "log" / f"{hurt}.log"
     shell.until(lambda: f"{hurt} has ended by itself; see {log}" in shell.run("store", "status"))
     line = log.read_text().splitlines()[-1]

@@ -7,8 +7,9 @@ import hashlib
 import os
 import shutil
 import stat
+import time
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -17,19 +18,23 @@ import click
 from cluster.cli import output as out
 from cluster.cli.certs import PKI
 from cluster.cli.secrets import import_keys
-from cluster.cli.session import Session, command, folder, load_spec, save_spec
+from cluster.cli.session import Session, command, folder, load_spec, save_spec, suggest
+from cluster.cli.store.disks import choose_disk, encrypted_values, risk, state_of, survey_disks
 from cluster.cli.store.members import raft_only
 from cluster.config import ClusterSpec
+from cluster.durable import sync_folder
 from cluster.errors import StatusError, UsageError
 from cluster.pki import encryption_at_rest
 from cluster.pki.certificate_store import ENCRYPTION_FILE
 from cluster.program import program
 from cluster.topology import members
 from cluster.world.proc.disk.disk import ProcDisk
+from cluster.world.proc.launch import is_running, take_folder
 from cluster.world.proc.layout import Layout
-from store.backup import BUMP, BackupError, BackupFile, read_parts, restore, verify
+from store.backup import BUMP, BackupError, BackupFile, BackupHead, read_parts, restore, verify, write_backup
 from store.client.admin import AdminClient, BackupDownload
 from store.client.client import StoreClient
+from store.offline import MemberDisk
 from store.server.state_machine import StateMachine
 
 _BLOCK = 1 << 20
@@ -75,20 +80,10 @@ def inspect(path: Path) -> dict[str, Any]:
             "term": head.term,
             "created": head.created,
             "keys": len(machine.space),
-            "encrypted": _encrypted(machine),
+            "encrypted": {name: len(keys) for name, keys in encrypted_values(machine).items()},
             "bytes": file.size,
             "sha256": digest.hexdigest(),
         }
-
-
-def _encrypted(machine: StateMachine) -> dict[str, int]:
-    """The number of values that each key has encrypted."""
-    found: dict[str, int] = {}
-    for row in machine.space.walk(b"\0", b"\0"):
-        if row[1].startswith(encryption_at_rest.ENCRYPTED_PREFIX):
-            name = encryption_at_rest.encryption_key_name(row[1])
-            found[name] = found.get(name, 0) + 1
-    return found
 
 
 def _summary(data: dict[str, Any]) -> str:
@@ -106,11 +101,25 @@ def _summary(data: dict[str, Any]) -> str:
 @click.command("backup")
 @click.argument("file", type=click.Path(path_type=Path))
 @click.option("--member", default="", help="Member to read from.  [default: a follower]")
+@click.option(
+    "--from-disk", is_flag=True, help="Read a member's files: needs no majority, but may lack the last writes."
+)
 @out.as_json
 @command
-async def backup_command(file: Path, member: str, output: str, cluster: str) -> int:
+async def backup_command(file: Path, member: str, output: str, cluster: str, from_disk: bool = False) -> int:
     """Write the whole key space at one revision to FILE, and check it. The store goes on serving."""
-    async with Session(cluster) as session:
+    if from_disk:
+        layout, spec = Layout.of(folder(cluster)), load_spec(folder(cluster))
+        disk = choose_disk(layout.root, await survey_disks(layout, spec), member)
+        data = await write_from_disk(layout, spec, disk, file)
+        text = f"{file} from the disk of {disk.name}: {_summary(data)}\nwarning: {risk(disk.name)}"
+        print(out.to_json(data) if output == "json" else text)
+        return 0
+    session = Session(cluster)
+    if not is_running(Layout.of(session.folder)):
+        remedy = "start it with `up`, or add --from-disk"
+        raise UsageError("no cluster is up here", place=str(session.folder), remedy=remedy, status=1)
+    async with session:
         store, admin = await raft_only(session, "store backup")
         if member and member not in members(session.spec):
             raise UsageError(f"{member!r} is no member", place="--member", remedy=", ".join(members(session.spec)))
@@ -127,7 +136,10 @@ async def backup_command(file: Path, member: str, output: str, cluster: str) -> 
 
 async def _open(store: StoreClient, admin: AdminClient, member: str, cluster: str) -> BackupDownload:
     """Start a backup that holds every write acknowledged so far."""
-    revision = await store.revision(timeout=admin.timeout)
+    try:
+        revision = await store.revision(timeout=admin.timeout)
+    except StatusError as error:
+        raise StatusError(error.reason, f"{error.message}; --from-disk needs no majority", definite=True) from None
     now = await admin.members()
     voters = [m for m in now.members if m.role == "voter"]
     order = [member] if member else [m.name for m in sorted(voters, key=lambda m: m.match == now.last and not m.silent)]
@@ -142,7 +154,7 @@ async def _open(store: StoreClient, admin: AdminClient, member: str, cluster: st
 
 
 class AtomicFile:
-    """A file that appears under its name only when it is complete."""
+    """A file that appears under its name only when it is complete, and that only its owner can read."""
 
     def __init__(self, file: Path) -> None:
         if file.exists():
@@ -150,12 +162,14 @@ class AtomicFile:
         self.file = file
         self.path = file.with_name(file.name + ".part")
         try:
-            self._target = open(self.path, "wb")
+            self.path.unlink(missing_ok=True)
+            self._target = open(os.open(self.path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600), "wb")
         except OSError as error:
             raise self._error(error) from None
 
     def _error(self, error: OSError) -> UsageError:
-        self.path.unlink(missing_ok=True)
+        with suppress(OSError):
+            self.path.unlink()
         return UsageError(f"cannot be written: {error.strerror}", place=str(self.file), status=1)
 
     def append(self, data: bytes) -> None:
@@ -174,14 +188,11 @@ class AtomicFile:
 
     def publish(self) -> None:
         self.path.rename(self.file)
-        fd = os.open(self.file.absolute().parent, os.O_RDONLY | os.O_CLOEXEC)
-        try:
-            os.fsync(fd)
-        finally:
-            os.close(fd)
+        sync_folder(self.file.absolute().parent)
 
     def discard(self) -> None:
-        self._target.close()
+        with suppress(OSError):
+            self._target.close()
         self.path.unlink(missing_ok=True)
 
 
@@ -193,6 +204,23 @@ async def write(backup: BackupDownload, aside: AtomicFile) -> dict[str, Any]:
     data = await asyncio.to_thread(inspect, aside.path)
     aside.publish()
     return {**data, "file": str(aside.file), "member": backup.member}
+
+
+async def write_from_disk(layout: Layout, spec: ClusterSpec, disk: MemberDisk, file: Path) -> dict[str, Any]:
+    aside = AtomicFile(file)
+    try:
+        machine = await state_of(layout, spec, disk.name)
+        head = BackupHead(layout.root.name, disk.index, disk.term, machine.space.revision, time.time())
+        for piece in write_backup(head, machine.dump()):
+            aside.append(piece)
+        del machine  # checking loads it again
+        aside.sync()
+        data = inspect(aside.path)
+        aside.publish()
+    except BaseException:
+        aside.discard()
+        raise
+    return {**data, "file": str(file), "member": disk.name}
 
 
 @click.command("verify")
@@ -237,7 +265,7 @@ async def restore_command(file: Path, keys: Path | None, output: str, cluster: s
     spec = _spec_for(where, options["masters"] or 0, options["subnet"] or 0)
     new = not where.exists()
     layout = Layout.of(where)
-    lock = layout.take_lock()
+    lock = take_folder(layout)
     try:
         layout.check_version()
         missing = _import_keys(where, keys, needed)
@@ -252,7 +280,7 @@ async def restore_command(file: Path, keys: Path | None, output: str, cluster: s
     up = f"{program()} up" + ("" if cluster == "dev" else f" --name {cluster}")
     text = f"cluster {cluster!r}: {', '.join(data['members'])} begin at revision {data['revision']}; `{up}` starts it"
     for name in missing:
-        remedy = f"put it into {where / PKI / ENCRYPTION_FILE} before `up`, or restore again with --keys"
+        remedy = f"{suggest(where, 'secrets import COPY')} adds it from the old cluster's {PKI}/{ENCRYPTION_FILE}"
         text += f"\nwarning: {needed[name]} values are encrypted with {name}, which is missing; {remedy}"
     print(out.to_json({**data, "missing_keys": missing}) if output == "json" else text)
     return 0

@@ -13,6 +13,7 @@ from cluster.cli import output as out
 from cluster.cli.session import Session, command
 from cluster.cli.store.backup import backup_command, restore_command, verify_command
 from cluster.cli.store.members import member_group, raft_only
+from cluster.cli.store.recover import recover_command
 from cluster.errors import StatusError, UsageError
 from cluster.topology import members
 from cluster.world.proc.layout import Layout
@@ -143,7 +144,7 @@ def store_command() -> None:
 
 
 store_command.add_command(member_group)
-for _command in (backup_command, restore_command, verify_command, conflicts_command):
+for _command in (backup_command, restore_command, recover_command, verify_command, conflicts_command):
     store_command.add_command(_command)
 
 

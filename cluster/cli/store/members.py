@@ -231,10 +231,12 @@ async def remove_process(session: Session, member: str) -> None:
 async def save_cluster_spec(session: Session, spec: ClusterSpec) -> None:
     """For `up`, for every command, and for components that use the store when they are restarted. (While they run they
     learn the members from the store.)"""
+    from cluster.cli.lifecycle import folders
+
     session.spec = spec
     save_spec(session.folder, spec)
     hosts = await session.world.call("hosts")
-    for placed in placements(spec):
+    for placed in placements(spec, folders(session.folder, session.world)):
         if placed.component in ("store", "apiserver") and placed.name in hosts:
             config = dict(placed.spec.config)
             await session.world.call("configure", name=placed.name, target=placed.spec.target, config=config)

@@ -138,7 +138,7 @@ class Layout:
     def check_version(self) -> None:
         """UsageError if the folder has data of another version, or is not a cluster's."""
         try:
-            found = self.version.read_text().strip()
+            found = self.version.read_text(errors="replace").strip()
         except FileNotFoundError:
             if (self.root / "data").exists():
                 found = "no version"

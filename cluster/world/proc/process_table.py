@@ -50,6 +50,16 @@ def root_processes(folder: Path) -> list[RootProcess]:
     return found
 
 
+def with_variable(name: str, beginning: str) -> list[int]:
+    """Processes that were started with a variable whose value begins so."""
+    wanted, found = os.fsencode(f"\0{name}={beginning}"), []
+    for pid in _pids():
+        with suppress(OSError):
+            if wanted in b"\0" + Path(f"/proc/{pid}/environ").read_bytes():
+                found.append(pid)
+    return found
+
+
 def _listening_sockets(ip: str, port: int) -> set[str]:
     """Named as in /proc/PID/fd. A socket on all addresses counts."""
     address = int.from_bytes(socket.inet_aton(ip), sys.byteorder)

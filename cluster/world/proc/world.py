@@ -79,7 +79,10 @@ class ProcWorld:
     async def call(self, op: str, **fields: Any) -> Any:
         """Any operation of `supervisor/control_server.py`."""
         if self._client is None:
-            self._client = await self._open()
+            opened = await self._open()
+            self._client = self._client or opened
+            if self._client is not opened:  # a call at the same time was first
+                opened.close()
         return await self._client.call(op, **fields)
 
     async def _open(self) -> ControlClient:

@@ -1,0 +1,123 @@
+"""A cluster that is up: its processes, its store, and what its apiservers cannot read.
+
+A process has failed if it has ended or is stopped. That it is slow is at most a warning.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from cluster.cli.doctor.finding import Finding, some
+from cluster.cli.session import Session, suggest
+from cluster.errors import StatusError
+from cluster.topology import apiservers, members
+from cluster.world.proc.supervisor.os_process import is_stopped
+from cluster.world.proc.supervisor.standstill import stopped_error
+
+PATIENCE = 10.0
+"""Seconds that `doctor` waits for a leader, and for an apiserver's answer."""
+RIVALS = 0.2
+"""Seconds in which other members may still name a later term than the first leader that answers."""
+RECENT = 60.0
+"""Seconds for which a failed write to a journal is reported."""
+
+Status = Mapping[str, Any]
+
+
+def answering(status: Status, names: Sequence[str]) -> list[str]:
+    return [name for name in names if status["hosts"].get(name, {}).get("state") == "running"]
+
+
+def check_failures(where: Path, status: Status) -> Iterator[Finding]:
+    """What no command has caused."""
+    if is_stopped(status["fork_server"]):
+        yield Finding.of("processes", stopped_error("fork server", status["fork_server"]))
+    for name, host in status["hosts"].items():
+        if host["state"].startswith(("exit", "signal")):
+            text = f"{name} has ended by itself: {host.get('reason') or host['state']}"
+            yield Finding("error", "processes", text, f"once the cause is gone, {suggest(where, f'restart {name}')}")
+        elif host["state"] == "running" and is_stopped(host["pid"]):
+            yield Finding("error", "processes", f"{name} is stopped by a signal", f"`kill -CONT {host['pid']}`")
+    failed = status.get("journal_error")
+    if failed and status["now"] - failed["time"] < RECENT:
+        problem, _, remedy = failed["error"].partition("; ")
+        yield Finding("warning", "disk", problem, remedy, "records of journals were dropped")
+
+
+def check_faults(where: Path, status: Status) -> Iterator[Finding]:
+    """What commands have caused."""
+    for state, done, verb in (("dead", "killed", "restart"), ("stopped", "paused", "resume")):
+        if names := [name for name, host in status["hosts"].items() if host["state"] == state]:
+            yield Finding("warning", "faults", f"{done}: {some(names)}", suggest(where, f"{verb} {' '.join(names)}"))
+    if rules := [f"{rule['id']} ({rule['type']})" for rule in status["rules"]]:
+        yield Finding("warning", "faults", f"in force: {some(rules)}", suggest(where, "heal"))
+
+
+async def store_leader(session: Session, status: Status, timeout: float) -> str:
+    """Empty if no member that answers within `timeout` leads."""
+    store, names = await session.store(), members(session.spec)
+    leaders: list[tuple[int, str]] = []
+
+    async def ask(name: str) -> None:
+        with suppress(StatusError):
+            found = await store.status(name, timeout=timeout)
+            if found.role == "leader":
+                leaders.append((found.term, found.name))
+
+    asking = {asyncio.create_task(ask(name)) for name in (names if session.spec.etcd else answering(status, names))}
+    while asking and not leaders:
+        _, asking = await asyncio.wait(asking, timeout=RIVALS)
+    for task in asking:
+        task.cancel()
+    return max(leaders, default=(0, ""))[1]
+
+
+async def check_store(session: Session, status: Status) -> list[Finding]:
+    from cluster.cli.store.commands import SAME_REVISIONS, maintenance_client
+
+    where, spec, names = session.folder, session.spec, members(session.spec)
+    if spec.engine == "eventual":
+        return []
+    running, end = answering(status, names), time.monotonic() + PATIENCE
+    while not await store_leader(session, status, PATIENCE):
+        if spec.etcd is None and 2 * len(running) <= len(names):
+            text = f"the store has no leader: {len(running)} of {len(names)} members run"
+            return [Finding("error", "store", text, f"bring back {some([n for n in names if n not in running])}")]
+        if time.monotonic() > end:
+            text = f"no leader of the store has answered for {PATIENCE:g} s: a fault, or a machine that is overloaded"
+            return [Finding("warning", "store", text, f"see {suggest(where, 'store status')}")]
+        await asyncio.sleep(0.2)
+    with suppress(StatusError):
+        if spec.engine in SAME_REVISIONS and await (await maintenance_client(session)).alarm(timeout=PATIENCE):
+            steps = f"{suggest(where, 'store compact')} or a larger `store quota`, then `store alarm clear`"
+            return [Finding("error", "store", "the store's quota is used up, and it refuses writes (NOSPACE)", steps)]
+    return []
+
+
+async def check_unreadable(session: Session, status: Status, timeout: float) -> list[Finding]:
+    """By the first apiserver that answers."""
+    rpc = await session.rpc()
+
+    async def ask(name: str) -> Any:
+        with suppress(StatusError):
+            return await rpc.call(name, "encryption.unreadable", {}, timeout=timeout)
+
+    asking = [asyncio.create_task(ask(name)) for name in answering(status, apiservers(session.spec))]
+    found = None
+    while asking and found is None:
+        done, rest = await asyncio.wait(asking, return_when=asyncio.FIRST_COMPLETED)
+        found, asking = next((task.result() for task in done if task.result() is not None), None), list(rest)
+    for task in asking:
+        task.cancel()
+    back, restart = (suggest(session.folder, words) for words in ("secrets import COPY", "restart kind:apiserver"))
+    return [
+        Finding(
+            "error", "secrets", f"{some(names)} cannot be read: {why.partition('; ')[0]}", f"{back}, then {restart}"
+        )
+        for why, names in (found or {}).items()
+    ]
