@@ -35,7 +35,8 @@ def counted_windows(run: Run, during: str) -> list[Window]:
     if during == "all":
         return [(-math.inf, math.inf)]
     chosen = partitions(run) if during == "partition" else [s for s in run.strikes if not s.error]
-    return merge_windows((s.since, fault_end(s, run)) for s in chosen)
+    windows = ((s.since + s.installing, fault_end(s, run) - s.healing) for s in chosen)
+    return merge_windows((since, max(since, end)) for since, end in windows)
 
 
 def merge_windows(found: Iterable[Window]) -> list[Window]:

@@ -13,7 +13,21 @@ from cluster.errors import UsageError
 if TYPE_CHECKING:
     from bench.rows import Row
 
-NAMES = ("boot", "failover", "links", "sim", "store", "api", "workloads", "memory", "check", "soak", "idle", "day")
+NAMES = (
+    "boot",
+    "failover",
+    "links",
+    "traffic",
+    "sim",
+    "store",
+    "api",
+    "workloads",
+    "memory",
+    "check",
+    "soak",
+    "idle",
+    "day",
+)
 LONG = ("soak", "idle", "day")
 """Not among `all`: they take as long as --minutes says."""
 
@@ -45,8 +59,8 @@ def _numbers(_: click.Context, parameter: click.Parameter, value: str) -> tuple[
 )
 @out.as_json
 def bench_command(name: str, output: str, **chosen: Any) -> int:
-    """Measure NAME: boot, failover, links, sim, store, api, workloads, memory, check, or all of these; or soak,
-    idle or day, which take longer. Exit status 1 if a bar is missed."""
+    """Measure NAME: boot, failover, links, traffic, sim, store, api, workloads, memory, check, or all of these;
+    or soak, idle or day, which take longer. Exit status 1 if a bar is missed."""
     if name != "all" and name not in NAMES:
         raise UsageError(f"no benchmark {name!r}", place="bench", remedy=f"one of {', '.join(NAMES)}, all")
     try:

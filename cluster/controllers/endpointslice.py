@@ -19,6 +19,7 @@ from cluster.controllers.endpoints import (
     serving_pods,
     target_ref,
 )
+from cluster.controllers.endpointslice_hints import add_hints, capacity, is_automatic
 from cluster.controllers.plan import DONE, Create, Delete, Object, Plan, PlanBuilder, Update
 
 MAX_ENDPOINTS = 100
@@ -32,8 +33,10 @@ Endpoint = dict[str, Any]
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
     namespace, name = meta.split_key(key)
     service = view.get("Service", namespace, name)
-    if service is None or meta.deleting(service) or not has_selector(service):
+    if service is None or meta.deleting(service):
         return DONE  # the garbage collector deletes the slices of a deleted Service
+    if not has_selector(service):
+        return Plan(tuple(map(_removal, slices_of(view, service))))
     plan = PlanBuilder()
     # An empty slice shows that there are no endpoints, rather than that the controller has not run.
     desired = _desired_endpoints(view, service) or {"[]": {}}
@@ -78,6 +81,7 @@ def _desired_endpoints(view: View, service: Object) -> dict[str, dict[str, Endpo
         if ports or headless(service):
             endpoint = _endpoint(view, service, pod)
             result.setdefault(json.dumps(ports), {})[_identity(endpoint)] = endpoint
+    add_hints(view, service, (endpoint for group in result.values() for endpoint in group.values()))
     return result
 
 
@@ -175,6 +179,8 @@ def _removal(each: Object) -> Delete:
 
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterator[str]:
+    if kind == "Node" and capacity(old) != capacity(new):
+        yield from (meta.key_of(service) for service in view.list("Service") if is_automatic(service))
     if kind == "Pod":
         yield from services_of(view, old, new)
     elif kind == "Service":

@@ -6,6 +6,7 @@ What an action does is in `cluster.experiments.nemesis`. `undo_all` undoes every
 from __future__ import annotations
 
 import asyncio
+import math
 from collections.abc import Coroutine, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -38,6 +39,7 @@ class ActiveFault:
     number: int
     entry: str
     result: ActionResult
+    expires: float = math.inf
 
 
 class Timeline:
@@ -198,6 +200,7 @@ class Timeline:
                 groups=result.groups,
                 args=result.args,
                 rules=result.rules,
+                installing=self._log.now() - max(since, act.since) if result.rules else 0.0,
                 links=tuple(LinkCount(*row) for row in result.hits),
                 error=error,
             )
@@ -207,6 +210,7 @@ class Timeline:
             fault = ActiveFault(number, step.name, result)
             self._active_faults.append(fault)
             if step.lasting > 0:
+                fault.expires = max(since, act.since) + step.lasting
                 self._spawn(self._undo_at(fault, since + step.lasting), self._tasks, path)
 
     def _log_write(self, step: Step, result: ActionResult, error: str) -> None:
@@ -239,6 +243,7 @@ class Timeline:
         self._active_faults.remove(fault)
         undo = fault.result.undo
         assert undo is not None
+        began = min(self._log.now(), fault.expires)
         try:
             async with asyncio.timeout(UNDO_TIMEOUT):
                 await undo()
@@ -246,6 +251,8 @@ class Timeline:
             self._log.report_progress(f"undoing {fault.result.name}: {type(error).__name__}: {error}")
             self._log.problem = self._log.problem or f"{fault.result.name} could not be undone: {error}"
         self._log.end_fault(fault.number)
+        if fault.result.rules:
+            self._log.update_fault(fault.number, healing=self._log.now() - began)
 
     async def undo_all(self) -> None:
         """Stop all entries that are going on, then undo all faults, the latest first."""

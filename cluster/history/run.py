@@ -78,6 +78,9 @@ class InjectedFault:
     proof: Proof = "nothing to hit"
     error: str = ""
     effect: str = ""
+    installing: float = 0.0
+    healing: float = 0.0
+    """Seconds after `since` and before `until` in which its rules were in force in some processes only."""
 
 
 @dataclass(frozen=True, slots=True)

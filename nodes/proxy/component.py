@@ -1,7 +1,8 @@
 """kube-proxy of one node: follows Services and EndpointSlices, and applies the table's rules.
 
 When the ready addresses of a Service change in this node's table, it records "endpoints" {"service": "ns/name",
-"ready": [ip, ...]} in the journal. Checks measure failover times by it.
+"ready": [ip, ...]} in the journal. Checks measure failover times by it. For a NetworkPolicy it records "policy"
+{"policy": "ns/name", "spec": a hash, or "" once it is deleted}.
 """
 
 from __future__ import annotations
@@ -125,7 +126,9 @@ class Proxy:
             assert self._programmer is not None
             self._programmer.send([], [(kind, key)])
             if kind == "NetworkPolicy":
-                self._host.note("policy", {"policy": key, "deleted": new is None})
+                self._host.note(
+                    "policy", {"policy": key, "spec": "" if new is None else meta.template_hash(new.get("spec") or {})}
+                )
 
     def _node_changed(self, old: Object | None, new: Object | None) -> None:
         if new is not None:

@@ -240,7 +240,7 @@ Probe
   exec                           ExecAction            Runs a command in the container. The exit status 0 is a success.
   httpGet                        HTTPGetAction         Sends an HTTP GET request. A status from 200 to 399 is a success.
   tcpSocket                      TCPSocketAction       Opens a TCP connection.
-  grpc                           GRPCAction            Calls the gRPC health service. Has no effect in this cluster.
+  grpc                           GRPCAction            Calls the gRPC health service.
   initialDelaySeconds            int(0..)              Seconds between the start of the container and the first probe.
   timeoutSeconds?                int(1..) = 1          Seconds after which a probe without an answer has failed.
   periodSeconds?                 int(1..) = 10         Seconds between two probes.

@@ -173,8 +173,7 @@ ServiceSpec
                                                        pods on the node that received them.
   internalTrafficPolicy          Cluster|Local         Cluster sends requests from pods to any pod; Local only to pods
                                                        on the same node.
-  trafficDistribution            string                Which pods are preferred, such as PreferClose. Has no effect in
-                                                       this cluster.
+  trafficDistribution            string                Which pods are preferred, such as PreferClose.
   healthCheckNodePort            int(0..65535)         The port at which a load balancer checks whether a node has pods
                                                        of the Service, for the policy Local.
   ipFamilies?                    [IPv4|IPv6]           IPv4, IPv6 or both, in the order of clusterIPs.

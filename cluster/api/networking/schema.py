@@ -58,7 +58,7 @@ IngressClassParametersReference
                                                        Whether the object is in a namespace or belongs to the cluster.
   namespace                      string                The namespace of the object, for the scope Namespace.
 
-NetworkPolicy                    The connections that pods may accept and open. Needs a network that enforces policies.
+NetworkPolicy                    The connections that pods may accept and open.
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta

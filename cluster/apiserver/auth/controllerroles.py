@@ -91,6 +91,11 @@ CONTROLLERS: Mapping[str, tuple[Object, ...]] = {
         rule("create delete get list update", DISCOVERY, "endpointslices"),
         rule("create", DISCOVERY, "endpointslices/restricted"),
     ),
+    "endpointslicemirroring-controller": (
+        rule(R, "-", "endpoints services"),
+        rule("update", "-", "endpoints/finalizers services/finalizers"),
+        rule("create delete get list update", DISCOVERY, "endpointslices"),
+    ),
     "expand-controller": (
         rule("get list patch update watch", "-", "persistentvolumes"),
         rule("patch update", "-", "persistentvolumeclaims/status"),

@@ -13,6 +13,7 @@ from typing import Any
 
 from cluster.api import meta, views
 from cluster.checkers.checker import Check, Finding
+from cluster.checkers.fault_windows import fault_end, faults_affecting
 from cluster.checkers.kubernetes.containers import kubelet_ready_windows
 from cluster.checkers.object_checks import ViolationCollector, journal_events, observer_events
 from cluster.checkers.options import Option, Options
@@ -108,7 +109,52 @@ def check_proxy_routes(run: Run, options: Options) -> Finding:
     return violations.finding("changes of proxies' tables")
 
 
+def check_policies(run: Run, options: Options) -> Finding:
+    """Compares proxies with each other, by their events "policy" {policy, spec}: a change that reaches none is not seen.
+    A machine that is off has no traffic, and is left out."""
+    violations = ViolationCollector("policies-follow")
+    proxies = sorted(host for host in run.meta.machines if host.startswith("proxy-"))
+    known: dict[str, dict[str, str]] = {}
+    latest: dict[str, str] = {}
+    seen: set[tuple[str, str]] = set()
+    behind: dict[tuple[str, str], float] = {}
+
+    def caught_up(proxy: str, policy: str, now: float) -> None:
+        since = behind.pop((proxy, policy), now)
+        absent = any(
+            f.action in ("poweroff", "join", "leave")
+            for f in faults_affecting(run, proxy, 0.0, now)
+            if f.action == "leave" or fault_end(f, run) >= since
+        )
+        if now - since > options["within"] and not absent:
+            violations.add_violation(
+                f"{proxy} lacked the latest NetworkPolicy {policy} for {now - since:.1f} s, from {since:.1f} s on"
+            )
+
+    for now, proxy, data, _ in journal_events(run, "policy"):
+        violations.looked_at += 1
+        policy = data["policy"]
+        known.setdefault(policy, {})[proxy] = data["spec"]
+        if (proxy, policy) not in behind or (policy, data["spec"]) not in seen:
+            latest[policy] = data["spec"]
+        seen.add((policy, data["spec"]))
+        for each in proxies:
+            if known[policy].get(each, "") == latest[policy]:
+                caught_up(each, policy, now)
+            else:
+                behind.setdefault((each, policy), now)
+    for proxy, policy in list(behind):
+        caught_up(proxy, policy, run.meta.seconds)
+    return violations.finding("changes of nodes' policies")
+
+
 CHECKS: Mapping[str, Check] = {
+    "policies-follow": Check(
+        "Every node enforces a NetworkPolicy soon after the first one does.",
+        check_policies,
+        ("records",),
+        {"within": Option("duration", "time that a node may be behind", 5.0)},
+    ),
     "proxies-follow": Check(
         "No proxy sends connections to an address without a ready pod.",
         check_proxy_routes,
