@@ -9,6 +9,7 @@ from typing import Any
 
 import click
 
+from cluster.addresses import PORT_SHIFT
 from cluster.api import meta, network_policy, views
 from cluster.api.network_policy import Peer, PolicySet
 from cluster.cli import output as out
@@ -19,7 +20,8 @@ from cluster.units import format_duration, format_share, format_size
 from cluster.world.faults import OUTSIDE
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.network import client as data_path
-from cluster.world.proc.network.ports import local_port
+from cluster.world.proc.network import seccomp
+from cluster.world.proc.network.ports import local_port, unprivileged_start
 
 Object = Mapping[str, Any]
 KINDS = {"pod": "Pod", "pods": "Pod", "po": "Pod", "svc": "Service", "service": "Service", "services": "Service"}
@@ -33,6 +35,14 @@ udp_option = click.option("--udp", is_flag=True, help="UDP instead of TCP.")
 async def warn_of_unreached(session: Session) -> None:
     for why in (await data_path.ask(Layout.of(session.folder).network, "status")).get("unreached", ()):
         print(f"note: faults and policies miss connections that pods open: {why}", file=sys.stderr)
+
+
+def explain_low_ports(session: Session) -> None:
+    """At a terminal, for a user without the right to bind them."""
+    if local_port(80) != 80 and session.spec.runtime == "process" and sys.stdout.isatty():
+        where = "on this machine" if seccomp.unavailable() else f"outside of pods and `{program()} run-on`"
+        shift = f"ports below {unprivileged_start()} are {PORT_SHIFT} higher (80 is {local_port(80)})"
+        print(f"note: {where}, {shift}", file=sys.stderr)
 
 
 @click.command("trace")

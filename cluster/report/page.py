@@ -25,6 +25,7 @@ from cluster.report import (
     latency,
     messages,
     page_data,
+    paths,
     templates,
     traffic,
 )
@@ -72,6 +73,7 @@ def render_report(run: Run, verdict: Verdict, limits: Limits | None = None) -> s
         "operations": run.operations,
         "errors": Counter(page_data.explain_error(o) for o in run.operations if o.error).most_common(10),
         "bands": bands,
+        "paths": paths.hit_paths(run),
         "plots": plots,
         "overall": latency.overall(run.operations),
         "ledger": availability.availability_rows(run),

@@ -18,22 +18,24 @@ from dataclasses import dataclass
 
 from cluster.addresses import BALANCER, PORT_SHIFT
 from cluster.api.network_policy import PolicySet
-from cluster.world.faults import OUTSIDE
+from cluster.world.faults import OUTSIDE, Rule
 from cluster.world.host import Host
 from cluster.world.proc.host import ProcLinks
 from cluster.world.proc.network import seccomp
 from cluster.world.proc.supervisor.control_protocol import FrameProtocol, Message, encode_frame, error_body
 from nodes.datapath.datagrams import Datagrams
 from nodes.datapath.relay import Readers
-from nodes.datapath.routing import End, Router
+from nodes.datapath.routing import End, Route, Router
 from nodes.datapath.shaping import TrafficFaults
 from nodes.datapath.streams import Streams
-from nodes.datapath.trace import trace
+from nodes.datapath.trace import describe, trace
 from nodes.network.ports import local_port
 from nodes.proxy.table import ForwardingRule, ServiceAddress
 
 TIDY_SECONDS = 2.0
 MAX_REASONS = 10
+PATHS_PER_RULE = 3
+"""Different ways of connections that it hit, which the journal gets for the report."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +64,8 @@ class DataPath:
         self._network = host.links.network
         self._router = Router(host.rng, enforces=not seccomp.unavailable())
         self._faults = TrafficFaults(self._network.rules, host.rng)
+        self._faults.on_hit = self._note_path
+        self._noted: dict[str, set[tuple[End, ...]]] = {}
         readers = Readers()
         self._streams = Streams(readers, self._router, self._faults)
         self._datagrams = Datagrams(readers, self._router, self._faults)
@@ -97,7 +101,14 @@ class DataPath:
         self._datagrams.expire()
         self._publish(list(self._unpublished))
 
+    def _note_path(self, rule: Rule, route: Route) -> None:
+        noted = self._noted.setdefault(rule.id, set())
+        if len(noted) < PATHS_PER_RULE and route.hops not in noted:
+            noted.add(route.hops)
+            self._host.note("path", describe(self._router, self._faults, route.hops[0], route, route.protocol))
+
     def _rules_changed(self) -> None:
+        self._noted = {rule.id: self._noted.get(rule.id, set()) for rule in self._network.rules.rules}
         self._faults.rules_changed()
         self._streams.rules_changed()
         self._datagrams.rules_changed()

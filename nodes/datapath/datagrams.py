@@ -82,7 +82,7 @@ class Datagrams:
         except OSError:
             server.close()
             raise
-        session = _Session(listener, client, server, route, Flow(self._faults, route.hops, "UDP"))
+        session = _Session(listener, client, server, route, Flow(self._faults, route.hops, "UDP", route))
         self.reply_addresses.add(server.getsockname())
         self._readers.add(server, partial(self._from_server, session))
         route.count_open(1)

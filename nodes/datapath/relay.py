@@ -81,8 +81,7 @@ class Relay:
             self._reset_if_noticed()
         elif (broken := self.flow.broken_by()) is None:
             for pipe in self._pipes:
-                pipe.stream.rules_changed(self.readers.loop.time())
-                pipe.advance()
+                pipe.follow_rules()
         elif isinstance(broken[0], HalfOpen):
             self._leave_half_open(broken[0], self._pipes[broken[1]])
         else:
@@ -145,6 +144,13 @@ class _Pipe:
         self._was_reset = False
         self._waits_to_write = False
         self._timer: asyncio.TimerHandle | None = None
+
+    def follow_rules(self) -> None:
+        if self._straight:  # nothing waits
+            self._straight = not any(self._relay.flow.effects)
+        else:
+            self.stream.rules_changed(self._loop.time())
+            self.advance()
 
     def _read(self) -> None:
         try:

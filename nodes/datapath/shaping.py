@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import math
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from itertools import pairwise
+from itertools import pairwise, product
 from random import Random
 
 from cluster.addresses import BALANCER
@@ -29,7 +29,7 @@ from cluster.world.faults import (
     Rule,
 )
 from cluster.world.ruleset import RuleSet
-from nodes.datapath.routing import End
+from nodes.datapath.routing import End, Route
 
 SEGMENT = 1460
 INITIAL_WINDOW = 10 * SEGMENT
@@ -51,20 +51,32 @@ class TrafficFaults:
         self.rng = rng
         self.masters: Sequence[str] = ()
         self._states: dict[tuple[str, str, str], LinkState] = {}
-        self._links: dict[tuple[End, End], list[Effect]] = {}
+        self.on_hit: Callable[[Rule, Route], None] = lambda rule, route: None
+        self._paths: dict[tuple[tuple[End, ...], str], list[list[Effect]]] = {}
 
     def rules_changed(self) -> None:
         ids = {rule.id for rule in self.rules.rules}
         self._states = {key: state for key, state in self._states.items() if key[0] in ids}
-        self._links.clear()
+        self._paths.clear()
 
-    def between(self, src: End, dst: End) -> list[Effect]:
-        if not self.rules.rules or src == dst:
-            return []
-        if (src, dst) not in self._links:
-            matching = [rule for rule in self.rules.rules if self._matches(rule, src, dst)]
-            self._links[src, dst] = [(rule, self._state(rule, src, dst)) for rule in matching]
-        return self._links[src, dst]
+    def along(self, hops: tuple[End, ...], protocol: str) -> list[list[Effect]]:
+        """By direction. `protocol`: tcp or udp."""
+        if not self.rules.rules:
+            return [[], []]
+        found = self._paths.get((hops, protocol))
+        if found is None:
+            found = self._paths[hops, protocol] = [list(self._effects(way, protocol)) for way in (hops, hops[::-1])]
+        return found
+
+    def _effects(self, hops: Sequence[End], protocol: str) -> Iterator[Effect]:
+        """TCP discards duplicates, and slows down before a queue overflows."""
+        tcp = protocol == "tcp"
+        kinds = ("tcp.syn", "tcp.data") if tcp else ("udp.data",)
+        for (src, dst), rule in product(pairwise(hops), self.rules.rules):
+            felt = not isinstance(rule, Duplicate if tcp else ConnectionFault) and any(map(rule.matches_kind, kinds))
+            if felt and src != dst and self._matches(rule, src, dst):
+                state = self._state(rule, src, dst)
+                yield replace(rule, queue_seconds=math.inf) if tcp and isinstance(rule, Bandwidth) else rule, state
 
     def _matches(self, rule: Rule, src: End, dst: End) -> bool:
         link = Link(src.name if src.pod else "", src.machine, dst.name if dst.pod else "", dst.machine)
@@ -83,27 +95,19 @@ class TrafficFaults:
 class Flow:
     """One TCP connection, or the datagrams of one client's socket. Each rule counts it once."""
 
-    def __init__(self, faults: TrafficFaults, hops: Sequence[End], protocol: str) -> None:
+    def __init__(self, faults: TrafficFaults, hops: tuple[End, ...], protocol: str, route: Route | None = None) -> None:
         self.effects: list[list[Effect]] = [[], []]
         """By direction."""
         self._faults = faults
         self._hops = hops
+        self._route = route
         self._protocol = protocol.lower()
         self._counted: dict[str, bool] = {}
         self._at_start = {rule.id for rule in faults.rules.rules}
         self.rules_changed()
 
     def rules_changed(self) -> None:
-        for direction, hops in ((FORTH, self._hops), (BACK, self._hops[::-1])):
-            found = [effect for src, dst in pairwise(hops) for effect in self._faults.between(src, dst)]
-            if self._protocol == "tcp":  # it discards duplicates, and slows down before a queue overflows
-                found = [
-                    (replace(rule, queue_seconds=math.inf) if isinstance(rule, Bandwidth) else rule, state)
-                    for rule, state in found
-                    if not isinstance(rule, Duplicate)
-                ]
-            kinds = ("tcp.syn", "tcp.data") if self._protocol == "tcp" else ("udp.data",)
-            self.effects[direction] = [effect for effect in found if any(map(effect[0].matches_kind, kinds))]
+        self.effects = self._faults.along(self._hops, self._protocol)
 
     def send(self, direction: int, kind: str, size: int, now: float, *, count: bool = True) -> Deliveries:
         """The fate of one packet."""
@@ -149,6 +153,8 @@ class Flow:
             self._counted[rule.id] = hit
             ends = self._hops[0].name, f"{self._protocol}:{self._hops[-1].name}"
             self._faults.rules.count(rule.id, *ends, hit, passed_before=before is not None)
+            if hit and self._route is not None:
+                self._faults.on_hit(rule, self._route)
 
 
 class Stream:

@@ -112,7 +112,7 @@ class Streams:
         if not (self._router.allows(route) if isinstance(route, Route) else route.refused):
             return False
         if attempt.flow is None:
-            attempt.flow = Flow(self._faults, route.hops, "TCP")
+            attempt.flow = Flow(self._faults, route.hops, "TCP", route if isinstance(route, Route) else None)
         else:
             attempt.flow.rules_changed()
         # Behind a gate it is unknown whether the client still waits, so later faults must not count it as hit.

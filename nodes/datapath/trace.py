@@ -7,7 +7,7 @@ from itertools import pairwise
 from typing import Any
 
 from cluster.api.network_policy import Direction
-from cluster.world.faults import ConnectionFault, Corrupt, Delay, Loss, Partition, Reset, Rule, to_data
+from cluster.world.faults import Corrupt, Delay, Loss, Partition, Reset, Rule, to_data
 from nodes.datapath.routing import End, NoRoute, Route, Router
 from nodes.datapath.shaping import FORTH, Flow, TrafficFaults
 from nodes.proxy.table import ServiceAddress
@@ -27,9 +27,14 @@ class Hop:
 
 
 def trace(router: Router, faults: TrafficFaults, source: End, to: ServiceAddress, now: float) -> dict[str, Any]:
-    """{outcome: "open" or how it stops, hops: [...], server: [ip, port] or None}"""
-    route = router.route(source, to, now, peek=True)
-    links = [_link(faults, src, dst, to.protocol) for src, dst in pairwise(route.hops)]
+    return describe(router, faults, source, router.route(source, to, now, peek=True), to.protocol)
+
+
+def describe(
+    router: Router, faults: TrafficFaults, source: End, route: Route | NoRoute, protocol: str
+) -> dict[str, Any]:
+    """{client, protocol, outcome: "open" or how it stops, hops: [...], server: [ip, port] or None}"""
+    links = [_link(faults, src, dst, protocol) for src, dst in pairwise(route.hops)]
     if isinstance(route, NoRoute):
         place = (route.hops or (source,))[-1].machine
         hops = [*links, Hop("service", place, route.reason, stops="refused" if route.refused else "dropped")]
@@ -40,12 +45,14 @@ def trace(router: Router, faults: TrafficFaults, source: End, to: ServiceAddress
             *([*service, *egress, *links] if len(links) == 1 else [*egress, links[0], *service, links[1]]),
             *_policy(router, route, "Ingress"),
             Hop("server", server.name, f"{server.ip}:{route.port}, sees the client as {route.seen_as.ip}"),
-            *(_link(faults, src, dst, to.protocol) for src, dst in pairwise(route.hops[::-1])),
+            *(_link(faults, src, dst, protocol) for src, dst in pairwise(route.hops[::-1])),
         ]
     hops = hops[: next((at + 1 for at, hop in enumerate(hops) if hop.stops), None)]
     for before, hop in pairwise(hops):
         hop.seconds += before.seconds
     return {
+        "client": source.name,
+        "protocol": protocol,
         "outcome": hops[-1].stops or "open",
         "hops": [asdict(hop) for hop in hops],
         "server": [route.hops[-1].ip, route.port] if isinstance(route, Route) else None,
@@ -74,7 +81,7 @@ def _policy(router: Router, route: Route, direction: Direction) -> list[Hop]:
 
 def _link(faults: TrafficFaults, src: End, dst: End, protocol: str) -> Hop:
     ids = {rule.id for rule, _ in Flow(faults, (src, dst), protocol).effects[FORTH]}
-    rules = [r for r in faults.rules.rules if r.id in ids and (protocol == "TCP" or not isinstance(r, ConnectionFault))]
+    rules = [r for r in faults.rules.rules if r.id in ids]
     seconds = sum(rule.seconds for rule in rules if isinstance(rule, Delay))
     stops = min(filter(None, map(_stops, rules)), default="")
     return Hop("link", f"{src.machine} -> {dst.machine}", "", seconds, [to_data(rule) for rule in rules], stops)

@@ -24,6 +24,7 @@ SMALL = {
 OPTIONS = {
     "api": ("--seconds", "0.2"),
     "store": ("--seconds", "0.2", "--clients", "2", "--only", "puts,etcd"),
+    "traffic": ("--seconds", "0.05"),
     "workloads": ("--only", "statefulset"),
     "soak": ("--minutes", "0.06"),
     "idle": ("--minutes", "0.02"),

@@ -110,8 +110,8 @@ def check_proxy_routes(run: Run, options: Options) -> Finding:
 
 
 def check_policies(run: Run, options: Options) -> Finding:
-    """Compares proxies with each other, by their events "policy" {policy, spec}: a change that reaches none is not seen.
-    A machine that is off has no traffic, and is left out."""
+    """Compares proxies with each other, by their events "policy" {policy, spec}: a change that reaches none is not
+    seen. A machine that is off has no traffic, and is left out."""
     violations = ViolationCollector("policies-follow")
     proxies = sorted(host for host in run.meta.machines if host.startswith("proxy-"))
     known: dict[str, dict[str, str]] = {}

@@ -52,6 +52,17 @@ VIOLATIONS = {
     **test_volumes.WRONG,
     **{name: (run(**parts), sentence) for name, _, parts, sentence in test_raft.CASES if sentence},
     **{name: (history(*operations), "c: after the") for name, _, operations, holds in SESSIONS if not holds},
+    "policies-follow": (
+        replace(
+            run(
+                records=[
+                    note(at, f"proxy-{n}", "policy", {"policy": "x/p", "spec": "1"}) for n, at in enumerate((1, 8))
+                ]
+            ),
+            meta=replace(run().meta, machines={"proxy-0": "worker-0", "proxy-1": "worker-1"}),
+        ),
+        "proxy-1 lacked the latest NetworkPolicy x/p for 7.0 s, from 1.0 s on",
+    ),
     "linearizable": (history(*OLD_NEW, read(1, 4, 5)), "(4.000 to 5.000 s) that returned 1"),
     "list-append": (
         history(appended(1, 0), appended(2, 2), listed((1, 2), 4), listed((2, 1), 6)),

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from cluster.api import meta
-from cluster.controllers import endpoints, endpointslice
+from cluster.controllers import endpoints, endpointslice, endpointslice_mirroring
 from cluster.controllers.plan import DONE, Create, Delete, Object, Plan, Update
 from tests.cluster.controllers.objects import ctx, make, node, of, pod, stamp, view
 
@@ -196,3 +196,50 @@ def test_keys_of_a_pod_are_the_services_it_enters_and_leaves() -> None:
     noisy = serving("p1", annotations={"seen": "1"})
     assert list(keys(cache, "Pod", serving("p1"), noisy)) == []
     assert list(keys(cache, "Pod", serving("p1"), leaving("p1"))) == [KEY]
+
+
+def hints(web: Object, zones: str, places: str) -> list[Any]:
+    """`zones`: of nodes n0, n1 ... of equal size; `places`: the node of each pod."""
+    nodes = [node(f"n{i}") for i in range(len(zones))]
+    for each, zone in zip(nodes, zones, strict=True):
+        each["metadata"]["labels"] = {"topology.kubernetes.io/zone": zone.strip()}
+        each["status"]["allocatable"] = {"cpu": "2"}
+    pods = [serving(f"p{i}", where=f"n{place}") for i, place in enumerate(places)]
+    return [each.get("hints") for each in slice_of(both(web, *nodes, *pods)[1])["endpoints"]]
+
+
+def test_hints_of_a_traffic_distribution() -> None:
+    zone = {"forZones": [{"name": "b"}]}
+    assert hints(service(), "ab", "1") == [None]
+    assert hints(service(trafficDistribution="PreferClose"), "ab", "1") == [zone]
+    assert hints(service(trafficDistribution="PreferSameNode"), "ab", "1") == [{**zone, "forNodes": [{"name": "n1"}]}]
+
+
+@pytest.mark.parametrize(
+    ("zones", "places", "expected"),
+    [("ab", "01", "ab"), ("ab", "0001", "aabb"), ("aab", "222", "baa"), ("ab", "001", ""), ("ab ", "01", "")],
+)
+def test_automatic_hints_follow_the_zones_cpu(zones: str, places: str, expected: str) -> None:
+    web = service(trafficDistribution="PreferClose")
+    web["metadata"]["annotations"] = {"service.kubernetes.io/topology-mode": "Auto"}
+    assert "".join(found["forZones"][0]["name"] for found in hints(web, zones, places) if found) == expected
+
+
+def test_endpoints_by_hand_are_mirrored_while_the_service_has_no_selector() -> None:
+    def mirror(*objects: Object) -> Plan:
+        return endpointslice_mirroring.reconcile(view(*objects), KEY, ctx())
+
+    subset = {"addresses": [{"ip": "127.7.0.1"}], "notReadyAddresses": [{"ip": "127.7.0.2"}], "ports": [{"port": 80}]}
+    bare, source = service(selector={}), {**make("Endpoints", "web", {}), "subsets": [subset]}
+    made = slice_of(mirror(bare, source))
+    assert [(*e["addresses"], e["conditions"]["ready"]) for e in made["endpoints"]] == [
+        ("127.7.0.1", True),
+        ("127.7.0.2", False),
+    ]
+    made["metadata"] |= {"uid": "slice", "resourceVersion": "1"}
+    assert mirror(bare, source, made) == DONE
+    (update,) = of(mirror(bare, {**source, "subsets": [{**subset, "addresses": []}]}, made), Update)
+    assert update.obj["endpoints"] == made["endpoints"][1:]
+    assert len(of(mirror(service(), source, made), Delete)) == len(of(mirror(source, made), Delete)) == 1
+    source["metadata"]["labels"] = {endpointslice_mirroring.SKIP: "true"}
+    assert mirror(bare, source) == DONE

@@ -1,0 +1,56 @@
+"""What a run and the commands say of real connections."""
+
+import json
+import subprocess
+import sys
+
+import pytest
+
+from tests.proc.test_cli import LAUNCH, Shell
+from tests.subnets import SUBNET
+
+pytestmark = pytest.mark.proc
+
+SCENARIO = """
+capstan: 1
+cluster:
+  masters: 1
+  workers: 2
+  profile: kubernetes
+  objects:
+  - {apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}
+  - apiVersion: v1
+    kind: Pod
+    metadata: {name: web, labels: {app: web}}
+    spec: {nodeName: worker-1, containers: [{name: web, image: nginx}]}
+workload: {type: http, clients: 2, rate: 20, at: worker-0, timeout: 300ms, options: {service: web}}
+steadyState: [endpoints web = 1]
+timeline:
+- {await: operations ok >= 1, within: 60s}
+- {partition: worker-0 | worker-1, for: 2s}
+- {reset: 100%, from: master-0, for: 100ms}
+checks: [{availability: {atMost: 0%, during: partition}}]
+"""
+
+
+def test_a_cut_between_workers_is_confirmed_by_connections_and_drawn(tmp_path):
+    (tmp_path / "s.yaml").write_text(SCENARIO)
+    command = [sys.executable, LAUNCH, "run", "s.yaml", "--world", "proc", "--out", "run"]
+    done = subprocess.run(command, cwd=tmp_path, text=True, capture_output=True, timeout=200)
+    assert "availability  0.0% of" in done.stdout, done.stdout + done.stderr
+    cut, reset = json.loads((tmp_path / "run/run.json").read_text())["strikes"]
+    assert (cut["proof"], reset["proof"], done.returncode) == ("confirmed", "nothing to hit", 2)
+    assert "connection" in cut["effect"]
+    drawn = (tmp_path / "run/report.html").read_text().partition('<ol class="path">')[2].partition("</ol>")[0]
+    assert all(words in drawn for words in ("default/web", "partition worker-0 | worker-1", "dropped"))
+
+
+def test_without_seccomp_the_commands_say_what_is_missed(tmp_path, monkeypatch):
+    monkeypatch.setenv("CAPSTAN_INTERCEPT", "off")
+    shell = Shell(tmp_path)
+    try:
+        shell.run("up", "--masters", "1", "--workers", "1", "--subnet", str(SUBNET))
+        shell.until(lambda: "that pods open: CAPSTAN_INTERCEPT is off" in shell.run("delay", "1ms"), 60)
+        assert "faults cannot reach a command here" in shell.run("run-on", "worker-0", "true", status=1)
+    finally:
+        shell.run("down", "--wipe")
