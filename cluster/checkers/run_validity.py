@@ -20,7 +20,7 @@ def _check_faults_hit(run: Run, _: Options) -> Finding:
     sentences = [_describe_fault(fault) for fault in run.strikes]
     failed = [f for f in run.strikes if f.error]
     passed = [f for f in run.strikes if not f.error and f.proof == "not confirmed"]
-    idle = [f for f in run.strikes if not f.error and f.proof == "nothing to hit"]
+    idle = [f for f in run.strikes if not f.error and f.proof in ("nothing to hit", "out of reach")]
     figures = {"strikes": float(len(run.strikes)), "confirmed": float(sum(f.proof == "confirmed" for f in run.strikes))}
     evidence = {"strikes": [f.id for f in (*passed, *failed, *idle)]}
     count = len(run.strikes)

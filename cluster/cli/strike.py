@@ -12,6 +12,7 @@ import click
 
 from cluster.cli.live_cluster import CommandContext
 from cluster.cli.session import Session, command
+from cluster.cli.traffic import warn_of_unreached
 from cluster.errors import UsageError
 from cluster.experiments.evidence import confirm_faults
 from cluster.experiments.observer import Observer
@@ -43,7 +44,10 @@ async def strike_command(text: str, lasting: str, seed: int, cluster: str) -> in
     docs/scenarios.md lists all actions. An `await` waits until a condition holds; the exit status is 0 if it did, 1 if
     it did not, 2 if that is unknown."""
     async with Session(cluster) as session:
-        return await _run_timeline(session, await _scenario(session, text, lasting), seed)
+        scenario = await _scenario(session, text, lasting)
+        if any(ACTIONS[step.action].group == "network" for step in semantics.walk_steps(scenario.timeline)):
+            await warn_of_unreached(session)
+        return await _run_timeline(session, scenario, seed)
 
 
 async def _scenario(session: Session, text: str, lasting: str) -> Scenario:

@@ -15,8 +15,9 @@ from cluster.checkers.numbers import counted
 from cluster.experiments.context import OBSERVER
 from cluster.experiments.nemesis.action import ActionResult
 from cluster.history.run import InjectedFault, LinkCount, Proof, TimelineEvent
+from cluster.world.faults import POD
 from cluster.world.journal import DELIVER, DROP, Record
-from cluster.world.ruleset import Count
+from cluster.world.ruleset import Count, is_traffic
 
 ENDS = ("crash", "exited", "poweroff")
 """Journal events that end a host. In the world proc the supervisor records them, and a host that kills itself does
@@ -25,7 +26,7 @@ SLACK = 0.01
 """Seconds that may pass between a signal, its effect and its record in the journal."""
 UNDELIVERED = ("host is down", "queue is full")
 """Reasons of a dropped message that mean that its receiver was not running."""
-COUNTED = {"disk": "sync", "loseUnsynced": "sync", "api": "request"}
+COUNTED = {"disk": "sync", "loseUnsynced": "sync", "api": "request", "reset": "connection", "halfOpen": "connection"}
 """What the rules of an action count, if not messages."""
 MAX_NAMED = 6
 """Things that an effect names; the links have all."""
@@ -92,7 +93,21 @@ def confirm_faults(
                 links = [LinkCount(*row) for row in result.hits] or list(fault.links)
                 effect = describe_changes(links)
         found.append(replace(fault, links=tuple(links), proof=proof_of(links), effect=effect))
-    return found
+    unreached = {rule: r[5]["why"] for r in records if r[4] == "unreached" for rule in r[5]["rules"]}
+    return [_with_unreached(fault, unreached) for fault in found]
+
+
+def _with_unreached(fault: InjectedFault, unreached: Mapping[str, str]) -> InjectedFault:
+    """`unreached`: by rule, why pods' own connections passed by it. Then no hit confirms a fault of pods."""
+    why = next((unreached[rule] for rule in fault.rules if rule in unreached), "")
+    if not why:
+        return fault
+    proof = "out of reach" if _names_pods(fault) else fault.proof
+    return replace(fault, proof=proof, effect=f"{fault.effect}; it misses connections that pods open: {why}")
+
+
+def _names_pods(fault: InjectedFault) -> bool:
+    return any(name.startswith(POD) for name in fault.targets)
 
 
 def unexpected_ends(faults: Sequence[InjectedFault], records: Iterable[Record]) -> list[TimelineEvent]:
@@ -118,6 +133,10 @@ def _rule_links(result: ActionResult, evidence: Mapping[str, Sequence[Count]]) -
 def _describe_counts(fault: InjectedFault, links: Sequence[LinkCount]) -> str:
     what = "watch event" if fault.args.get("way") == "missed" else COUNTED.get(fault.action, "message")
     hit, passed = sum(link.hit for link in links), sum(link.passed for link in links)
+    if all(is_traffic(link.dst) for link in links) and (links or _names_pods(fault)):
+        what = "connection"
+    elif connections := sum(link.hit for link in links if is_traffic(link.dst)):
+        return f"{counted(hit - connections, what)} and {counted(connections, 'connection')} hit, {passed} let through"
     if not hit and not passed:
         return f"no {what} that it applies to came while it lasted"
     return f"{counted(hit, what)} hit, {passed} let through"

@@ -13,9 +13,9 @@ from typing import Any, Literal
 from cluster.history.record import Operation
 from cluster.world.journal import Record
 
-Proof = Literal["confirmed", "not confirmed", "nothing to hit"]
+Proof = Literal["confirmed", "not confirmed", "nothing to hit", "out of reach"]
 """Whether a fault took effect. "confirmed": it hit messages, requests or processes; "not confirmed": it let them all
-pass; "nothing to hit": there were none."""
+pass; "nothing to hit": there were none; "out of reach": this machine cannot apply it to all that it names."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -112,6 +112,18 @@ class DataPath:
         self._faults.rules_changed()
         self._streams.rules_changed()
         self._datagrams.rules_changed()
+        self._note_missed_rules()
+
+    def _note_missed_rules(self) -> None:
+        """For the evidence of a run: the rules that should hold for pods whose connections may pass by."""
+        if not self._unreached:
+            return
+        named = {name for rule in self._network.rules.rules for name in (*rule.src, *rule.dst)}
+        pods = {pod.name if pod.name in named else pod.machine: pod for pod in self._router.pods.values()}.values()
+        pairs = [(pod, other) for pod in pods for other in (*pods, *self._router.machines.values())]
+        ids = {rule.id for pair in pairs for way in self._faults.along(pair, "tcp") for rule, _ in way}
+        if ids:
+            self._host.note("unreached", {"rules": sorted(ids), "why": min(self._unreached)})
 
     def _peer_changed(self, name: str) -> None:
         peer = self._network.peers.get(name)
@@ -167,6 +179,7 @@ class DataPath:
     def _note_unreached(self, why: str) -> None:
         if why and len(self._unreached) < MAX_REASONS:
             self._unreached.add(why)
+            self._note_missed_rules()
 
     def _ends(self, message: Message) -> tuple[End, ServiceAddress]:
         ip, port = message["to"]

@@ -6,6 +6,7 @@ Kubernetes: "Define Environment Variables", "Dependent Environment Variables", "
 from __future__ import annotations
 
 import base64
+import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -161,7 +162,7 @@ def field_value(pod: Object, path: str, around: EnvironmentSources) -> str:
         return known[path]
     if path in ("metadata.labels", "metadata.annotations"):
         values = meta.labels_of(pod) if path.endswith("labels") else meta.annotations_of(pod)
-        return "\n".join(f'{key}="{value}"' for key, value in sorted(values.items()))
+        return "\n".join(f"{key}={json.dumps(value, ensure_ascii=False)}" for key, value in sorted(values.items()))
     raise MissingReference(f"fieldRef {path!r} is not supported")
 
 
@@ -205,7 +206,7 @@ def service_links(services: Iterable[Object]) -> dict[str, str]:
     return result
 
 
-_VARIABLE = re.compile(r"\$\$|\$\(([^()$]+)\)")
+_VARIABLE = re.compile(r"\$\$|\$\(([^)]*)\)")
 
 
 def expand(text: str, variables: Mapping[str, str]) -> str:

@@ -49,8 +49,14 @@ def test_without_seccomp_the_commands_say_what_is_missed(tmp_path, monkeypatch):
     monkeypatch.setenv("CAPSTAN_INTERCEPT", "off")
     shell = Shell(tmp_path)
     try:
-        shell.run("up", "--masters", "1", "--workers", "1", "--subnet", str(SUBNET))
-        shell.until(lambda: "that pods open: CAPSTAN_INTERCEPT is off" in shell.run("delay", "1ms"), 60)
+        shell.run("up", "--masters", "1", "--workers", "2", "--subnet", str(SUBNET), "--profile", "kubernetes")
+        timeline = "- {delay: 1ms, from: 'pod:web', for: 1s}\nchecks: [faults-hit]\n"
+        shell.file("s.yaml", SCENARIO.partition("- {partition")[0] + timeline)
+        command = [sys.executable, LAUNCH, "run", "s.yaml", "--on", "cli", "--no-report"]
+        done = subprocess.run(command, cwd=tmp_path, text=True, capture_output=True, timeout=200)
+        missed = "connections that pods open: CAPSTAN_INTERCEPT is off"
+        assert (done.returncode, missed in done.stdout) == (2, True), done.stdout + done.stderr
+        assert missed in shell.run("delay", "1ms")
         assert "faults cannot reach a command here" in shell.run("run-on", "worker-0", "true", status=1)
     finally:
         shell.run("down", "--wipe")

@@ -271,7 +271,7 @@ const Bands = {
         context.clip();
         context.fillStyle = Theme.get("on-band");
         context.textAlign = "left";
-        const mark = { confirmed: "", "not confirmed": "? ", "nothing to hit": "- ", failed: "! " }[band.proof];
+        const mark = { confirmed: "", "not confirmed": "? ", "nothing to hit": "- ", "out of reach": "- ", failed: "! " }[band.proof];
         context.fillText(mark + band.name, Math.max(left, panel.left) + 4, TOP + band.row * STRIP + STRIP / 2);
         context.restore();
       }

@@ -66,3 +66,8 @@ def test_in_a_run_faults_without_effect_are_not_confirmed() -> None:
     )
     assert [s.proof for s in strikes(run, "kill")] == ["confirmed", "nothing to hit"]
     assert [s.proof for s in strikes(run, "loss")] == ["nothing to hit", "not confirmed"]
+
+
+def test_connections_are_counted_apart_from_messages() -> None:
+    found = confirmed(ActionResult("", rules=("f1",)), f1=[("a", "b", 2, 1), ("outside", "tcp:pod/x/y", 1, 3)])
+    assert found.effect == "2 messages and 1 connection hit, 4 let through"

@@ -14,6 +14,7 @@ from nodes.kubelet.environment import (
     MissingReference,
     environment,
     expand,
+    field_value,
     references,
     service_links,
 )
@@ -94,7 +95,14 @@ def test_headless_services_give_no_links() -> None:
 
 @pytest.mark.parametrize(
     ("text", "result"),
-    [("$(A)-$(B)", "1-$(B)"), ("$$(A)", "$(A)"), ("$$$(A)", "$1"), ("$A ${A}", "$A ${A}"), ("$(A", "$(A")],
+    [
+        ("$(A)-$(B)", "1-$(B)"),
+        ("$$(A)", "$(A)"),
+        ("$$$(A)", "$1"),
+        ("$A ${A}", "$A ${A}"),
+        ("$(A", "$(A"),
+        ("$(B $(A))", "$(B $(A))"),
+    ],
 )
 def test_expansion(text: str, result: str) -> None:
     assert expand(text, {"A": "1"}) == result
@@ -139,3 +147,15 @@ def test_volumes() -> None:
 def test_mounts() -> None:
     (mount,) = mounts_of({"volumeMounts": [{"name": "v", "mountPath": "/a", "subPath": "s", "readOnly": True}]})
     assert (mount.volume, mount.path, mount.sub_path, mount.read_only) == ("v", "/a", "s", True)
+
+
+def test_without_service_links_the_apiserver_is_still_named() -> None:
+    spec = {"clusterIP": "127.77.240.1", "ports": [{"port": 443}]}
+    services = [{"metadata": {"name": name, "namespace": "default"}, "spec": spec} for name in ("kubernetes", "web")]
+    found = environment({"spec": {"enableServiceLinks": False}}, {}, EnvironmentSources(services=services))
+    assert [name for name in found if name.endswith("_HOST")] == ["KUBERNETES_SERVICE_HOST"]
+
+
+def test_annotations_are_quoted() -> None:
+    annotated = {"metadata": {"name": "p", "annotations": {"a": 'x "y"\nz'}}}
+    assert field_value(annotated, "metadata.annotations", AROUND) == r'a="x \"y\"\nz"'
