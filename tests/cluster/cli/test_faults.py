@@ -58,12 +58,12 @@ class _Store:
 
 
 @pytest.fixture
-def world(monkeypatch: pytest.MonkeyPatch) -> RecordingWorld:
+def world(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> RecordingWorld:
     world = RecordingWorld()
 
     class Session:
         def __init__(self, name: str) -> None:
-            self.world, self.spec = world, world.spec
+            self.world, self.spec, self.folder = world, world.spec, tmp_path
 
         async def __aenter__(self) -> Session:
             return self
@@ -130,7 +130,11 @@ def test_a_random_choice_is_named_and_is_one_that_can_be_hit(world: RecordingWor
         (["poweroff", "store-1"], 2, "poweroff: 'store-1' is a host; power is a machine's: poweroff master-1;"),
         (["partition", "master-0"], 2, 'one group is no partition; such as "master-0 | rest"'),
         (["partition", "master-0 | "], 2, "an empty group in"),
-        (["partition", "master-0 | all"], 2, "master-0 is on two sides; each machine on one side"),
+        (
+            ["partition", "master-0 | all"],
+            2,
+            "master-0 is on two sides of the partition; name each machine on one side only",
+        ),
         (["isolate", "store-1", "--for", "soon"], 2, "--for: 'soon' is not a duration; such as 250ms, 10s, 1m30s"),
         (["delay", "-1s"], 2, "No such option"),
         (["delay", "1s", "--jitter", "x"], 2, "--jitter: 'x' is not a duration"),
