@@ -4,19 +4,25 @@ PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 SEEDS ?= 200
+PYTEST := $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 20
+# Tests start hundreds of commands, and each would compile its modules anew.
+unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: tour test check coverage sim proc bench bytecode clean
+.PHONY: tour test pure check coverage sim proc bench bytecode clean
 
 tour: $(VENV)/.installed bytecode
 	$(BIN)/python launch.py tour
 
-test: $(VENV)/.installed check coverage
-	$(BIN)/python -m pytest -n 2 --dist loadfile --max-worker-restart 0 --durations 20 -m "not proc" tests
-	$(BIN)/python -m pytest --durations 20 -m proc tests
+# Tests on real processes mostly wait, so the others run beside them, at a lower priority.
+test: $(VENV)/.installed bytecode
+	$(MAKE) --no-print-directory --jobs 4 --keep-going --output-sync=target check coverage pure proc
+
+pure: $(VENV)/.installed
+	nice $(PYTEST) -n 2 --dist worksteal -m "not proc" --ignore tests/store/raft --ignore tests/test_architecture.py tests
 
 # The raft core's own tests run every line and branch of it; what they no longer do is named.
 coverage: $(VENV)/.installed
-	$(BIN)/python -m pytest -q --cov store.raft --cov-branch --cov-fail-under 100 --cov-report term-missing:skip-covered tests/store/raft
+	nice $(BIN)/python -m pytest -q --cov store.raft --cov-branch --cov-fail-under 100 --cov-report term-missing:skip-covered tests/store/raft
 
 check: $(VENV)/.installed
 	$(BIN)/ruff check .
@@ -28,7 +34,7 @@ sim: $(VENV)/.installed
 	$(BIN)/python -m pytest -n 2 --seeds $(SEEDS) tests/sim tests/scenarios
 
 proc: $(VENV)/.installed
-	$(BIN)/python -m pytest -m proc tests
+	$(PYTEST) -n 2 --dist loadfile -m proc tests
 
 bench: $(VENV)/.installed bytecode
 	$(BIN)/python launch.py bench all

@@ -9,6 +9,7 @@ teaches: |
 cluster:
   masters: 3
   workers: 2
+  profile: kubernetes
 steadyState:
   conditions:
   - all nodes are Ready

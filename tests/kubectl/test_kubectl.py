@@ -73,9 +73,8 @@ def kubectl(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Kubectl]:
     with cluster(tmp_path_factory.mktemp("kubectl"), "kubectl", SUBNET, "--masters", "1", "--workers", "2") as one:
         yield one
         logs = (one.folder / ".capstan" / one.name / "log").glob("*.log")
-        texts = {log.name: log.read_text() for log in logs}
-        errors = {name: text[-3000:] for name, text in texts.items() if " ERROR " in text or "Traceback" in text}
-        assert not errors, errors  # such as why a process ended in the middle of the rows
+        errors = [error for log in logs for error in re.findall("(?s)(?: ERROR |Traceback).{,3000}", log.read_text())]
+        assert not errors, "\n".join(errors)  # such as why a process ended in the middle of the rows
 
 
 @pytest.mark.parametrize("story", STORIES)
