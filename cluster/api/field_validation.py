@@ -5,10 +5,10 @@ Like all rules of the groups they rely on the schema having checked types, requi
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
-from cluster.api.field_errors import Errors, Path, at
+from cluster.api.field_errors import ROOT, Errors, Path, at
 
 IMMUTABLE = "field is immutable"
 
@@ -17,6 +17,19 @@ def check_immutable(new: Any, old: Any, path: Path, errors: Errors) -> None:
     """The two must be equal; None, "" and {} all count as absent."""
     if (new or None) != (old or None):
         errors.invalid(path, new, IMMUTABLE)
+
+
+def immutable(*paths: str) -> Callable[[Any, Any, Errors], None]:
+    """The `Kind.validate_update` that keeps these fields ("spec.pool.name") as they are."""
+
+    def check(new: Any, old: Any, errors: Errors) -> None:
+        for path in paths:
+            value, before = new, old
+            for name in path.split("."):
+                value, before = (value or {}).get(name), (before or {}).get(name)
+            check_immutable(value, before, at(ROOT, *path.split(".")), errors)
+
+    return check
 
 
 def label_selector(selector: Mapping[str, Any] | None, path: Path, errors: Errors) -> None:

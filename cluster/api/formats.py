@@ -41,7 +41,7 @@ def dns_label(text: str) -> str | None:
 
 @lru_cache(maxsize=4096)
 def dns_1035(text: str) -> str | None:
-    """An RFC 1035 label, such as the name of a Service."""
+    """An RFC 1035 label, which begins with a letter."""
     if len(text) > 63:
         return _at_most(63)
     if not _DNS_1035.fullmatch(text):
@@ -158,19 +158,27 @@ def port_number(number: int) -> str | None:
 def ip(text: str) -> str | None:
     """An IPv4 or IPv6 address."""
     try:
-        ipaddress.ip_address(text)
+        address = ipaddress.ip_address(text)
     except ValueError:
         return "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)"
+    if isinstance(address, ipaddress.IPv6Address) and (address.ipv4_mapped or address.scope_id):
+        return "must not be an IPv4-mapped IPv6 address or have a zone"
     return None
 
 
 def cidr(text: str) -> str | None:
     """A network: address/length."""
     try:
-        ipaddress.ip_network(text, strict=False)
+        found = ipaddress.ip_interface(text)
     except ValueError:
         return "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"
-    return None if "/" in text else "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"
+    if found.ip != found.network.network_address:
+        return "must not have bits set beyond the prefix length"
+    return (
+        None
+        if text.partition("/")[2].isdecimal()
+        else "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"
+    )
 
 
 def percent(text: str) -> str | None:

@@ -25,15 +25,17 @@ from cluster.api.networking import kinds as networking
 from cluster.api.node import kinds as node
 from cluster.api.policy import kinds as policy
 from cluster.api.rbac import kinds as rbac
+from cluster.api.resource import kinds as resource
 from cluster.api.scheduling import kinds as scheduling
 from cluster.api.storage import kinds as storage
+from cluster.api.storagemigration import kinds as storagemigration
 from cluster.errors import UsageError
 
 __all__ = ["KINDS", "Kind", "kind_for_object", "key_for", "kind_key", "lookup", "table_of", "index_by_name"]
 
 GROUPS = (
     *(core, apps, batch, autoscaling, coordination, discovery, scheduling, networking, policy, node, storage, rbac),
-    *(admissionregistration, certificates, flowcontrol, apiregistration, apiextensions),
+    *(admissionregistration, certificates, flowcontrol, apiregistration, apiextensions, resource, storagemigration),
 )
 ORDER = """
 Namespace Node Pod Service Endpoints ConfigMap Secret ServiceAccount Event LimitRange ResourceQuota ComponentStatus
@@ -43,6 +45,9 @@ PersistentVolume PersistentVolumeClaim StorageClass VolumeAttachment CSIDriver C
 Role RoleBinding ClusterRole ClusterRoleBinding
 MutatingWebhookConfiguration ValidatingWebhookConfiguration ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding
 CertificateSigningRequest FlowSchema PriorityLevelConfiguration APIService CustomResourceDefinition
+MutatingAdmissionPolicy MutatingAdmissionPolicyBinding CSIStorageCapacity VolumeAttributesClass ServiceCIDR IPAddress
+ClusterTrustBundle PodCertificateRequest StorageVersionMigration
+DeviceClass ResourceClaim ResourceClaimTemplate ResourceSlice DeviceTaintRule
 """.split()
 """Of the kinds in the table, and so of `kubectl get all` and of seeded runs: append new kinds."""
 

@@ -26,6 +26,10 @@ _ORDER = "$setElementOrder/"
 _DELETE = "$deleteFromPrimitiveList/"
 
 
+class FailedPatchTest(StatusError):
+    """An operation `test` of a JSON patch has found another value."""
+
+
 def apply(obj: Object, patch: Any, type: str) -> Object:
     """The patched object as a new value. `type`: json (a list of operations), merge or strategic.
 
@@ -71,7 +75,7 @@ def _json(obj: Object, patch: Any) -> Object:
             result = jsonpatch.JsonPatch([operation]).apply(result, in_place=True)
     except jsonpatch.JsonPatchTestFailed:
         text = f"testing value {operation['path']} failed: it is not {_shown(operation.get('value'))}"
-        raise StatusError("Invalid", f"the JSON patch does not fit the object: {text}") from None
+        raise FailedPatchTest("Invalid", f"the JSON patch does not fit the object: {text}") from None
     except (jsonpatch.JsonPatchException, jsonpointer.JsonPointerException) as error:
         text = str(error) or error.__class__.__name__
         raise StatusError("Invalid", f"the JSON patch does not fit the object: {text}") from None

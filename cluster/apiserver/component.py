@@ -78,7 +78,7 @@ class Apiserver:
         CustomMetricsApi(self.rpc, self.cache, host.clock).register()
         members = config.store if config.engine == "raft" else ()
         self.reads.list_computed = ComputedKinds(
-            self.rpc, self.cache, members, storage.revision, self._kinds
+            self.rpc, self.cache, members, storage.revision, self._kinds, config.service_cidr
         ).list_objects
         settings = (max(1, round(timing.default_toleration)), config.disable_admission)
         self.admission = AdmissionController(host, storage, self.cache, settings, caller or _caller(config))
@@ -222,6 +222,7 @@ class Apiserver:
                 handlers["token"] = _no_token if self.auth is None else self.auth.create_token
             case "Pod":
                 handlers |= {"patch-ephemeral": writes.patch_ephemeral, "update-ephemeral": writes.update_ephemeral}
+                handlers |= {"patch-resize": writes.patch_resize, "update-resize": writes.update_resize}
                 handlers |= {"bind": writes.bind, "evict": self.evictions.evict}
         return handlers
 

@@ -94,7 +94,7 @@ def test_kr8s(place: Place) -> None:
         from kr8s.asyncio.objects import ConfigMap, Deployment, Pod, new_class
 
         api = await kr8s.asyncio.api(kubeconfig=place.config)
-        assert (await api.version())["minor"] == "32"
+        assert (await api.version())["minor"] == "37"
         assert await api.whoami() == "kubernetes-admin"
         found = await ConfigMap(config_map("kr8s", a="1"), api=api)
         await found.create()

@@ -51,7 +51,7 @@ def test_objects(api: Any) -> None:
 
 
 def test_what_there_is(api: Any) -> None:
-    assert api.VersionApi().get_code().git_version.startswith("v1.32")
+    assert api.VersionApi().get_code().git_version.startswith("v1.37")
     groups = [group.name for group in api.ApisApi().get_api_versions().groups]
     assert {"apps", "apiextensions.k8s.io", GROUP} <= set(groups)
     assert "pods/log" in [each.name for each in api.CoreV1Api().get_api_resources().resources]

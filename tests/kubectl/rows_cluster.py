@@ -11,7 +11,7 @@ spec: {terminationGracePeriodSeconds: 0, nodeName: worker-1, containers: [{name:
 
 CLUSTER: dict[str, tuple[Row, ...]] = {
     "looking": (
-        row("version", r'Server Version: .*(v1\.32|Minor:"32")'),
+        row("version", r'Server Version: .*(v1\.37|Minor:"37")'),
         row("cluster-info", "Kubernetes control plane.* is running at"),
         row("api-versions", "^v1$", "^apps/v1$"),
         row("api-resources", r"^pods +po +v1 +true +Pod$", r"^deployments +deploy +apps/v1 +true +Deployment$"),
@@ -25,7 +25,7 @@ CLUSTER: dict[str, tuple[Row, ...]] = {
         row("get Deployments,Pods,replicasets,services -n kube-system", "No resources found"),
         row("get ServiceAccounts -n kube-system", "^default +0 "),
         row("get ClusterRole,ClusterRoleBinding", "/cluster-admin +"),
-        row("get --raw /version", '"gitVersion":"v1.32'),
+        row("get --raw /version", '"gitVersion":"v1.37'),
         row("get --raw /readyz?verbose", r"\[\+\]store ok", "readyz check passed"),
         row("get --raw /api/v1/namespaces/default", '"kind":"Namespace"'),
         row("explain deployment.spec.replicas", "FIELD: replicas <integer>"),

@@ -18,6 +18,39 @@ spec:
           schedulingGates: [{name: example.com/wait}]
           containers: [{name: main, image: busybox}]
 """
+NEW_KINDS = """
+---
+{apiVersion: resource.k8s.io/v1, kind: DeviceClass, metadata: {name: a}, spec: {selectors: [{cel: {expression: x}}]}}
+---
+{apiVersion: resource.k8s.io/v1, kind: ResourceClaim, metadata: {name: a},
+ spec: {devices: {requests: [{name: gpu, exactly: {deviceClassName: a}}]}}}
+---
+{apiVersion: resource.k8s.io/v1, kind: ResourceClaimTemplate, metadata: {name: a}, spec: {spec: {}}}
+---
+{apiVersion: resource.k8s.io/v1, kind: ResourceSlice, metadata: {name: a}, spec: {driver: gpu.example.com,
+ nodeName: worker-0, pool: {name: p, resourceSliceCount: 1}, devices: [{name: d, attributes: {index: {int: 0}}}]}}
+---
+{apiVersion: resource.k8s.io/v1, kind: DeviceTaintRule, metadata: {name: a}, spec: {taint: {key: k, effect: None}}}
+---
+{apiVersion: storage.k8s.io/v1, kind: CSIStorageCapacity, metadata: {name: a}, storageClassName: fast, capacity: 1Gi}
+---
+{apiVersion: storage.k8s.io/v1, kind: VolumeAttributesClass, metadata: {name: a}, driverName: d, parameters: {a: b}}
+---
+{apiVersion: networking.k8s.io/v1, kind: ServiceCIDR, metadata: {name: a}, spec: {cidrs: [127.1.0.0/24]}}
+---
+{apiVersion: storagemigration.k8s.io/v1, kind: StorageVersionMigration, metadata: {name: a},
+ spec: {resource: {resource: secrets}}}
+---
+{apiVersion: certificates.k8s.io/v1, kind: ClusterTrustBundle, metadata: {name: "example.com:s:a"},
+ spec: {signerName: example.com/s, trustBundle: "-----BEGIN CERTIFICATE-----"}}
+---
+{apiVersion: certificates.k8s.io/v1, kind: PodCertificateRequest, metadata: {name: a}, spec: {signerName: example.com/s,
+ podName: p, podUID: u, serviceAccountName: s, serviceAccountUID: u, nodeName: w, nodeUID: u, stubPKCS10Request: AA==}}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {schedulingGates: [{name: g}], hostnameOverride: other,
+ containers: [{name: main, image: nginx, resources: {requests: {cpu: 10m}}}]}}
+"""
+RESIZE = '{"spec":{"containers":[{"name":"main","resources":{"requests":{"cpu":"20m"}}}]}}'
 
 CURRENT: dict[str, tuple[Row, ...]] = {
     "protobuf": (
@@ -27,5 +60,13 @@ CURRENT: dict[str, tuple[Row, ...]] = {
         row("create token robot --bound-object-kind Pod --bound-object-name gone", 'pods "gone" not found', status=1),
         row("create deployment web --image=nginx --replicas=0", "created"),
         row("autoscale deployment web --max=3 --memory=200Mi -o yaml", "averageValue: 200Mi"),
+    ),
+    "recent": (
+        row("apply -f -", "resourceclaim.*/a created", "hostnameOverride: has no effect", stdin=NEW_KINDS),
+        row("get -f -", "/a +pending", "worker-0 +gpu.example.com +p", "fast +1Gi", "/a +secrets", stdin=NEW_KINDS),
+        row("get servicecidrs,ip", r"/kubernetes +127\.\d+\.240\.0/20", "services/default/kubernetes"),
+        row('patch vac a -p \'{"driverName":"e"}\'', "driverName: .*field is immutable", status=1),
+        row(f"patch pod a --subresource resize -p '{RESIZE}' -o yaml", "cpu: 20m"),
+        row("delete -f -", '"example.com:s:a" deleted', stdin=NEW_KINDS),
     ),
 }  # fmt: skip

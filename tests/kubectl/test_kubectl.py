@@ -48,6 +48,7 @@ SINCE = (
 """(what of a command, the minor version of kubectl that has it, why)."""
 
 STORY_SINCE = {
+    "recent": 32,
     "protobuf": 27,
     "validation": 25,
     "limits": 25,

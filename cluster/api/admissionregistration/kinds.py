@@ -22,4 +22,10 @@ KINDS = (
     Kind("ValidatingAdmissionPolicyBinding", GROUP, "v1", "validatingadmissionpolicybindings",
          "validatingadmissionpolicybinding", namespaced=False, validate=validation.binding,
          categories=API_EXTENSIONS, printer=printers.BINDING),
+    Kind("MutatingAdmissionPolicy", GROUP, "v1", "mutatingadmissionpolicies", "mutatingadmissionpolicy",
+         namespaced=False, validate=validation.mutating_policy, categories=API_EXTENSIONS,
+         printer=printers.MUTATING_POLICY),
+    Kind("MutatingAdmissionPolicyBinding", GROUP, "v1", "mutatingadmissionpolicybindings",
+         "mutatingadmissionpolicybinding", namespaced=False, validate=validation.any_binding,
+         categories=API_EXTENSIONS, printer=printers.BINDING),
 )  # fmt: skip

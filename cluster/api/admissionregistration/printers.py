@@ -14,7 +14,7 @@ def _policy(obj: Object, now: float) -> list[str]:
     spec = obj.get("spec") or {}
     kind = spec.get("paramKind") or {}
     param = f"{kind.get('apiVersion', '')}/{kind.get('kind', '')}" if kind else UNSET
-    return [name_of(obj), str(len(spec.get("validations") or ())), param, age(obj, now)]
+    return [name_of(obj), str(len(spec.get("validations") or spec.get("mutations") or ())), param, age(obj, now)]
 
 
 def _binding(obj: Object, now: float) -> list[str]:
@@ -31,3 +31,4 @@ def _binding(obj: Object, now: float) -> list[str]:
 WEBHOOKS = Printer(("NAME", "WEBHOOKS", "AGE"), _webhooks)
 POLICY = Printer(("NAME", "VALIDATIONS", "PARAMKIND", "AGE"), _policy)
 BINDING = Printer(("NAME", "POLICYNAME", "PARAMREF", "AGE"), _binding)
+MUTATING_POLICY = Printer(("NAME", "MUTATIONS", "PARAMKIND", "AGE"), _policy)

@@ -153,4 +153,37 @@ ParamRef
   selector                       LabelSelector         Labels of the objects.
   parameterNotFoundAction        Allow|Deny            Whether a request is allowed or denied if there is no such
                                                        object.
+
+MutatingAdmissionPolicy          Changes, written in CEL, to objects before they are stored. A binding puts them into
+                                 force.
+  apiVersion                     string
+  kind                           string
+  metadata                       ObjectMeta
+  spec!                          MutatingAdmissionPolicySpec
+MutatingAdmissionPolicySpec
+  paramKind                      ParamKind             The kind of the objects with parameters for the policy.
+  matchConstraints               MatchResources        The requests that the policy changes.
+  matchConditions                [MatchCondition] by name  Further conditions for changing a request. All must be true.
+  variables                      [Variable]            Expressions that others can use as variables.NAME.
+  mutations!                     [Mutation]            The changes, one after the other.
+  failurePolicy                  Fail|Ignore = Fail    Whether a request fails or goes on if a change cannot be made.
+  reinvocationPolicy!            IfNeeded|Never        IfNeeded applies the policy again if a later policy or a webhook
+                                                       has changed the object.
+Mutation
+  patchType!                     ApplyConfiguration|JSONPatch  Which of the other two fields is set.
+  applyConfiguration             MutationExpression    Returns an Object{...}, which is merged as by server-side apply.
+  jsonPatch                      MutationExpression    Returns a list of JSONPatch{op: ..., path: ..., value: ...}.
+MutationExpression
+  expression!                    string                A CEL expression over object, oldObject, request, params,
+                                                       namespaceObject and variables.
+
+MutatingAdmissionPolicyBinding   Puts a MutatingAdmissionPolicy into force.
+  apiVersion                     string
+  kind                           string
+  metadata                       ObjectMeta
+  spec!                          MutatingAdmissionPolicyBindingSpec
+MutatingAdmissionPolicyBindingSpec
+  policyName                     string                The name of the policy.
+  paramRef                       ParamRef              The objects with parameters for the policy.
+  matchResources                 MatchResources        Restricts the policy further than its own matchConstraints.
 """

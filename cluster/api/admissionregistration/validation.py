@@ -142,8 +142,7 @@ def _match_conditions(holder: Map, path: Path, errors: Errors) -> None:
 # ── policies ─────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def policy(obj: Object, errors: Errors) -> None:
-    spec = obj["spec"]
+def _any_policy(spec: Map, errors: Errors) -> None:
     if spec.get("paramKind") is not None:
         _param_kind(spec["paramKind"], at(_SPEC, "paramKind"), errors)
     if spec.get("matchConstraints") is None:
@@ -152,20 +151,42 @@ def policy(obj: Object, errors: Errors) -> None:
         _match_resources(spec["matchConstraints"], at(_SPEC, "matchConstraints"), errors)
         if not spec["matchConstraints"].get("resourceRules"):
             errors.required(at(_SPEC, "matchConstraints", "resourceRules"))
-    if not spec.get("validations") and not spec.get("auditAnnotations"):
-        text = "validations or auditAnnotations must contain at least one item"
-        errors.required(at(_SPEC, "validations"), text)
-    for index, validation in enumerate(spec.get("validations") or ()):
-        _validation(validation, at(_SPEC, "validations", index), errors)
     for index, variable in enumerate(spec.get("variables") or ()):
         if not _IDENTIFIER.fullmatch(variable["name"]):
             errors.invalid(
                 at(_SPEC, "variables", index, "name"), variable["name"], "name is not a valid CEL identifier"
             )
+    _match_conditions(spec, _SPEC, errors)
+
+
+def mutating_policy(obj: Object, errors: Errors) -> None:
+    spec = obj["spec"]
+    _any_policy(spec, errors)
+    for index, rule in enumerate((spec.get("matchConstraints") or {}).get("resourceRules") or ()):
+        if "DELETE" in (rule.get("operations") or ()):
+            place = at(_SPEC, "matchConstraints", "resourceRules", index, "operations")
+            errors.unsupported(place, "DELETE", set(OPERATIONS) - {"DELETE"})
+    for index, mutation in enumerate(spec["mutations"]):
+        type = mutation["patchType"]
+        for name in ("applyConfiguration", "jsonPatch"):
+            place, needed = at(_SPEC, "mutations", index, name), name.lower() == type.lower()
+            if needed and name not in mutation:
+                errors.required(place, f"must be specified when patchType is {type}")
+            elif name in mutation and not needed:
+                errors.forbidden(place, f"must not be specified when patchType is {type}")
+
+
+def policy(obj: Object, errors: Errors) -> None:
+    spec = obj["spec"]
+    _any_policy(spec, errors)
+    if not spec.get("validations") and not spec.get("auditAnnotations"):
+        text = "validations or auditAnnotations must contain at least one item"
+        errors.required(at(_SPEC, "validations"), text)
+    for index, validation in enumerate(spec.get("validations") or ()):
+        _validation(validation, at(_SPEC, "validations", index), errors)
     for index, note in enumerate(spec.get("auditAnnotations") or ()):
         if wrong := formats.qualified_name(note["key"]):
             errors.invalid(at(_SPEC, "auditAnnotations", index, "key"), note["key"], wrong)
-    _match_conditions(spec, _SPEC, errors)
 
 
 def _param_kind(kind: Map, path: Path, errors: Errors) -> None:
@@ -197,7 +218,7 @@ def _match_resources(found: Map, path: Path, errors: Errors) -> None:
                     errors.duplicate(at(path, name, index, "resourceNames", number), word)
 
 
-def binding(obj: Object, errors: Errors) -> None:
+def any_binding(obj: Object, errors: Errors) -> None:
     spec = obj["spec"]
     if not spec.get("policyName"):
         errors.required(at(_SPEC, "policyName"))
@@ -207,7 +228,11 @@ def binding(obj: Object, errors: Errors) -> None:
         _param_ref(spec["paramRef"], at(_SPEC, "paramRef"), errors)
     if spec.get("matchResources") is not None:
         _match_resources(spec["matchResources"], at(_SPEC, "matchResources"), errors)
-    actions, place = spec.get("validationActions") or (), at(_SPEC, "validationActions")
+
+
+def binding(obj: Object, errors: Errors) -> None:
+    any_binding(obj, errors)
+    actions, place = obj["spec"].get("validationActions") or (), at(_SPEC, "validationActions")
     if not actions:
         errors.required(place, "at least one validation action is required")
     elif {"Deny", "Warn"} <= set(actions):

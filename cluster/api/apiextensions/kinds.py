@@ -8,9 +8,19 @@ from cluster.api.meta import Object, name_of
 from cluster.api.printers import Printer, creation_timestamp
 from cluster.api.schema import REGISTRY
 
+_COLUMNS = ("NAME", "SCOPE", "VERSIONS", "CREATED AT", "*GROUP", "*KIND", "*SHORTNAMES", "*ESTABLISHED")
+
 
 def _row(obj: Object, now: float) -> list[str]:
-    return [name_of(obj), creation_timestamp(obj)]
+    spec = obj.get("spec") or {}
+    names = spec.get("names") or {}
+    served = sorted(
+        v["name"] + ("(storage)" if v["storage"] else "") for v in spec.get("versions") or () if v["served"]
+    )
+    return [
+        *(name_of(obj), spec.get("scope", ""), ",".join(served), creation_timestamp(obj), spec.get("group", "")),
+        *(names.get("kind", ""), ",".join(names.get("shortNames") or ()), str(validation.established(obj)).lower()),
+    ]
 
 
 REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS)
@@ -18,5 +28,5 @@ KINDS = (
     Kind("CustomResourceDefinition", "apiextensions.k8s.io", "v1", "customresourcedefinitions",
          "customresourcedefinition", ("crd", "crds"), namespaced=False, status=True,
          validate=validation.definition, validate_update=validation.definition_update,
-         categories=("api-extensions",), printer=Printer(("NAME", "CREATED AT"), _row)),
+         categories=("api-extensions",), printer=Printer(_COLUMNS, _row)),
 )  # fmt: skip

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from cluster.api import formats
 from cluster.api.certificates import printers, schema, validation
+from cluster.api.field_validation import immutable
 from cluster.api.kind import Kind
 from cluster.api.schema import REGISTRY
 
@@ -14,4 +15,10 @@ KINDS = (
          fields=("spec.signerName",), validate_name=formats.path_segment, validate=validation.request,
          validate_update=validation.request_update, validate_status_update=validation.request_status_update,
          printer=printers.REQUEST),
+    Kind("ClusterTrustBundle", "certificates.k8s.io", "v1", "clustertrustbundles", "clustertrustbundle",
+         namespaced=False, generation=False, fields=("spec.signerName",), validate_name=formats.path_segment,
+         validate=validation.trust_bundle, validate_update=immutable("spec.signerName"), printer=printers.TRUST_BUNDLE),
+    Kind("PodCertificateRequest", "certificates.k8s.io", "v1", "podcertificaterequests", "podcertificaterequest",
+         status=True, generation=False, fields=("spec.signerName", "spec.podName", "spec.nodeName"),
+         validate_update=immutable("spec"), printer=printers.POD_REQUEST),
 )  # fmt: skip

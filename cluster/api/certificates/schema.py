@@ -28,4 +28,38 @@ CertificateSigningRequestCondition
   message                        string                The cause, for people.
   lastUpdateTime                 time                  When the condition was last written.
   lastTransitionTime             time                  When `status` last changed.
+
+ClusterTrustBundle               Certificates of authorities, for the whole cluster to read.
+  apiVersion                     string
+  kind                           string
+  metadata                       ObjectMeta
+  spec!                          ClusterTrustBundleSpec
+ClusterTrustBundleSpec
+  signerName                     string                The signer that they belong to. With colons for slashes, it
+                                                       begins the bundle's name.
+  trustBundle!                   string                The certificates, as PEM.
+
+PodCertificateRequest            Asks a signer for a pod's certificate. The kubelets of this cluster create none.
+  apiVersion                     string
+  kind                           string
+  metadata                       ObjectMeta
+  spec!                          PodCertificateRequestSpec
+  status                         PodCertificateRequestStatus
+PodCertificateRequestSpec
+  signerName!                    string                The signer.
+  podName!                       dns-subdomain         The name of the pod.
+  podUID!                        string                The uid of the pod.
+  serviceAccountName!            dns-subdomain         The name of its ServiceAccount.
+  serviceAccountUID!             string                The uid of its ServiceAccount.
+  nodeName!                      dns-subdomain         The name of its node.
+  nodeUID!                       string                The uid of its node.
+  maxExpirationSeconds           int(3600..7862400) = 86400  The longest that the certificate may be valid.
+  unverifiedUserAnnotations      {string}              Wishes of the pod's author, for the signer.
+  stubPKCS10Request!             base64                A request in DER that carries the public key.
+PodCertificateRequestStatus
+  conditions                     [Condition] by type   Whether it is issued, denied or has failed.
+  certificateChain               string                The certificates, as PEM.
+  notBefore                      time                  When the certificate becomes valid.
+  beginRefreshAt                 time                  When to ask for the next one.
+  notAfter                       time                  When the certificate expires.
 """

@@ -8,7 +8,7 @@ from typing import Any
 
 from cluster.api import formats
 from cluster.api.field_errors import ROOT, Errors, Path, at
-from cluster.api.meta import Object
+from cluster.api.meta import Object, name_of
 
 Map = Mapping[str, Any]
 
@@ -117,3 +117,15 @@ def request_status_update(new: Object, old: Object, errors: Errors) -> None:
             errors.forbidden(_CONDITIONS, f'updates may not remove a condition of type "{type}"')
     if was.get("certificate") and status.get("certificate") != was["certificate"]:
         errors.forbidden(at(ROOT, "status", "certificate"), "updates may not change a certificate that was issued")
+
+
+def trust_bundle(obj: Object, errors: Errors) -> None:
+    name, signer = name_of(obj), obj["spec"].get("signerName")
+    prefix = f"{signer.replace('/', ':')}:" if signer else ""
+    if not name.startswith(prefix):
+        errors.invalid(at(ROOT, "metadata", "name"), name, f"must begin with {prefix} for signerName {signer}")
+    elif wrong := formats.dns_subdomain(name.removeprefix(prefix)):
+        errors.invalid(at(ROOT, "metadata", "name"), name, wrong)
+    text = obj["spec"]["trustBundle"]
+    if not 0 < text.count("-----BEGIN CERTIFICATE-----") == text.count("-----BEGIN "):
+        errors.invalid(at(ROOT, "spec", "trustBundle"), "<value omitted>", "must be one or more CERTIFICATE blocks")

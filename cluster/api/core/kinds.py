@@ -39,7 +39,7 @@ KINDS = (
          scale=True, fields=("status.replicas",), validate=validation.replication_controller, prepare=init_status,
          categories=("all",), printer=printers.REPLICATION_CONTROLLER),
     Kind("Service", "", "v1", "services", "service", ("svc",), status=True, generation=False,
-         fields=("spec.clusterIP", "spec.type"), validate_name=formats.dns_1035, validate=validation.service,
+         fields=("spec.clusterIP", "spec.type"), validate_name=formats.dns_label, validate=validation.service,
          validate_update=validation.service_update, categories=("all",), printer=printers.SERVICE),
     Kind("Endpoints", "", "v1", "endpoints", "endpoints", ("ep",), generation=False, validate=validation.endpoints,
          printer=printers.ENDPOINTS),

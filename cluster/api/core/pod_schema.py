@@ -139,10 +139,12 @@ Container
   resources                      ResourceRequirements = {}
                                                        The compute resources that the container needs, and the most it
                                                        may use.
-  resizePolicy                   [ContainerResizePolicy]  Whether the container restarts when its resources are changed.
+  resizePolicy                   [ContainerResizePolicy]
+                                                       Whether the container restarts when its resources are changed.
+                                                       Has no effect in this cluster.
   restartPolicy                  Always|OnFailure|Never
-                                                       Only for init containers: Always makes it a sidecar, which keeps
-                                                       running beside the containers.
+                                                       Always makes an init container a sidecar, which keeps running
+                                                       beside the containers. Other uses have no effect in this cluster.
   volumeMounts                   [VolumeMount] by mountPath  Where the container sees which of the pod's volumes.
   volumeDevices                  [VolumeDevice] by devicePath
                                                        Block devices for the container. Not supported by this cluster.
@@ -192,8 +194,8 @@ ResourceRequirements
                                                        with enough left.
   limits                         resources             The most that the container may use. This cluster enforces memory
                                                        limits only.
-  claims                         [ResourceClaim] by name  Claims of the pod that the container uses.
-ResourceClaim
+  claims                         [ContainerResourceClaim] by name  Claims of the pod that the container uses.
+ContainerResourceClaim
   name!                          string                An entry of the pod's resourceClaims.
   request                        string                One request of the claim; all if it is missing.
 EnvVar

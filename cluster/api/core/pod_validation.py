@@ -34,8 +34,8 @@ def containers_and_volumes(spec: Map, path: Path, errors: Errors) -> None:
             if which == "initContainers":
                 names[container["name"]] = None
                 _init_container(container, place, errors)
-            elif container.get("restartPolicy"):
-                errors.forbidden(at(place, "restartPolicy"), "may not be set for non-init containers")
+            if container.get("restartPolicyRules") and not container.get("restartPolicy"):
+                errors.required(at(place, "restartPolicy"), "must specify restartPolicy when restart rules are used")
             _container(container, place, errors)
             _mounts(container, volumes, place, errors)
             taken = host_ports if which == "containers" else {}  # init containers run one after the other
@@ -72,8 +72,6 @@ def _volume(volume: Map, path: Path, errors: Errors) -> None:
 
 
 def _init_container(container: Map, path: Path, errors: Errors) -> None:
-    if container.get("restartPolicy") not in (None, "Always"):
-        errors.unsupported(at(path, "restartPolicy"), container["restartPolicy"], ["Always"])
     if container.get("restartPolicy") != "Always":
         for field in ("lifecycle", *_PROBES):
             if container.get(field) is not None:
@@ -134,7 +132,7 @@ def _env(entry: Map, path: Path, errors: Errors) -> None:
     source = entry.get("valueFrom")
     if source is None:
         return
-    kinds = ("fieldRef", "resourceFieldRef", "configMapKeyRef", "secretKeyRef")
+    kinds = ("fieldRef", "resourceFieldRef", "configMapKeyRef", "secretKeyRef", "fileKeyRef")
     found = [name for name in kinds if source.get(name) is not None]
     if entry.get("value"):
         errors.invalid(at(path, "valueFrom"), "", "may not be specified when `value` is not empty")
@@ -349,6 +347,30 @@ def pod_update(new: Object, old: Object, errors: Errors) -> None:
     if _fixed(spec) != _fixed(was):
         changed = [name for name in {**was, **spec} if _fixed(spec).get(name) != _fixed(was).get(name)]
         errors.forbidden(path, f"{_POD_UPDATES}; changed: {', '.join(sorted(changed))}")
+
+
+def pod_resize(new: Object, old: Object, errors: Errors) -> None:
+    """`new` differs from `old` in resources and resize policies only."""
+    spec, was, path = new["spec"], old["spec"], at(ROOT, "spec")
+    containers_and_volumes(spec, path, errors)
+    if views.qos_class({"spec": spec}) != (qos := views.qos_class({"spec": was})):
+        errors.invalid(path, qos, "Pod QOS Class may not change as a result of resizing")
+    _resized(spec, was, path, errors)
+    for which in ("containers", "initContainers"):
+        for index, (container, before) in enumerate(zip(spec.get(which, ()), was.get(which, ()), strict=True)):
+            _resized(container, before, at(path, which, index), errors)
+
+
+def _resized(holder: Map, before: Map, path: Path, errors: Errors) -> None:
+    resources, had = holder.get("resources") or {}, before.get("resources") or {}
+    others_changed = resources.get("claims") != had.get("claims")
+    for which in ("requests", "limits"):
+        new, old = resources.get(which) or {}, had.get(which) or {}
+        if old.keys() - new.keys():
+            errors.forbidden(at(path, "resources", which), f"resource {which} cannot be removed")
+        others_changed |= any(new[name] != old.get(name) for name in new.keys() - {"cpu", "memory"})
+    if others_changed:
+        errors.forbidden(at(path, "resources"), "only cpu and memory resources are mutable")
 
 
 def _tolerated(spec: Map) -> set[tuple[str, ...]]:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from cluster.api import formats
+from cluster.api.field_validation import immutable
 from cluster.api.kind import Kind
 from cluster.api.networking import defaults, printers, schema, validation
 from cluster.api.schema import REGISTRY
@@ -17,4 +19,8 @@ KINDS = (
          printer=printers.INGRESS_CLASS),
     Kind("NetworkPolicy", _GROUP, "v1", "networkpolicies", "networkpolicy", ("netpol",),
          validate=validation.network_policy, printer=printers.NETWORK_POLICY),
+    Kind("ServiceCIDR", _GROUP, "v1", "servicecidrs", "servicecidr", namespaced=False, status=True, generation=False,
+         validate=validation.service_cidr, validate_update=immutable("spec.cidrs"), printer=printers.SERVICE_CIDR),
+    Kind("IPAddress", _GROUP, "v1", "ipaddresses", "ipaddress", ("ip",), namespaced=False, generation=False,
+         validate_name=formats.ip, validate_update=immutable("spec.parentRef"), printer=printers.IP_ADDRESS),
 )  # fmt: skip

@@ -88,4 +88,28 @@ NetworkPolicyPeer
 IPBlock
   cidr!                          string                The range, such as 192.168.1.0/24.
   except                         [string]              Ranges inside it that are excluded.
+
+ServiceCIDR                      A range of addresses for Services. This cluster allocates from `kubernetes` only.
+  apiVersion                     string
+  kind                           string
+  metadata                       ObjectMeta
+  spec!                          ServiceCIDRSpec
+  status                         ServiceCIDRStatus
+ServiceCIDRSpec
+  cidrs!                         [cidr]                At most one range for each IP family.
+ServiceCIDRStatus
+  conditions                     [Condition] by type   Whether addresses are allocated from it.
+
+IPAddress                        An address that is in use. Its name is the address.
+  apiVersion                     string
+  kind                           string
+  metadata                       ObjectMeta
+  spec!                          IPAddressSpec
+IPAddressSpec
+  parentRef!                     ParentReference       The object that has the address.
+ParentReference
+  group                          string                The API group of the object.
+  resource!                      string                Such as services.
+  namespace                      string                The namespace of the object.
+  name!                          string                The name of the object.
 """

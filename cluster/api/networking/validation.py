@@ -140,3 +140,9 @@ def _peer(peer: Map, path: Path, errors: Errors) -> None:
         inner = ipaddress.ip_network(text, strict=False)
         if inner.version != outer.version or inner.prefixlen <= outer.prefixlen or inner[0] not in outer:
             errors.invalid(at(place, "except", index), text, "must be a strict subset of `cidr`")
+
+
+def service_cidr(obj: Object, errors: Errors) -> None:
+    cidrs = obj["spec"]["cidrs"]
+    if len({":" in cidr for cidr in cidrs}) < len(cidrs):
+        errors.invalid(at(ROOT, "spec", "cidrs"), cidrs, "may specify no more than one IP for each IP family")

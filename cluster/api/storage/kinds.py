@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from cluster.api.field_validation import immutable
 from cluster.api.kind import Kind
 from cluster.api.schema import REGISTRY
 from cluster.api.storage import printers, schema, validation
@@ -21,4 +22,9 @@ KINDS = (
          validate=validation.driver, validate_update=validation.driver_update, printer=printers.DRIVER),
     Kind("CSINode", _GROUP, "v1", "csinodes", "csinode", namespaced=False, status=True, generation=False,
          validate=validation.csi_node, validate_update=validation.csi_node_update, printer=printers.CSI_NODE),
+    Kind("CSIStorageCapacity", _GROUP, "v1", "csistoragecapacities", "csistoragecapacity", generation=False,
+         validate_update=immutable("storageClassName", "nodeTopology"), printer=printers.CAPACITY),
+    Kind("VolumeAttributesClass", _GROUP, "v1", "volumeattributesclasses", "volumeattributesclass", ("vac",),
+         namespaced=False, generation=False, validate_update=immutable("driverName", "parameters"),
+         printer=printers.ATTRIBUTES_CLASS),
 )  # fmt: skip

@@ -81,3 +81,10 @@ DRIVER = Printer(
     _driver,
 )
 CSI_NODE = Printer(("NAME", "DRIVERS", "AGE"), _csi_node)
+CAPACITY = Printer(
+    ("NAME", "STORAGECLASSNAME", "CAPACITY"),
+    lambda obj, now: [name_of(obj), obj.get("storageClassName", ""), obj.get("capacity", UNSET)],
+)
+ATTRIBUTES_CLASS = Printer(
+    ("NAME", "DRIVERNAME", "AGE"), lambda obj, now: [name_of(obj), obj.get("driverName", ""), age(obj, now)]
+)

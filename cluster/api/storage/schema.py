@@ -91,4 +91,20 @@ CSINodeDriver
   allocatable                    VolumeNodeResources   How much the driver can take.
 VolumeNodeResources
   count                          int(0..)              The number of volumes that can be attached to the node.
+
+CSIStorageCapacity               The free storage of one class in one part of the cluster.
+  apiVersion                     string
+  kind                           string
+  metadata                       ObjectMeta
+  storageClassName!              dns-subdomain         The StorageClass.
+  nodeTopology                   LabelSelector         The nodes that can reach the storage.
+  capacity                       quantity              How much is free.
+  maximumVolumeSize              quantity              The largest volume that can be created.
+
+VolumeAttributesClass            Settings of volumes, such as their speed, that a claim can change later.
+  apiVersion                     string
+  kind                           string
+  metadata                       ObjectMeta
+  driverName!                    string                The name of the CSI driver.
+  parameters!                    {string}              Settings for the driver.
 """

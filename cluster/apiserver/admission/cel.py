@@ -102,7 +102,8 @@ def _parsed(text: str) -> lark.Tree[Any]:
 @lru_cache(maxsize=1)
 def _evaluator() -> Any:
     """cel-python's evaluator, which counts its steps."""
-    from celpy.evaluation import Evaluator
+    from celpy import celtypes
+    from celpy.evaluation import CELEvalError, Evaluator
 
     class Counting(Evaluator):
         def __init__(self, ast: Any, activation: Any, budget: CostBudget) -> None:
@@ -117,6 +118,20 @@ def _evaluator() -> Any:
             self.budget.step()
             return super().visit_children(tree)
 
+        def member_object(self, tree: Any) -> Any:
+            """Object.spec{...} and JSONPatch{...} are maps."""
+            type, *fields = tree.children
+            if next(type.scan_values(bool), "") not in ("Object", "JSONPatch"):
+                return super().member_object(tree)
+            parts = fields[0].children if fields else []
+            found = celtypes.MapType()
+            for name, expression in zip(parts[::2], parts[1::2], strict=True):
+                value: Any = self.visit(expression)
+                if isinstance(value, CELEvalError):
+                    return value
+                found[celtypes.StringType(name.value)] = value
+            return found
+
     return Counting
 
 
@@ -126,6 +141,8 @@ def _plain(value: Any) -> Any:
     match value:
         case None | bool():
             return value
+        case Exception():  # cel-python leaves an error in the list or map in which it arose
+            raise value
         case celtypes.BoolType():
             return bool(value)
         case celtypes.MapType():

@@ -38,7 +38,7 @@ class _Namespace(celtypes.StringType):
     """What `sets` is in sets.contains(a, b)."""
 
 
-NAMESPACES: Mapping[str, Any] = {"sets": _Namespace("sets")}
+NAMESPACES: Mapping[str, Any] = {"sets": _Namespace("sets"), "jsonpatch": _Namespace("jsonpatch")}
 
 
 def _text(value: str) -> Any:
@@ -238,6 +238,7 @@ _NAMED: dict[str, Function] = {
     "trim": lambda text: _text(str(text).strip()),
     "reverse": lambda text: _text(str(text)[::-1]),
     "format": _format,
+    "escapeKey": lambda _, key: _text(str(key).replace("~", "~0").replace("/", "~1")),
     "find": _find,
     "findAll": _find_all,
     "isSorted": lambda items: _truth(all(not items[at + 1] < items[at] for at in range(len(items) - 1))),

@@ -20,6 +20,7 @@ from cluster.apiserver.admission.review import Plugin, Review, Sources, Step
 PLUGINS: tuple[Plugin, ...] = (
     namespacelifecycle.PLUGIN,
     limitranger.PLUGIN,
+    limitranger.RESIZE,
     serviceaccount.PLUGIN,
     nodetaint.PLUGIN,
     podsecurity.PLUGIN,

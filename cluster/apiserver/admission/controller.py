@@ -1,6 +1,6 @@
 """Admits a write: runs the plugins in order, and in between what takes time: reading an account, webhooks, quotas.
 
-Order (Kubernetes): mutating plugins, mutating webhooks, then the object's own defaults and validation
+Order (Kubernetes): mutating plugins, policies and webhooks, then the object's own defaults and validation
 (`registry/writes.py`), then validating plugins, policies, validating webhooks, and last the quotas, so that nothing is
 charged for a request that is refused.
 """
@@ -8,14 +8,15 @@ charged for a request that is refused.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 from cluster.api.defaults import default
 from cluster.api.kinds import KINDS, Kind
 from cluster.api.meta import name_of, namespace_of
-from cluster.apiserver.admission import policies, serviceaccount, webhooks
+from cluster.apiserver.admission import mutating_policies, policies, serviceaccount, webhooks
 from cluster.apiserver.admission.chain import Chain
+from cluster.apiserver.admission.mutating_policies import BoundPolicy
 from cluster.apiserver.admission.quota_accessor import QuotaAccessor
 from cluster.apiserver.admission.review import APISERVER_USER, CREATE, Object, Plugin, Review, Sources
 from cluster.apiserver.admission.webhooks import MUTATING, VALIDATING, Webhook, WebhookEndpoint
@@ -88,16 +89,14 @@ class AdmissionController:
 
     def _has_dynamic_admission(self) -> bool:
         """Whether there are any quotas, policies or webhooks."""
-        return bool(
-            self._any("ResourceQuota") or self._any(policies.BINDING) or self._any(MUTATING) or self._any(VALIDATING)
-        )
+        return any(map(self._any, ("ResourceQuota", policies.BINDING, mutating_policies.BINDING, MUTATING, VALIDATING)))
 
     async def mutate(self, review: Review, call: Call) -> None:
         """Changes review.obj."""
         self._chain.mutate(review)
         if self._accounts and review.kind.key == "Pod" and review.operation == CREATE and not review.subresource:
             await self._account(review, call)
-        if self._any(MUTATING):
+        if self._any(MUTATING) or self._any(mutating_policies.BINDING):
             await self._mutating(review, call)
 
     async def validate(self, review: Review, call: Call) -> None:
@@ -128,22 +127,32 @@ class AdmissionController:
     # ── webhooks ─────────────────────────────────────────────────────────────────────────────────────────────
 
     async def _mutating(self, review: Review, call: Call) -> None:
-        hooks = [*webhooks.matching_webhooks(review, self._chain.sources, MUTATING)]
-        if not hooks:
-            return
-        if review.operation == CREATE and review.obj is not None:
-            review.obj = _with_defaults(review.obj)
-        first = review.obj
-        seen: list[tuple[Webhook, Object | None]] = []
-        for hook in hooks:
-            await self._call(hook, review, call)
-            seen.append((hook, review.obj))
-        if review.obj is first:
+        seen: list[tuple[Webhook | BoundPolicy, Object | None]] = []
+        changed = False
+        for step in self._mutators(review):
+            if not seen and review.operation == CREATE and review.obj is not None and not review.kind.custom:
+                review.obj = _with_defaults(review.obj)
+            before = review.obj
+            await self._mutate_by(step, review, call)
+            changed |= review.obj is not before
+            seen.append((step, review.obj))
+        if not changed:
             return
         self._chain.mutate(review)
-        for hook, then in seen:
-            if hook.reinvocable and review.obj != then:  # changed by others since: it is called once more
-                await self._call(hook, review, call)
+        for step, then in seen:
+            if step.reinvocable and review.obj != then:  # changed by others since: it is called once more
+                await self._mutate_by(step, review, call)
+
+    def _mutators(self, review: Review) -> Iterator[Webhook | BoundPolicy]:
+        """Webhooks are matched against what the policies have made of the object."""
+        yield from [*mutating_policies.matching_policies(review, self._chain.sources)]
+        yield from [*webhooks.matching_webhooks(review, self._chain.sources, MUTATING)]
+
+    async def _mutate_by(self, step: Webhook | BoundPolicy, review: Review, call: Call) -> None:
+        if isinstance(step, Webhook):
+            await self._call(step, review, call)
+        else:
+            mutating_policies.mutate(step, review, self._chain.sources)
 
     async def _call(self, hook: Webhook, review: Review, call: Call) -> None:
         uid, body = webhooks.build_admission_review(review, self._host.rng, hook.review_version)

@@ -85,7 +85,7 @@ def _filled(container: Any, defaults: tuple[Object, Object], what: str, applied:
 
 def check(review: Review, sources: Sources) -> None:
     kind = review.kind.kind
-    if kind == "Pod" and review.operation != CREATE:
+    if kind == "Pod" and review.operation != CREATE and review.subresource != "resize":
         return
     ranges = _ranges(review, sources)
     if not ranges:
@@ -180,3 +180,4 @@ PLUGIN = Plugin(
     mutate=fill,
     validate=check,
 )
+RESIZE = Plugin("LimitRanger", {UPDATE: ("Pod",)}, validate=check, subresources=("resize",))

@@ -43,7 +43,7 @@ def validate(review: Review, sources: Sources) -> None:
     for binding in sorted(sources.all(BINDING), key=name_of):
         spec = binding.get("spec") or {}
         policy = sources.find(POLICY, str(spec.get("policyName") or ""))
-        if policy is None or not _applies(policy, spec, facts):
+        if policy is None or not applies(policy, spec, facts):
             continue
         for failure in _failures(policy, binding, facts):
             if "Deny" in failure.action and denied is None:
@@ -61,7 +61,7 @@ def validate(review: Review, sources: Sources) -> None:
         raise _denied(review, denied)
 
 
-def _applies(policy: Object, binding: Object, facts: CelVariables) -> bool:
+def applies(policy: Object, binding: Object, facts: CelVariables) -> bool:
     constraints = (policy.get("spec") or {}).get("matchConstraints")
     return matches(constraints, facts, rules="resourceRules") and matches(binding.get("matchResources"), facts)
 
@@ -72,7 +72,7 @@ def _failures(policy: Object, binding: Object, facts: CelVariables) -> Iterator[
     names = name_of(policy), name_of(binding)
     broken: list[PolicyFailure] = []
     try:
-        for params in _params(spec, bound, facts):
+        for params in parameters_of(spec, bound, facts):
             budget = CostBudget()
             values = {"params": to_cel_value(params)}
             if match_conditions_hold(spec, facts, budget, **values):
@@ -85,7 +85,7 @@ def _failures(policy: Object, binding: Object, facts: CelVariables) -> Iterator[
         yield from broken
 
 
-def _params(spec: Object, bound: Object, facts: CelVariables) -> list[Object | None]:
+def parameters_of(spec: Object, bound: Object, facts: CelVariables) -> list[Object | None]:
     """The policy is evaluated once with each: [None] without parameters. CelError when none is found and that is not
     allowed."""
     wanted = spec.get("paramKind")
@@ -123,7 +123,7 @@ def _validations(
 ) -> Iterator[PolicyFailure]:
     names, action = named
     values = {**facts.values(), **values}
-    values["variables"] = _variables(spec, values, budget)
+    values["variables"] = variables_of(spec, values, budget)
     fails = spec.get("failurePolicy", "Fail") == "Fail"
     for at, each in enumerate(maps(spec.get("validations"))):
         expression = " ".join(str(each.get("expression", "")).split())
@@ -145,7 +145,7 @@ def _validations(
             facts.review.annotations[f"{names[0]}/{each.get('key')}"] = value
 
 
-def _variables(spec: Object, values: dict[str, Any], budget: CostBudget) -> Any:
+def variables_of(spec: Object, values: dict[str, Any], budget: CostBudget) -> Any:
     """Each may use those before it. One that cannot be evaluated is missing: only expressions that use it fail."""
     from celpy import celtypes
 

@@ -18,6 +18,8 @@ HANDLED_ON_UPDATE = ("Service", "PersistentVolumeClaim")
 
 def handles(review: Review) -> bool:
     """Whether a request can use anything: a creation, or a change of what may grow."""
+    if review.subresource == "resize":
+        return True
     if review.subresource or not review.kind.namespaced:
         return False
     return review.operation == CREATE or (review.operation == UPDATE and review.kind.key in HANDLED_ON_UPDATE)

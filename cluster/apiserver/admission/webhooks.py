@@ -143,6 +143,12 @@ def _apply_patch(review: Review, patch: str) -> None:
         new = apply(review.obj, operations, "json")
     except StatusError as error:
         raise ValueError(f"the patch cannot be applied: {error.message}") from None
+    replace_object(review, new)
+
+
+def replace_object(review: Review, new: Any) -> None:
+    """ValueError if a patch has made another object of it."""
+    assert review.obj is not None
     if type(new) is not dict or type(new.get("metadata")) is not dict:
         raise ValueError("the patch leaves no object")
     for field in ("name", "namespace", "uid"):

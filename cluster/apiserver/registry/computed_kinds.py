@@ -1,4 +1,4 @@
-"""Read-only objects that are not stored but computed for each request: ComponentStatuses and APIServices.
+"""Objects computed for each request: ComponentStatuses, and the server's own APIServices, ServiceCIDR and IPAddresses.
 
 Source: Kubernetes, registry/core/componentstatus and kube-aggregator's local APIServices.
 """
@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any
 
 from cluster.api.kind import Kind
-from cluster.api.meta import Object, parse_time, timestamp
+from cluster.api.meta import Object, parse_time, set_condition, timestamp
 from cluster.apiserver.storage.watch_cache import WatchCache
 from cluster.errors import StatusError
 from cluster.rpc import Rpc
@@ -37,18 +37,25 @@ class ComputedKinds:
         members: Collection[str],
         revision: Callable[[float], Any],
         kinds: Callable[[], Iterable[Kind]],
+        service_cidr: str = "",
     ) -> None:
         self._rpc = rpc
         self._cache = cache
         self._members = members
         self._revision = revision
         self._kinds = kinds
+        self._service_cidr = service_cidr
         self._began = rpc.host.clock.now()
 
     async def list_objects(self, kind: Kind, timeout: float) -> list[Object]:
-        """All objects of a kind that is read only, sorted by name. `timeout`: seconds."""
+        """The computed objects of a kind. `timeout`: seconds."""
         if kind.key == "ComponentStatus":
             return await self.component_statuses(min(timeout, MEMBER_TIMEOUT))
+        if kind.key == "ServiceCIDR":
+            return [_service_cidr(self._service_cidr, timestamp(self._began))]
+        if kind.key == "IPAddress":
+            services = [stored.obj for stored in self._cache.objects("Service")]
+            return [_ip_address(each) for each in services if each["spec"].get("clusterIP") not in (None, "", "None")]
         return api_services(self._kinds(), timestamp(self._began))
 
     async def component_statuses(self, timeout: float) -> list[Object]:
@@ -92,6 +99,26 @@ def component_status(name: str, error: str, message: str) -> Object:
     condition |= {key: text for key, text in (("message", message or error), ("error", "")) if text}
     meta = {"name": name, "creationTimestamp": None}
     return {"apiVersion": "v1", "kind": "ComponentStatus", "metadata": meta, "conditions": [condition]}
+
+
+def _service_cidr(cidr: str, stamp: str) -> Object:
+    return {
+        "apiVersion": "networking.k8s.io/v1",
+        "kind": "ServiceCIDR",
+        "metadata": {"name": "kubernetes", "uid": "servicecidr-kubernetes", "creationTimestamp": stamp},
+        "spec": {"cidrs": [cidr]},
+        "status": {"conditions": set_condition((), "Ready", "True", "", "Services get addresses from it", stamp)},
+    }
+
+
+def _ip_address(service: Object) -> Object:
+    meta, address = service["metadata"], service["spec"]["clusterIP"]
+    return {
+        "apiVersion": "networking.k8s.io/v1",
+        "kind": "IPAddress",
+        "metadata": {"name": address, "uid": f"ip-{meta['uid']}", "creationTimestamp": meta["creationTimestamp"]},
+        "spec": {"parentRef": {"resource": "services", "namespace": meta["namespace"], "name": meta["name"]}},
+    }
 
 
 # ── APIServices ──────────────────────────────────────────────────────────────────────────────────────────────

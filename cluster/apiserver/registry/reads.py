@@ -38,8 +38,8 @@ from cluster.world.host import Host
 
 CHUNK = 500
 """Events per message of a watch that starts with all there is."""
-PARTLY_COMPUTED = "APIService"
-"""Users' objects of this kind are stored; those for the server's own groups are computed."""
+PARTLY_COMPUTED = ("APIService", "ServiceCIDR", "IPAddress")
+"""Users' objects of these kinds are stored; the server's own are computed."""
 INITIAL_END = "k8s.io/initial-events-end"
 """Annotation of the bookmark after the initial events of a watch (Kubernetes: sendInitialEvents)."""
 
@@ -114,7 +114,7 @@ class ReadVerbs:
 
     async def _find(self, kind: Kind, call: Call, newest: Newest) -> VersionedObject:
         key, revision = call.args.key(kind), call.args.revision()
-        if kind.read_only or kind.key == PARTLY_COMPUTED:
+        if kind.read_only or kind.key in PARTLY_COMPUTED:
             stored = next((each for each in await self._compute_objects(kind, call) if name_of(each.obj) == key), None)
         elif revision is None:
             stored = await newest(kind, key, call)
@@ -128,10 +128,11 @@ class ReadVerbs:
 
     async def _compute_objects(self, kind: Kind, call: Call) -> Sequence[VersionedObject]:
         """All objects of a kind that has computed ones, sorted by name."""
+        if not kind.read_only:
+            await self._catch_up(call.args.revision(), call.time_left())
         computed = await self.list_computed(kind, call.time_left())
         found = {name_of(obj): VersionedObject(obj, self._cache.revision) for obj in computed}
         if not kind.read_only:
-            await self._catch_up(call.args.revision(), call.time_left())
             found |= {name_of(stored.obj): stored for stored in self._cache.objects(kind.key)}
         return [found[name] for name in sorted(found)]
 
@@ -241,7 +242,7 @@ class ReadVerbs:
         token, revision = args.text("continue"), args.revision()
         if limit < 0:
             raise errors.bad_request("limit is a whole number from 0")
-        if kind.read_only or kind.key == PARTLY_COMPUTED:
+        if kind.read_only or kind.key in PARTLY_COMPUTED:
             found = [stored for stored in await self._compute_objects(kind, call) if selection.matches(stored.obj)]
             return ListPage(self._cache.revision, found)
         if token:

@@ -18,6 +18,7 @@ from cluster.api.validate import validate
 from cluster.api.views import pod_phase, qos_class
 from cluster.api.wire.zero_values import without_zero_values
 from cluster.apiserver import errors as apiserver_errors
+from cluster.apiserver.admission import mutating_policies
 from cluster.apiserver.apiextensions import strategy
 from cluster.errors import StatusError, UsageError
 
@@ -156,6 +157,8 @@ def default_and_validate(kind: Kind, obj: Object, old: Object | None = None, *, 
         errors = validate(full, renewed, subresource=subresource)
     if kind.kind == "CustomResourceDefinition" and not errors and not subresource:
         errors = strategy.cel_rule_errors(full)
+    if kind.kind == mutating_policies.POLICY and not errors:
+        errors = mutating_policies.syntax_errors(full)
     if errors:
         raise apiserver_errors.invalid(kind, m.name_of(obj), errors)
     return full

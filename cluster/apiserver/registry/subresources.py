@@ -1,11 +1,13 @@
-"""The writes of the subresources status, binding, scale, finalize and ephemeralcontainers."""
+"""The writes of the subresources status, binding, scale, finalize, resize and ephemeralcontainers."""
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 from cluster.api import meta as m
-from cluster.api.field_errors import FieldError
+from cluster.api.core.pod_validation import pod_resize
+from cluster.api.field_errors import ROOT, Errors, FieldError, at
 from cluster.api.kinds import Kind
 from cluster.api.selectors import from_workload_selector
 from cluster.apiserver import errors
@@ -21,6 +23,7 @@ from cluster.apiserver.registry.strategy import (
 from cluster.errors import StatusError
 
 Object = dict[str, Any]
+TOPOLOGY_LABELS = ("topology.kubernetes.io/zone", "topology.kubernetes.io/region")
 
 
 def set_status(kind: Kind, old: Object, given: Object) -> PreparedWrite:
@@ -41,6 +44,8 @@ def reapply_after_admission(kind: Kind, old: Object, new: Object, subresource: s
     anything."""
     if subresource == "":
         return prepare_update(kind, old, new)
+    if subresource == "resize":
+        return resize(kind, old, new)
     return set_status(kind, old, new) if subresource == "status" else None
 
 
@@ -68,6 +73,40 @@ def bind(kind: Kind, old: Object, node: str, uid: str, now: float) -> PreparedWr
     conditions = m.set_condition(status.get("conditions") or (), "PodScheduled", "True", "", "", m.timestamp(now))
     new = {**old, "spec": {**spec, "nodeName": node}, "status": {**status, "conditions": conditions}}
     return PreparedWrite(new)
+
+
+def with_topology_labels(bound: PreparedWrite, node: Object) -> PreparedWrite:
+    """A pod gets the zone and region of its node (Kubernetes: PodTopologyLabels)."""
+    labels = {key: value for key, value in m.labels_of(node).items() if key in TOPOLOGY_LABELS}
+    if not labels or bound.obj is None:
+        return bound
+    meta = {**bound.obj["metadata"], "labels": {**m.labels_of(bound.obj), **labels}}
+    return replace(bound, obj={**bound.obj, "metadata": meta})
+
+
+def resize(kind: Kind, old: Object, given: Object) -> PreparedWrite:
+    """Take over the resources of a pod and its containers, and nothing else."""
+    check_preconditions(kind, old, m.uid_of(given), given["metadata"].get("resourceVersion") or "")
+    wanted, wrong = m.dict_or_empty(given.get("spec")), Errors()
+    spec = {**old["spec"], "resources": wanted.get("resources")}
+    for which in ("containers", "initContainers"):
+        ours, theirs = spec.get(which) or [], [m.dict_or_empty(each) for each in m.list_or_empty(wanted.get(which))]
+        if [each["name"] for each in ours] != [each.get("name") for each in theirs]:
+            wrong.forbidden(
+                at(ROOT, "spec", which), "containers may not be added, removed, renamed or reordered on resize"
+            )
+        elif ours:
+            spec[which] = [
+                {**own, "resources": other.get("resources"), "resizePolicy": other.get("resizePolicy")}
+                for own, other in zip(ours, theirs, strict=True)
+            ]
+    new = default_and_validate(kind, {**old, "spec": spec}, old, subresource="resize")
+    pod_resize(new, old, wrong)
+    if wrong.found:
+        raise errors.invalid(kind, m.name_of(old), wrong.found)
+    if new["spec"] != old["spec"]:
+        new["metadata"]["generation"] = m.generation_of(old) + 1
+    return finish_update(old, new)
 
 
 def finalize(kind: Kind, old: Object, given: Object) -> PreparedWrite:

@@ -134,6 +134,12 @@ class WriteVerbs:
         change = partial(subresources.replace_ephemeral_containers, kind)
         return await self._replace(kind, call, change, subresources.EPHEMERAL_CONTAINERS)
 
+    async def patch_resize(self, kind: Kind, call: Call) -> Object:
+        return await self._patch(kind, call, partial(subresources.resize, kind), "resize")
+
+    async def update_resize(self, kind: Kind, call: Call) -> Object:
+        return await self._replace(kind, call, partial(subresources.resize, kind), "resize")
+
     async def delete(self, kind: Kind, call: Call) -> Object:
         obj = await self.remove(kind, call.args.key(kind), call, delete_options(call))
         if kind.kind == "Namespace":
@@ -156,7 +162,11 @@ class WriteVerbs:
     async def bind(self, kind: Kind, call: Call) -> Object:
         node, uid, now = call.args.text("node"), call.args.text("uid"), self._host.clock.now()
         key = call.args.key(kind)
-        change = partial(subresources.bind, kind, node=node, uid=uid, now=now)
+
+        def change(old: Object) -> PreparedWrite:
+            bound, target = subresources.bind(kind, old, node=node, uid=uid, now=now), self._cache.get("Node", node)
+            return bound if target is None else subresources.with_topology_labels(bound, target.obj)
+
         return await self._modify(kind, key, call, change, operation=(CREATE, "binding"))
 
     # ── transactions ─────────────────────────────────────────────────────────────────────────────────────────

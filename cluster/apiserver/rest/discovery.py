@@ -15,7 +15,7 @@ from cluster.api.schema import REGISTRY
 from cluster.apiserver.apiextensions.served_kinds import CustomKinds
 from cluster.apiserver.rest import openapi
 from cluster.apiserver.rest.request_info import BUILT_IN_KINDS, NOT_FOUND_MESSAGE, NonResourceInfo
-from cluster.apiserver.rest.review_kinds import BINDING, METRIC_KINDS, REVIEW_KINDS, ReviewKind
+from cluster.apiserver.rest.review_kinds import BINDING, METRIC_VERSIONS, REVIEW_KINDS, ReviewKind
 from cluster.apiserver.rest.serialization.responses import json_bytes
 from cluster.errors import StatusError
 
@@ -23,7 +23,7 @@ Object = dict[str, Any]
 
 VERBS = ("create", "delete", "deletecollection", "get", "list", "patch", "update", "watch")
 DiscoverableKind = Kind | ReviewKind
-BUILT_IN_DISCOVERY: tuple[DiscoverableKind, ...] = (*served_versions(), *REVIEW_KINDS, *METRIC_KINDS, BINDING)
+BUILT_IN_DISCOVERY: tuple[DiscoverableKind, ...] = (*served_versions(), *REVIEW_KINDS, *METRIC_VERSIONS, BINDING)
 SUBRESOURCE_VERBS = ("get", "patch", "update")
 
 
@@ -42,6 +42,7 @@ def subresources(kind: DiscoverableKind) -> Sequence[tuple[str, tuple[str, str, 
             ("binding", ("", "v1", "Binding"), ("create",)),
             ("eviction", ("policy", "v1", "Eviction"), ("create",)),
             ("ephemeralcontainers", own, SUBRESOURCE_VERBS),
+            ("resize", own, SUBRESOURCE_VERBS),
             ("log", own, ("get",)),
             ("exec", ("", "v1", "PodExecOptions"), ("create", "get")),
             ("attach", ("", "v1", "PodAttachOptions"), ("create", "get")),

@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from cluster.api.kinds import KINDS, Kind
+from cluster.api.warnings import DEPRECATED_KINDS, warnings_about
 from cluster.apiserver import errors
 from cluster.apiserver.arguments import Arguments
 from cluster.apiserver.audit.policy import AuditRecord
@@ -199,6 +200,14 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         if isinstance(info, MetricsInfo):
             return await self._metrics(info)
         assert isinstance(info, ResourceInfo)
+        if info.kind.key in DEPRECATED_KINDS:
+            call.warn([DEPRECATED_KINDS[info.kind.key]])
+        answer = await self._resource(info, call)
+        if call.warnings and isinstance(answer, HttpResponse):
+            answer.headers = warning_headers(call.warnings)
+        return answer
+
+    async def _resource(self, info: ResourceInfo, call: Call) -> HttpAnswer:
         if call.verb == "watch":
             return self._watch(info.kind)
         if call.verb in dispatch.STREAM_SUBRESOURCES:
@@ -214,6 +223,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             handler = self._update_or_create
         answer = await handler(info.kind, call)
         self.audit.set_response_object(answer)
+        if call.verb.startswith(("create", "update", "patch")):
+            call.warn(warnings_about(info.kind.key, answer, info.subresource))
         return self._object_response(info.kind, call, answer)
 
     def status_of(self, answer: HttpAnswer) -> int:
@@ -261,9 +272,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         elif call.verb in ("bind", "evict"):
             answer = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": 201}
         body = responses.object_body(kind, self._media, answer, self._server.host.clock.now(), self._include)
-        response = self._response(201 if call.created else self._operation.status, body)
-        response.headers = warning_headers(call.warnings)
-        return response
+        return self._response(201 if call.created else self._operation.status, body)
 
     def _response(self, status: int, body: bytes) -> HttpResponse:
         return HttpResponse(status, body, self._media.content_type)
@@ -321,6 +330,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             found = await api.get_metrics(resource, info.namespace, info.name)
         else:
             found = await api.list_metrics(resource, info.namespace, self._http.query.get("labelSelector", ""))
+            found["items"] = [{**item, "apiVersion": info.kind.api_version} for item in found["items"]]
+        found = {**found, "apiVersion": info.kind.api_version}
         return self._response(200, responses.encode_document(self._media, found))
 
 

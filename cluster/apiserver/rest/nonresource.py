@@ -6,6 +6,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from cluster.api.version import MAJOR, MINOR, RELEASE
 from cluster.apiserver.auth.authenticator import Authenticator
 from cluster.apiserver.rest import discovery, openapi, requests
 from cluster.apiserver.rest.discovery import KindCatalog
@@ -65,9 +66,9 @@ def openid_configuration(issuer: str, address: str) -> dict[str, Any]:
 
 
 VERSION = {
-    "major": "1",
-    "minor": "32",
-    "gitVersion": "v1.32.0+capstan",
+    "major": MAJOR,
+    "minor": MINOR,
+    "gitVersion": f"{RELEASE}+capstan",
     "gitCommit": "",
     "gitTreeState": "clean",
     "buildDate": "2026-11-28T00:00:00Z",
@@ -117,6 +118,8 @@ class NonResourceHandler:
             return HttpResponse(200, responses.json_bytes(VERSION))
         if info.name == "/openapi/v2" and openapi.OPENAPI_V2_ACCEPT in accept:
             return HttpResponse(200, openapi.openapi_v2_document(), openapi.OPENAPI_V2_MEDIA_TYPE)
+        if info.name == "/openapi/v2":
+            return HttpResponse(200, openapi.openapi_v2_json())
         if info.name.startswith("/openapi/v3"):
             return HttpResponse(200, self._catalog.openapi(info.name))
         name, _, check = info.name.strip("/").partition("/")

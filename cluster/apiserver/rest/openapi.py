@@ -16,6 +16,7 @@ from typing import Any
 from cluster.api.conversion import served_versions
 from cluster.api.kinds import Kind
 from cluster.api.schema import REGISTRY, Enum, ListOf, MapOf, Struct, Type
+from cluster.api.version import RELEASE
 from cluster.apiserver.rest.request_info import NOT_FOUND_MESSAGE
 from cluster.apiserver.rest.serialization.responses import json_bytes
 from cluster.errors import StatusError
@@ -69,7 +70,7 @@ def openapi_v3_document(path: str) -> bytes:
 
 
 def wrap_openapi_document(paths: Object, schemas: Object) -> Object:
-    info = {"title": "Kubernetes", "version": "v1.32.0"}
+    info = {"title": "Kubernetes", "version": RELEASE}
     return {"openapi": "3.0.0", "info": info, "paths": paths, "components": {"schemas": schemas}}
 
 
@@ -178,9 +179,34 @@ OPENAPI_V2_MEDIA_TYPE = "application/com.github.proto-openapi.spec.v2.v1.0+proto
 
 
 @cache
+def openapi_v2_json() -> bytes:
+    """The built-in kinds of version 3 in one document, in the form of version 2."""
+    paths: Object = {}
+    schemas: Object = {}
+    for place in openapi_v3_index()["paths"]:
+        document = json.loads(openapi_v3_document(place).replace(b"#/components/schemas/", b"#/definitions/"))
+        for name, schema in document["components"]["schemas"].items():
+            schemas.setdefault(name, {}).update(schema)
+        for path, item in document["paths"].items():
+            names = [part[1:-1] for part in path.split("/") if part.startswith("{")]
+            paths[path] = {method: _v2_operation(operation) for method, operation in item.items()}
+            paths[path]["parameters"] = [{"name": n, "in": "path", "required": True, "type": "string"} for n in names]
+    info = {"title": "Kubernetes", "version": RELEASE}
+    return json_bytes({"swagger": "2.0", "info": info, "paths": paths, "definitions": schemas})
+
+
+def _v2_operation(operation: Object) -> Object:
+    schema = operation["responses"]["200"]["content"]["application/json"]
+    parameters = [{"name": each["name"], "in": "query", "type": "string"} for each in operation.get("parameters", ())]
+    if operation.pop("requestBody", None):
+        parameters.append({"name": "body", "in": "body", "required": True, **schema})
+    return {**operation, "parameters": parameters, "responses": {"200": {"description": "OK", **schema}}}
+
+
+@cache
 def openapi_v2_document() -> bytes:
     """Document {1 swagger, 2 info {1 title, 2 version}, 8 paths {2 path}}."""
-    info = _encode_text(1, "Kubernetes") + _encode_text(2, "v1.32.0")
+    info = _encode_text(1, "Kubernetes") + _encode_text(2, RELEASE)
     return (
         _encode_text(1, "2.0")
         + _encode_field(2, info)

@@ -18,7 +18,7 @@ from urllib.parse import unquote
 
 from cluster.api.conversion import served_versions
 from cluster.api.kinds import KINDS, Kind
-from cluster.apiserver.rest.review_kinds import BINDING, METRIC_KINDS, REVIEW_KINDS, ReviewKind
+from cluster.apiserver.rest.review_kinds import BINDING, METRIC_VERSIONS, REVIEW_KINDS, ReviewKind
 from cluster.errors import StatusError
 
 NOT_FOUND_MESSAGE = "the server could not find the requested resource"
@@ -83,7 +83,7 @@ BUILT_IN_KINDS = kinds_by_resource()
 _REVIEWS = {(kind.group, kind.version, kind.plural): kind for kind in REVIEW_KINDS}
 
 
-_METRICS = {(kind.group, kind.version, kind.plural): kind for kind in METRIC_KINDS}
+_METRICS = {(kind.group, kind.version, kind.plural): kind for kind in METRIC_VERSIONS}
 
 
 def parse_path(path: str, kinds: KindLookup = BUILT_IN_KINDS) -> RequestInfo:

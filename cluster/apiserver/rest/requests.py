@@ -110,6 +110,8 @@ def _subresource_operation(
         return ResourceOperation(sub, named)
     if kind.kind == "Pod" and sub == "ephemeralcontainers":
         return _part_operation(method, resource, query, body, content_type, "ephemeral")
+    if kind.kind == "Pod" and sub == "resize":
+        return _part_operation(method, resource, query, body, content_type, "resize")
     if kind.kind == "Pod" and sub == "binding" and method == "POST":
         target = _map(_map(body).get("target"))
         meta = _map(_map(body).get("metadata"))

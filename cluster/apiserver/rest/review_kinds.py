@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,5 +45,6 @@ METRIC_KINDS: tuple[ReviewKind, ...] = (
     ReviewKind("NodeMetrics", METRICS, "nodes", version="v1beta1", verbs=("get", "list")),
     ReviewKind("PodMetrics", METRICS, "pods", namespaced=True, version="v1beta1", verbs=("get", "list")),
 )
+METRIC_VERSIONS = (*METRIC_KINDS, *(replace(kind, version="v1") for kind in METRIC_KINDS))
 SELF_REVIEWS = tuple(kind.plural for kind in REVIEW_KINDS if kind.kind.startswith("Self"))
 """Every authenticated user may create these."""

@@ -39,6 +39,10 @@ def pod_with(**fields):
     return new(spec={"containers": [container(**fields)]})
 
 
+def resized(**resources):
+    return {"spec": {"containers": [{"name": "main", "image": "ignored", "resources": resources}]}}
+
+
 def encoded(size):
     return base64.b64encode(bytes(size)).decode()
 
@@ -124,6 +128,41 @@ CASES = {
         ("POST /api/v1/namespaces", {"metadata": {"generateName": "a" * 63}}, 201, ""),
         (f"POST {MAPS}", {"metadata": {"name": "a", "finalizers": ["a/b", "a/b"]}}, 201, '["a/b","a/b"]'),
         (f"POST {MAPS}", {"metadata": {"name": "b", "ownerReferences": [OWNER, OWNER]}}, 201, "duplicate entries"),
+    ],
+    "resize": [
+        (f"POST {PODS}", pod("a", containers=[container(resources={"limits": {"cpu": "1"}})]), 201, ""),
+        (f"POST {CORE}/limitranges", new(spec={"limits": [{"type": "Container", "max": {"cpu": "4"}}]}), 201, ""),
+        (f"POST {CORE}/resourcequotas", {"metadata": {"name": "q"}, "spec": {"hard": {"limits.cpu": "3"}}}, 201, ""),
+        (
+            f"PUT {CORE}/resourcequotas/q/status",
+            {"status": {"hard": {"limits.cpu": "3"}, "used": {"limits.cpu": "1"}}},
+            200,
+            "",
+        ),
+        (f"PATCH {PODS}/a", resized(limits={"cpu": "2"}), 422, "may not change"),
+        (f"PATCH {PODS}/a/resize", resized(limits={"cpu": "2"}), 200, '"nginx:1","resources":{"limits":{"cpu":"2"}'),
+        (f"GET {PODS}/a/resize", None, 200, '"generation":2'),
+        (f"PATCH {PODS}/a/resize", resized(limits={"cpu": "4"}), 403, "exceeded quota"),
+        (f"PATCH {PODS}/a/resize", resized(limits={"cpu": "5"}), 403, "maximum cpu"),
+        (f"PATCH {PODS}/a/resize", resized(requests={"cpu": "3"}), 422, "less than or equal"),
+        (f"PATCH {PODS}/a/resize", resized(limits={"cpu": "1", "memory": "1Gi"}), 422, "QOS"),
+        (f"PATCH {PODS}/a/resize", resized(limits=None), 422, "cannot be removed"),
+        (f"PATCH {PODS}/a/resize", resized(limits={"ephemeral-storage": "1"}), 422, "only cpu and memory"),
+        (f"PUT {PODS}/a/resize", {"spec": 1}, 422, "may not be added, removed"),
+    ],
+    "since 1.33": [
+        (f"GET {CORE}/endpoints", None, 200, "deprecated in v1.33+"),
+        (f"POST {CORE}/services", {"metadata": {"name": "1a"}, "spec": {"clusterIP": "None"}}, 201, ""),
+        (f"PATCH {CORE}/services/1a", {"spec": {"externalIPs": ["127.0.0.9"]}}, 200, "externalIPs is deprecated"),
+        (f"PATCH {CORE}/services/1a", {"spec": {"externalIPs": ["::ffff:127.0.0.9"]}}, 422, "IPv4-mapped"),
+        ("POST /api/v1/nodes", new(spec={"podCIDR": "127.0.0.9/24"}), 422, "beyond the prefix"),
+        (f"POST {PODS}", pod("a", containers=[container(restartPolicy="Never")]), 201, "restartPolicy: has no effect"),
+        ("POST /api/v1/nodes", {"metadata": {"name": "n", "labels": {"topology.kubernetes.io/zone": "z"}}}, 201, ""),
+        ("GET /apis/networking.k8s.io/v1/ipaddresses", None, 200, '"name":"kubernetes"'),
+        (f"POST {PODS}/a/binding", {"target": {"name": "n"}}, 201, ""),
+        (f"GET {PODS}/a", None, 200, '"topology.kubernetes.io/zone":"z"'),
+        ("GET /apis/metrics.k8s.io/v1/namespaces/none/pods", None, 200, '"metrics.k8s.io/v1"'),
+        ("GET /openapi/v2", None, 200, '"#/definitions/PodSpec"'),
     ],
     "paths and queries": [
         (f"GET {MAPS}?watch=yes&labelSelector=(", None, 400, ""),

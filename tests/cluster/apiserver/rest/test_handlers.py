@@ -222,7 +222,7 @@ def test_every_path_of_the_first_page_is_served() -> None:
 
 def test_documents_and_health() -> None:
     async def story(browser: Browser) -> None:
-        assert (await browser.ask("GET", "/version"))["minor"] == "32"
+        assert (await browser.ask("GET", "/version"))["minor"] == "37"
         assert (await browser.ask("GET", "/api/"))["kind"] == "APIVersions"
         assert (await browser.raw("GET", "/readyz")).body == b"ok"
         assert b"[+]store ok" in (await browser.raw("GET", "/readyz", query={"verbose": ""})).body
@@ -233,7 +233,7 @@ def test_documents_and_health() -> None:
         old = await browser.raw("GET", "/openapi/v2", accept=asked)
         assert (old.status, old.content_type) == (200, asked.replace("@", "."))
         assert b"/apis/apps/v1/namespaces/{namespace}/deployments/{name}" in old.body
-        assert (await browser.ask("GET", "/openapi/v2"))["code"] == 404
+        assert (await browser.ask("GET", "/openapi/v2"))["swagger"] == "2.0"
 
     browse(story)
 

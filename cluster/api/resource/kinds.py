@@ -1,0 +1,23 @@
+"""The group resource.k8s.io: devices and claims for them."""
+
+from __future__ import annotations
+
+from cluster.api.field_validation import immutable
+from cluster.api.kind import Kind
+from cluster.api.resource import defaults, printers, schema, validation
+from cluster.api.schema import REGISTRY
+
+_GROUP = "resource.k8s.io"
+_OF_SLICE = ("spec.driver", "spec.nodeName", "spec.pool.name")
+
+REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS)
+KINDS = (
+    Kind("DeviceClass", _GROUP, "v1", "deviceclasses", "deviceclass", namespaced=False),
+    Kind("ResourceClaim", _GROUP, "v1", "resourceclaims", "resourceclaim", status=True, generation=False,
+         validate=validation.claim, validate_update=immutable("spec"), printer=printers.CLAIM),
+    Kind("ResourceClaimTemplate", _GROUP, "v1", "resourceclaimtemplates", "resourceclaimtemplate", generation=False,
+         validate=validation.claim_template, validate_update=immutable("spec")),
+    Kind("ResourceSlice", _GROUP, "v1", "resourceslices", "resourceslice", namespaced=False, fields=_OF_SLICE,
+         validate=validation.resource_slice, validate_update=immutable(*_OF_SLICE), printer=printers.SLICE),
+    Kind("DeviceTaintRule", _GROUP, "v1", "devicetaintrules", "devicetaintrule", namespaced=False, status=True),
+)  # fmt: skip
