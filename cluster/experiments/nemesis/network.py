@@ -111,7 +111,7 @@ def _link_action(
         fields = {
             "src": src or any_machine,
             "dst": dst or any_machine,
-            "outside": tuple(side for side, named in (("src", src), ("dst", dst)) if not named),
+            "outside": tuple(side for side, named in (("src", src), ("dst", dst)) if any_machine and not named),
             "both": act.arg("both"),
             "kinds": tuple(act.arg("kinds")),
         }

@@ -178,7 +178,12 @@ def test_a_partition_stays_until_it_is_healed_or_its_time_is_over(world: Recordi
     assert world.rules == [
         (Partition(src=("master-2",), dst=rest), 0.0),
         (Partition(src=("master-0",), dst=("worker-0", "worker-1"), kinds=("raft.*",)), 90.0),
-        (Partition(src=("store-2",), dst=("master-0", "master-1", "master-2", "worker-0", "worker-1")), 90.0),
+        (
+            Partition(
+                src=("store-2",), dst=("master-0", "master-1", "master-2", "worker-0", "worker-1"), outside=("dst",)
+            ),
+            90.0,
+        ),
     ]
     first, second, third = capsys.readouterr().out.splitlines()
     assert re.fullmatch(r"f1: partition master-2 \| master-0,.*worker-1, in force after \d+ ms", first)
