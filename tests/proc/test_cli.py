@@ -298,6 +298,7 @@ def test_keys_of_the_bus(shell: Shell) -> None:
             shell.until(lambda: "store-0 refused a peer: " in shell.run("status", name=name))
         assert shell.run("node", "add", name=name) == "worker-1 joined\n"
         assert (keys / "kubelet-1.key").exists()
+        shell.run("node", "remove", "worker-1", name=name)  # `up` would not start it, and its Node would turn NotReady
         shell.run("down", name=name)
         shutil.rmtree(keys)
         shell.run("up", name=name)
