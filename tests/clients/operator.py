@@ -50,7 +50,9 @@ def deepen(new: int, patch: Any, **_: Any) -> None:
 
 @kopf.on.delete(*HERE)
 def drain(name: str, namespace: str, memo: Any, **_: Any) -> None:
-    memo.core.create_namespaced_config_map(namespace, config_map(f"{name}-drained"))
+    """kopf may call it again before its finalizer is gone."""
+    if not memo.core.list_namespaced_config_map(namespace, field_selector=f"metadata.name={name}-drained").items:
+        memo.core.create_namespaced_config_map(namespace, config_map(f"{name}-drained"))
 
 
 @kopf.timer(*HERE, interval=1.0)

@@ -108,7 +108,7 @@ def test_watches_are_counted() -> None:
     fairness = small()
     assert fairness.acquire_watch(JANE)
     assert fairness.acquire_watch(JANE)
-    with pytest.raises(StatusError, match="user jane has 2 watches open"):
+    with pytest.raises(StatusError, match="user jane has 2 open watches"):
         fairness.acquire_watch(JANE)
     assert fairness.acquire_watch(JOE)
     fairness.release_watch(JANE)

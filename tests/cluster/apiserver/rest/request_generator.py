@@ -172,6 +172,7 @@ SUBRESOURCES: dict[str, tuple[str, ...]] = {
         "binding",
         "eviction",
         "ephemeralcontainers",
+        "resize",
         "status",
         "proxy",
         "x",

@@ -15,6 +15,7 @@ from tests.cluster.api.node import test_runtime_class
 from tests.cluster.api.policy import test_disruption_budget
 from tests.cluster.api.storage import test_storage
 from tests.cluster.apiserver.cluster import config_map, deployment, pod, service
+from tests.kubectl.rows_current import NEW_KINDS
 
 Object = dict[str, Any]
 
@@ -127,5 +128,5 @@ SOUND: list[Object] = [
     *(obj for obj in test_jobs.VALID if obj["kind"] != "Job"),  # those have uids that no server assigned
     *test_stateful_set.VALID, *test_autoscaler.VALID, *test_replication_controller.VALID,
     *test_disruption_budget.VALID, *test_runtime_class.VALID, *test_storage.VALID, *test_volumes.VALID,
-    *yaml.safe_load_all(_MORE),
+    *yaml.safe_load_all(_MORE), *yaml.safe_load_all(NEW_KINDS),
 ]  # fmt: skip
