@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
 import base64
 import re
 import urllib.request
 from collections.abc import Iterator
+from contextlib import closing
+from http.client import HTTPSConnection
 
-import aiohttp
 import pytest
 
 from tests.kubectl.kubectl import Kubectl, cluster, minor_of
@@ -77,16 +77,20 @@ def test_large_output_comes_in_messages_that_common_clients_take(kubectl: Kubect
     inside.check(row("run idle --image=busybox -- sleep 600", "created"))
     inside.check(row("wait --for=condition=Ready pod/idle --timeout=60s", "condition met"))
     server, tls = connection(kubectl.folder / ".capstan" / kubectl.name / "kubeconfig", kubectl.folder)
-    url = f"{server}/api/v1/namespaces/large/pods/idle"
-    command = f"{url}/exec?stdout=1&command=head&command=-c1000000&command=/dev/zero"
-
-    async def read() -> None:
-        async with aiohttp.ClientSession() as session:
-            async with session.get(url, ssl=tls) as answer:
-                assert (await answer.read()).endswith(b"}\n")
-            for protocol, stdout, decode in (("v4", 1, bytes), ("v4.base64", "1", base64.b64decode)):
-                protocols = [f"{protocol}.channel.k8s.io"]
-                async with session.ws_connect(command, ssl=tls, protocols=protocols, max_msg_size=65536) as socket:
-                    assert sum([len(decode(m.data[1:])) async for m in socket if m.data[0] == stdout]) == 1_000_000
-
-    asyncio.run(read())
+    path = "/api/v1/namespaces/large/pods/idle"
+    upgrade = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13"}
+    upgrade["Sec-WebSocket-Key"] = base64.b64encode(bytes(16)).decode()
+    for protocol, stdout, decode in (("v4", b"\1", bytes), ("v4.base64", b"1", base64.b64decode)):
+        with closing(HTTPSConnection(server.removeprefix("https://"), context=tls, timeout=120)) as client:
+            client.request("GET", path)
+            assert client.getresponse().read().endswith(b"}\n")
+            headers = {**upgrade, "Sec-WebSocket-Protocol": f"{protocol}.channel.k8s.io"}
+            client.request(
+                "GET", f"{path}/exec?stdout=1&command=head&command=-c1000000&command=/dev/zero", None, headers
+            )
+            answer, received = client.getresponse(), 0
+            while head := answer.fp.read(2):  # until the server closes: its Close frame gets no answer
+                assert head[1] < 127, "a message of 64 KiB or more"
+                data = answer.fp.read(int.from_bytes(answer.fp.read(2)) if head[1] == 126 else head[1])
+                received += len(decode(data[1:])) if data[:1] == stdout else 0
+            assert received == 1_000_000
