@@ -64,7 +64,7 @@ PodSpec
   priority                       int                   The value of the PriorityClass. Set by the server.
   preemptionPolicy               PreemptLowerPriority|Never
                                                        Whether pods of lower priority may be evicted to make room for
-                                                       this one. Has no effect in this cluster.
+                                                       this one.
   readinessGates                 [PodReadinessGate]    Conditions that must be True, besides ready containers, before
                                                        the pod is ready.
   runtimeClassName               dns-subdomain         The RuntimeClass that selects the container runtime. Has no
@@ -124,8 +124,7 @@ Container
                                                        runs a built-in program for some of them, otherwise `command`.
   imagePullPolicy?               Always|IfNotPresent|Never
                                                        When the image is pulled. Defaults to Always for the tag `latest`
-                                                       and for images without a tag, otherwise to IfNotPresent. Has no
-                                                       effect in this cluster, which pulls no images.
+                                                       and for images without a tag, otherwise to IfNotPresent.
   command                        [string]              Replaces the entry point of the image. No shell is involved;
                                                        $(NAME) is replaced by an environment variable.
   args                           [string]              Arguments of the command.
@@ -250,7 +249,7 @@ Probe
                                                        successful again.
   failureThreshold?              int(1..) = 3          Failures in a row after which the probe counts as failed.
   terminationGracePeriodSeconds  int(1..)              Used instead of the pod's value when this probe stops the
-                                                       container. Has no effect in this cluster.
+                                                       container.
 ExecAction
   command!                       [string]              The program and its arguments. No shell is involved.
 HTTPGetAction
@@ -365,8 +364,7 @@ PodAffinityTerm
                                                        namespaceSelector is set.
   namespaceSelector              LabelSelector         The labels of their namespaces; {} means all namespaces.
   matchLabelKeys                 [string] set          Keys of labels in which they must agree with this pod.
-  mismatchLabelKeys              [string] set          Keys of labels in which they must differ from this pod. Has no
-                                                       effect in this cluster.
+  mismatchLabelKeys              [string] set          Keys of labels in which they must differ from this pod.
 Toleration
   key                            qualified-name        The key of the taint. If it is empty and the operator is Exists,
                                                        every taint matches.
@@ -391,7 +389,7 @@ TopologySpreadConstraint
   nodeAffinityPolicy             Honor|Ignore          Whether nodes that do not match the pod's node affinity are left
                                                        out of the count.
   nodeTaintsPolicy               Honor|Ignore          Whether nodes with taints that the pod does not tolerate are left
-                                                       out of the count. Has no effect in this cluster.
+                                                       out of the count.
   matchLabelKeys                 [string] set          Keys of labels in which the counted pods must agree with this
                                                        pod.
 
@@ -403,8 +401,7 @@ VolumeMount
   recursiveReadOnly              string                Whether mounts inside the volume are read-only too. Has no effect
                                                        in this cluster.
   subPath                        string                Mount only this path of the volume.
-  subPathExpr                    string                The same, with $(NAME) for environment variables. Has no effect
-                                                       in this cluster.
+  subPathExpr                    string                The same, with $(NAME) for environment variables.
   mountPropagation               Bidirectional|HostToContainer|None
                                                        Whether mounts that are made later are shared between the
                                                        container and the node. Has no effect in this cluster.
@@ -415,7 +412,7 @@ VolumeDevice
 Volume
   name!                          dns-label             Unique in the pod. volumeMounts refer to it.
   emptyDir                       EmptyDirVolumeSource  An empty directory that is deleted with the pod. The default.
-  hostPath                       HostPathVolumeSource  A file or directory of the node. Not supported by this cluster.
+  hostPath                       HostPathVolumeSource  A file or directory of the node.
   configMap                      ConfigMapVolumeSource  The keys of a ConfigMap as files.
   secret                         SecretVolumeSource    The keys of a Secret as files.
   downwardAPI                    DownwardAPIVolumeSource  Fields of the pod as files.
@@ -426,7 +423,6 @@ Volume
                                                        this cluster.
   ephemeral                      EphemeralVolumeSource
                                                        A PersistentVolumeClaim that is created and deleted with the pod.
-                                                       Not supported by this cluster.
   iscsi                          object                An iSCSI disk. Not supported by this cluster.
   rbd                            object                A Ceph block device. Not supported by this cluster.
   cephfs                         object                A Ceph file system. Not supported by this cluster.
@@ -450,8 +446,7 @@ Volume
 EmptyDirVolumeSource
   medium                         string                Memory keeps the files in memory instead of on disk. Has no
                                                        effect in this cluster.
-  sizeLimit                      quantity              The most that the directory may hold. Has no effect in this
-                                                       cluster.
+  sizeLimit                      quantity              The most that the directory may hold.
   mode                           int(0..1023)          Permissions of the directory. Has no effect in this cluster.
 HostPathVolumeSource
   path!                          string                The path on the node.

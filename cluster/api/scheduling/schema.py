@@ -11,7 +11,6 @@ PriorityClass                    A named priority for pods.
                                                        default.
   preemptionPolicy               PreemptLowerPriority|Never = PreemptLowerPriority
                                                        Whether pods of lower priority may be evicted to make room for
-                                                       pods of this class. Cannot be changed. Has no effect in this
-                                                       cluster.
+                                                       pods of this class. Cannot be changed.
   description                    string                When to use the class.
 """

@@ -62,7 +62,6 @@ VIEW = (
     rule(R, BATCH, "cronjobs cronjobs/status jobs jobs/status"),
     rule(R, POLICY, "poddisruptionbudgets poddisruptionbudgets/status"),
     rule(R, NETWORK, "ingresses ingresses/status networkpolicies"),
-    rule(R, "resource.k8s.io", "resourceclaims resourceclaims/status resourceclaimtemplates"),
 )
 EDIT = (
     rule(R, "-", "pods/attach pods/exec pods/portforward pods/proxy secrets services/proxy"),
@@ -81,7 +80,6 @@ EDIT = (
     rule(W, BATCH, "cronjobs jobs"),
     rule(W, POLICY, "poddisruptionbudgets"),
     rule(W, NETWORK, "ingresses networkpolicies"),
-    rule(W, "resource.k8s.io", "resourceclaims resourceclaimtemplates"),
     rule(RW, COORDINATION, "leases"),
 )
 ADMIN = (
