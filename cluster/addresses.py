@@ -11,8 +11,12 @@ Second octet `subnet` (ClusterSpec.subnet) keeps clusters on one machine apart:
 
 from __future__ import annotations
 
+from ipaddress import IPv4Address
+
 from cluster.errors import UsageError
 
+CLUSTER_DOMAIN = "cluster.local"
+DNS_PORT = 53
 PORT_SHIFT = 20_000
 MASTERS = 249
 """Their addresses are below the balancer's."""
@@ -60,6 +64,23 @@ def pod_cidr(subnet: int, machine: str) -> str:
 def service_cidr(subnet: int) -> str:
     """The range of ClusterIPs."""
     return f"127.{subnet}.240.0/20"
+
+
+def dns_ip(subnet: int) -> str:
+    """The ClusterIP of kube-dns."""
+    return f"127.{subnet}.240.10"
+
+
+def name_servers(text: str, place: str) -> list[tuple[str, int]]:
+    """Of "IP[:PORT],..."."""
+    try:
+        words = [word.strip().partition(":") for word in text.split(",") if word]
+        servers = [(str(IPv4Address(ip)), int(port or DNS_PORT)) for ip, _, port in words]
+        if all(0 < port < 65536 for _, port in servers):
+            return servers
+    except ValueError:
+        pass
+    raise UsageError(f"{text!r} is not a list of name servers", place=place, remedy="IP[:PORT],...")
 
 
 def split_machine(machine: str) -> tuple[str, int]:

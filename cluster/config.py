@@ -208,6 +208,10 @@ class ClusterSpec:
     """Options of each member, by the names of `store.config.Config`. Engine `raft` only."""
     strict_images: bool = False
     """An image or tag that is neither built in nor built fails to be pulled."""
+    dns: bool = False
+    """`up` installs kube-dns, and pods ask it. With the runtime `process` only."""
+    dns_upstream: str = ""
+    """Servers for other names than the cluster's: IP[:PORT],... or the path of a resolv.conf."""
 
     def __post_init__(self) -> None:
         checks = (

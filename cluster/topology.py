@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from cluster.addresses import BALANCER, machine_ip, pod_cidr, service_cidr, split_machine
+from cluster.addresses import BALANCER, dns_ip, machine_ip, pod_cidr, service_cidr, split_machine
 from cluster.config import ClusterSpec
 from cluster.world.host import Address
 from cluster.world.interface import Spec
@@ -229,6 +229,7 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
         "runtime": "process" if real else "simulated",
         "zone": spec.zones[i % len(spec.zones)] if spec.zones else "",
         "images": {"registry": folders.registry if folders else "", "strict": spec.strict_images},
+        "cluster_dns": dns_ip(spec.subnet) if real and spec.dns else "",
     }
     if real and folders is not None:
         kubelet |= {"root": f"{folders.containers}/{machine}", "container_socket": folders.container_socket}

@@ -22,6 +22,7 @@ from cluster.cli import audit_policy as cli_audit_policy
 from cluster.cli import output as out
 from cluster.cli import startup
 from cluster.cli.certs import DAYS, KUBECONFIG, LIFETIME, PKI, make_identities
+from cluster.cli.dns_addon import install_dns, upstream_servers
 from cluster.cli.doctor import running
 from cluster.cli.doctor.folder import check_audit_policy, check_spec
 from cluster.cli.image import local_registry
@@ -179,6 +180,8 @@ async def _wait_booted(session: Session, hosts: list[str], stamp: float) -> None
 )
 @click.option("--runtime", default="process", show_default=True, help="What containers are: process or simulated.")
 @click.option("--strict-images/--no-strict-images", help="Fail to pull what `image ls` does not show.")
+@click.option("--dns/--no-dns", default=True, show_default=True, help="Install kube-dns, and let pods ask it.")
+@click.option("--dns-upstream", default="", help="For names outside of the cluster: IP[:PORT] or /etc/resolv.conf.")
 @click.option("--zones", default="", help="Zones, comma-separated: the workers are in them in turn.")
 @click.option("--subnet", type=int, default=0, help="Use the addresses 127.SUBNET.x.y.  [default: a free subnet]")
 @click.option(
@@ -234,6 +237,8 @@ async def up_command(
         await startup.wait_started(session, [p.name for p in placed])
         if wait:
             await _wait_booted(session, [p.name for p in placed], stamp)
+        if spec.dns and spec.runtime == "process":
+            await install_dns(await session.client(), spec)
     ready = time.monotonic()
     report = {
         "cluster": cluster,
@@ -283,6 +288,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         raise UsageError(f"unknown store engine {engine!r}", place="--store", remedy=f"one of {', '.join(ENGINES)}")
     zones = tuple(z.strip() for z in flags["zones"].split(",") if z.strip())
     subnet = flags["subnet"] or free_subnet(str(where))
+    upstream_servers(flags.get("dns_upstream", ""))
     spec = ClusterSpec(
         masters=flags["masters"],
         workers=flags["workers"],
@@ -293,6 +299,8 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         zones=zones,
         subnet=subnet,
         etcd=etcd_of(flags),
+        dns=flags.get("dns", False),
+        dns_upstream=flags.get("dns_upstream", ""),
         strict_images=flags.get("strict_images", False),
         bus_curve=flags.get("bus_curve", True),
         stores=flags.get("stores", {}),

@@ -37,6 +37,7 @@ class Config:
     """Set {SVC}_SERVICE_HOST and the like in containers (one request for the Services of the namespace per start)."""
     version: str = "v1.0.0-capstan"
     images: ImageSource = field(default_factory=ImageSource)
+    cluster_dns: str = ""
 
     def __post_init__(self) -> None:
         if self.runtime not in RUNTIMES:

@@ -19,6 +19,7 @@ from nodes.kubelet.environment import (
     token_requests,
 )
 from nodes.kubelet.observed_state import ContainerFacts, Object, PodFacts, key_of
+from nodes.kubelet.pod_dns import resolver_environment
 from nodes.kubelet.podstate import LEAST_GRACE
 from nodes.kubelet.probes import with_address
 from nodes.kubelet.runtime import Container, ContainerKey, ContainerSpec, RuntimeFailure, Volume
@@ -108,7 +109,7 @@ async def _spec(
         container.get("image", ""),
         tuple(expand(word, env) for word in container.get("command") or ()),
         tuple(expand(word, env) for word in container.get("args") or ()),
-        env,
+        {**resolver_environment(pod, context.config.cluster_dns), **env},
         container.get("workingDir") or "",
         ip,
         quantity.resources((container.get("resources") or {}).get("limits")),

@@ -21,6 +21,7 @@ from typing import Any, Literal
 
 from cluster.images.catalogue import CATALOGUE, PATH
 from cluster.world.proc.layout import NETWORK_SOCKET
+from cluster.world.proc.network import seccomp
 from cluster.world.proc.network.interceptor import join_network
 from cluster.world.proc.supervisor.strays import MARK
 from nodes.kubelet.runtime import (
@@ -52,6 +53,8 @@ HEADROOM = 256 * 1024 * 1024
 """Bytes beyond a container's memory limit, for the interpreter."""
 SHIM = "nodes.runtime.programs.shim:main"
 """The first process of a container with input."""
+RESOLVER = {"LOCALDOMAIN": "CAPSTAN_DNS_SEARCH", "RES_OPTIONS": "CAPSTAN_DNS_OPTIONS"}
+"""glibc's variables that take the place of resolv.conf."""
 GONE_WITHIN = 5.0
 """Seconds for a killed container to be reaped."""
 
@@ -72,7 +75,7 @@ class ProcessRuntime:
         self._images: dict[str, int] = {}
         self._built = NodeImages(source or ImageSource(), Path(root) / ".images")
         self._tools = Path(root) / ".bin"
-        self._path = f"{PATH}:{self._tools}"
+        self._path = f"{self._tools}:{PATH}"
         self._on_exit: OnExit | None = None
 
     async def open(self, on_exit: OnExit) -> list[Container]:
@@ -300,6 +303,8 @@ class ProcessRuntime:
             "CAPSTAN_MACHINE": self._machine,
             "CAPSTAN_POD": f"{spec.namespace}/{spec.pod_name}",
         }
+        if "CAPSTAN_NAMESERVER" not in spec.env or not seccomp.unavailable():  # or the machine's server would be asked
+            own |= {name: spec.env[ours] for name, ours in RESOLVER.items() if ours in spec.env}
         return {**own, **spec.env, "CAPSTAN_POD_IP": spec.ip, MARK: str(self._files.of(spec.key))}
 
     def _parse_container(self, entry: Message) -> Container | None:

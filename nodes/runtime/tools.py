@@ -1,14 +1,16 @@
-"""Commands that lessons expect in containers and that the machine may lack: scripts in a folder at the end of PATH."""
+"""Commands that lessons expect in containers: scripts in the first folder of their PATH."""
 
 from __future__ import annotations
 
 import shlex
+import shutil
 import sys
 from pathlib import Path
 
+from cluster.images.catalogue import PATH
 from nodes.runtime.images import PROGRAMS
 
-TOOLS = {"redis-cli": "redis_cli"}
+TOOLS = {"redis-cli": "redis_cli", "nslookup": "nslookup"}
 """Command to its module."""
 
 
@@ -23,6 +25,9 @@ def install_tools(folder: Path) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     fresh = folder / ".new"
     for name, words in commands.items():
+        if name != "nslookup" and shutil.which(name, path=PATH):  # the machine's nslookup misses the pod's search path
+            (folder / name).unlink(missing_ok=True)
+            continue
         fresh.write_text(f'#!/bin/sh\nexec {shlex.join(words)} "$@"\n', "utf-8", "surrogateescape")
         fresh.chmod(0o755)
         fresh.replace(folder / name)

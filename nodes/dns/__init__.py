@@ -1,0 +1,1 @@
+"""The cluster's name server, which runs in the pods of the Deployment kube-dns."""

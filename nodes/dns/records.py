@@ -1,0 +1,131 @@
+"""The records of cluster.local, from Services and EndpointSlices, by Kubernetes' DNS specification 1.1.0.
+
+Names are in lower case and end with a dot.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from ipaddress import IPv4Address, IPv6Address, ip_address
+from typing import Any, NamedTuple
+
+from cluster.addresses import CLUSTER_DOMAIN
+from cluster.api.meta import key_of, labels_of, name_of, namespace_of
+
+Object = dict[str, Any]
+ZONE = f"{CLUSTER_DOMAIN}."
+TTL = 5
+
+
+class Record(NamedTuple):
+    """`value`: as in a zone file."""
+
+    name: str
+    type: str
+    value: str
+
+
+SOA = Record(ZONE, "SOA", f"ns.dns.{ZONE} hostmaster.{ZONE} 1 7200 1800 86400 {TTL}")
+
+
+class RecordTable:
+    """`version` grows whenever a record changes."""
+
+    def __init__(self) -> None:
+        self.version = 0
+        self._services: dict[str, Object] = {}
+        self._slices: dict[str, dict[str, Object]] = {}
+        self._by_service: dict[str, set[Record]] = {}
+        self._by_name: dict[str, set[Record]] = {}
+        self._below: Counter[str] = Counter()
+        """How many records there are at or below each name."""
+        self._replace("", {SOA, Record(f"dns-version.{ZONE}", "TXT", '"1.1.0"')})
+
+    def find(self, name: str) -> list[Record] | None:
+        """None if there is no such name. A name that only has others below it exists."""
+        if name in self._below:
+            return sorted(self._by_name.get(name, ()))
+        labels = name.split(".", 2)
+        if labels[-1] == f"pod.{ZONE}" and (address := _parse_address(labels[0].replace("-", "."))):
+            return [_address_record(name, address)]
+        return None
+
+    def service_changed(self, old: Object | None, new: Object | None) -> None:
+        key = key_of(new or old or {})
+        self._services.pop(key, None)
+        if new is not None:
+            self._services[key] = new
+        self._renew(key)
+
+    def slice_changed(self, old: Object | None, new: Object | None) -> None:
+        if old is not None:
+            self._slices.get(_service_of(old), {}).pop(name_of(old), None)
+        if new is not None:
+            self._slices.setdefault(_service_of(new), {})[name_of(new)] = new
+        for key in {_service_of(each) for each in (old, new) if each is not None}:
+            if not self._slices.get(key):
+                self._slices.pop(key, None)
+            self._renew(key)
+
+    def _renew(self, key: str) -> None:
+        service = self._services.get(key)
+        self._replace(key, set(_records(service, self._slices.get(key, {}).values())) if service else set())
+
+    def _replace(self, key: str, records: set[Record]) -> None:
+        for record in records ^ self._by_service.pop(key, set()):
+            self.version += 1
+            name = record.name
+            self._by_name.setdefault(name, set()).symmetric_difference_update({record})
+            while name:
+                self._below[name] += 1 if record in records else -1
+                if not self._below[name]:
+                    del self._below[name]
+                    self._by_name.pop(name, None)
+                name = name.partition(".")[2]
+        if records:
+            self._by_service[key] = records
+
+
+def _service_of(slice: Object) -> str:
+    return f"{namespace_of(slice)}/{labels_of(slice).get('kubernetes.io/service-name', '')}"
+
+
+def _records(service: Object, slices: Iterable[Object]) -> Iterator[Record]:
+    spec, name = service.get("spec") or {}, f"{name_of(service)}.{namespace_of(service)}.svc.{ZONE}"
+    if spec.get("type") == "ExternalName":
+        yield Record(name, "CNAME", f"{spec['externalName'].rstrip('.')}.")
+    elif address := _parse_address(spec.get("clusterIP", "")):
+        yield from _host_records(name, name, address, spec.get("ports") or ())
+    else:
+        for slice in slices:
+            for endpoint in slice.get("endpoints") or ():
+                if (endpoint.get("conditions") or {}).get("ready") is False:
+                    continue
+                for address in filter(None, map(_parse_address, endpoint.get("addresses") or ())):
+                    host = endpoint.get("hostname") or str(address).replace(".", "-").replace(":", "-")
+                    yield from _host_records(name, f"{host}.{name}", address, slice.get("ports") or ())
+
+
+def _host_records(
+    service: str, host: str, address: IPv4Address | IPv6Address, ports: Iterable[Object]
+) -> Iterator[Record]:
+    yield _address_record(service, address)
+    yield _address_record(host, address)
+    yield Record(f"{address.reverse_pointer}.", "PTR", host)
+    for port in ports:
+        target = f"0 100 {port.get('port') or 0} {host}"
+        yield Record(service, "SRV", target)  # as CoreDNS: members of a StatefulSet find their peers by it
+        if port.get("name"):
+            yield Record(f"_{port['name']}._{port.get('protocol', 'TCP').lower()}.{service}", "SRV", target)
+
+
+def _address_record(name: str, address: IPv4Address | IPv6Address) -> Record:
+    return Record(name, "A" if address.version == 4 else "AAAA", str(address))
+
+
+def _parse_address(text: str) -> IPv4Address | IPv6Address | None:
+    try:
+        return None if "%" in text else ip_address(text)
+    except ValueError:
+        return None
