@@ -22,6 +22,7 @@ NAMES = (
     "store",
     "api",
     "workloads",
+    "dns",
     "memory",
     "check",
     "soak",
@@ -59,7 +60,7 @@ def _numbers(_: click.Context, parameter: click.Parameter, value: str) -> tuple[
 )
 @out.as_json
 def bench_command(name: str, output: str, **chosen: Any) -> int:
-    """Measure NAME: boot, failover, links, traffic, sim, store, api, workloads, memory, check, or all of these;
+    """Measure NAME: boot, failover, links, traffic, sim, store, api, workloads, dns, memory, check, or all of these;
     or soak, idle or day, which take longer. Exit status 1 if a bar is missed."""
     if name != "all" and name not in NAMES:
         raise UsageError(f"no benchmark {name!r}", place="bench", remedy=f"one of {', '.join(NAMES)}, all")

@@ -93,9 +93,8 @@ class Responder:
                 return ""
             response.answer.extend(_record_sets(*wanted))
             for host in sorted({record.value.split()[-1] for record in wanted if record.type == "SRV"}):
-                response.additional += _record_sets(
-                    *(each for each in self._table.find(host) or () if each.type == "A")
-                )
+                addresses = (each for each in self._table.find(host) or () if each.type == "A")
+                response.additional.extend(_record_sets(*addresses))
             if wanted[0].type != "CNAME" or type == "CNAME":
                 return ""
             name = wanted[0].value

@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import os
 import time
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncGenerator, Callable
 from contextlib import closing, suppress
 from io import BufferedReader
 from pathlib import Path
@@ -26,7 +26,7 @@ TIMES = ".times"
 
 async def read_log(
     path: Path, query: LogQuery, live: Callable[[], bool], poll: float = POLL_INTERVAL
-) -> AsyncIterator[bytes]:
+) -> AsyncGenerator[bytes, None]:
     """Chunks of the current file, oldest first; with `follow` also of later ones, until `live()` is false and
     everything is read."""
     try:

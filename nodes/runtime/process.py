@@ -14,7 +14,7 @@ import asyncio
 import os
 import signal as signals
 from collections.abc import AsyncIterator, Mapping
-from contextlib import suppress
+from contextlib import aclosing, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal
@@ -41,7 +41,7 @@ from nodes.runtime import accounting
 from nodes.runtime.attachment import Attachment
 from nodes.runtime.container_files import ContainerFiles
 from nodes.runtime.image_pull import ImageSource, NodeImages, unpack
-from nodes.runtime.images import built_program, program
+from nodes.runtime.images import BUILTINS, built_program, program
 from nodes.runtime.logfile import read_log
 from nodes.runtime.network_probes import SocketPipe, probe
 from nodes.runtime.runtime_client import Message, RuntimeClient
@@ -55,6 +55,7 @@ SHIM = "nodes.runtime.programs.shim:main"
 """The first process of a container with input."""
 RESOLVER = {"LOCALDOMAIN": "CAPSTAN_DNS_SEARCH", "RES_OPTIONS": "CAPSTAN_DNS_OPTIONS"}
 """glibc's variables that take the place of resolv.conf."""
+LISTENS_WITHIN = 1.0
 GONE_WITHIN = 5.0
 """Seconds for a killed container to be reaped."""
 
@@ -157,7 +158,17 @@ class ProcessRuntime:
                 raise
             raise RuntimeFailure("RunContainerError", _start_error(failure, chosen.argv)) from failure
         container = Container(spec.key, "running", answer["started"], spec.image, id, spec.ip, message=chosen.warning)
-        return self._containers.setdefault(spec.key, container)
+        container = self._containers.setdefault(spec.key, container)
+        if chosen.builtin in BUILTINS.values():
+            await self._first_line(spec.key)
+        return container
+
+    async def _first_line(self, key: ContainerKey) -> None:
+        """A built-in server prints it when it listens. A probe that came earlier would cost the pod a whole period."""
+        chunks = read_log(self._files.log(key), LogQuery(follow=True), lambda: True, poll=0.003)
+        with suppress(TimeoutError, RuntimeFailure):
+            async with asyncio.timeout(LISTENS_WITHIN), aclosing(chunks):
+                await anext(chunks, b"")
 
     async def signal(self, key: ContainerKey, name: Literal["TERM", "KILL"]) -> None:
         container = self._containers.get(key)

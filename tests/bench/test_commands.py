@@ -23,6 +23,7 @@ SMALL = {
 }
 OPTIONS = {
     "api": ("--seconds", "0.2"),
+    "dns": ("--seconds", "0.1"),
     "store": ("--seconds", "0.2", "--clients", "2", "--only", "puts,etcd"),
     "traffic": ("--seconds", "0.05"),
     "workloads": ("--only", "statefulset"),
