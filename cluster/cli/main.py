@@ -7,6 +7,7 @@ failed, or is violated; 2 wrong arguments, or unknown; 130 interrupted.
 from __future__ import annotations
 
 import importlib
+import io
 import os
 import signal
 import sys
@@ -133,6 +134,8 @@ JUDGING = frozenset({"run", "replay", "check", "cap"})
 
 def main(args: Sequence[str]) -> int:
     """Run one command. Returns the exit status."""
+    if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout.encoding.lower() != "utf-8":
+        sys.stdout.reconfigure(encoding="utf-8")  # as kubectl does: what is printed is often saved and read again
     with _sigterm_as_interrupt():
         return _run(args)
 

@@ -84,3 +84,10 @@ def lookalike(text: str) -> str:
     return (
         f"there is a {name} (U+{ord(found[0]):04X}), as word processors write: put {_LOOKALIKES[found[0]]} in its place"
     )
+
+
+def wrapping(line: str) -> str:
+    """The remedy for a line that was copied along with the data, or ""."""
+    if line.lstrip().startswith("```"):
+        return "remove the lines of ```, which are Markdown's"
+    return "remove the comment: JSON has none" if line.lstrip().startswith(("//", "/*", "# ")) else ""

@@ -95,7 +95,7 @@ def parse(text: str, place: str, rules: Rules = KUBECTL) -> Parsed:
     if line >= len(lines):
         line, column = len(lines) - 1, len(lines[-1])
     where = f"{place}:{line + 1}" if rules.as_written else f"{place}:{line + 1}:{column + 1}"
-    raise UsageError(what, place=where, remedy=remedy or _remedy(lines[line], lines[max(line - 1, 0)]))
+    raise UsageError(what, place=where, remedy=remedy or _remedy(lines[: line + 1]))
 
 
 def _parse_either(text: str, place: str, rules: Rules) -> Parsed:
@@ -137,10 +137,12 @@ def _position(error: yaml.MarkedYAMLError) -> tuple[int, int]:
     return (mark.line, mark.column) if mark else (0, 0)
 
 
-def _remedy(line: str, before: str) -> str:
-    if re.match(r"[ -]*\t", line):
+def _remedy(lines: list[str]) -> str:
+    """For an error in the last of these lines; its cause may stand before."""
+    if re.match(r"[ -]*\t", lines[-1]):
         return "the line is indented with a tab: YAML takes spaces only"
-    return encoding.lookalike(line + before)
+    wrapped = (encoding.wrapping(line.partition("#")[0]) for line in (lines[0], *lines[-2:]))
+    return encoding.lookalike("".join(lines[-2:])) or next(filter(None, wrapped), "")
 
 
 def _place_of(node: yaml.Node, file: str) -> str:

@@ -48,7 +48,7 @@ def detect(data: bytes, place: str) -> str:
     raise UsageError(
         "not a history: neither JSON lines, msgpack, EDN nor a log of jepsen.util" if first else "the file is empty",
         place=place,
-        remedy=f"set --format to one of {', '.join(FORMATS)}",
+        remedy=encoding.wrapping(first) or f"set --format to one of {', '.join(FORMATS)}",
     )
 
 

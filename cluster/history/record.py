@@ -9,7 +9,7 @@ from dataclasses import dataclass, fields, make_dataclass, replace
 from operator import itemgetter
 from typing import Any, Literal, get_args
 
-from cluster.documents.encoding import lookalike
+from cluster.documents.encoding import lookalike, wrapping
 from cluster.errors import UsageError
 from cluster.history.text_blocks import json_parser, whole_lines
 
@@ -221,7 +221,7 @@ def _object(line: str, place: str) -> dict[str, Any]:
         cut = not line.rstrip(", ").endswith("}")
         remedy = "the file is incomplete: remove this line, or use --salvage" if cut else "one JSON object per line"
         raise UsageError(
-            f"not JSON: {error}", place=place, remedy=remedy if cut else lookalike(line) or remedy
+            f"not JSON: {error}", place=place, remedy=wrapping(line) or (remedy if cut else lookalike(line) or remedy)
         ) from None
     if not isinstance(data, dict):
         raise UsageError("not a JSON object", place=place, remedy="one operation per line")

@@ -1,5 +1,6 @@
 """One reader for manifests, scenarios, audit policies and bodies."""
 
+import io
 import json
 
 import pytest
@@ -9,6 +10,7 @@ from hypothesis import strategies as st
 from cluster.apiserver.rest.serialization.bodies import decode_body
 from cluster.cli import audit_policy, output
 from cluster.cli.kubectl import manifests
+from cluster.cli.main import main
 from cluster.documents import encoding, reader
 from cluster.errors import UsageError
 from cluster.scenario import files
@@ -60,6 +62,8 @@ def test_a_code_page_is_read_in_comments_only(saved):
         ("a:\n\tb: 1", "f.yaml:2:1: .*indented with a tab"),
         ("a: “b: c”", 'f.yaml:1:6: .*left double quotation mark .*put " in its place'),
         ('{\n\t"a": 1\n\t"b": 2}', "f.yaml:3:2: not JSON: Expecting ','"),
+        (f"```yaml\n{MAP}```", "f.yaml:1:1: .*Markdown"),
+        ('// a map\n{\n"a": 1}', "remove the comment: JSON has none"),
         (MAP + MAP, "f.yaml:9:1: .*put a line of --- between"),
         ("a:\n- .inf", "f.yaml:2: .inf is a value that JSON does not have"),
         (b"\x1f\x8b\x08", "compressed with gzip"),
@@ -119,3 +123,9 @@ def test_any_text_is_read_or_refused_with_its_line(pieces):
         json.dumps(reader.load("".join(pieces), "f"), allow_nan=False)
     except UsageError as error:
         assert error.place.startswith("f:")  # noqa: PT017
+
+
+def test_objects_are_printed_as_utf8_in_any_locale(saved, monkeypatch):
+    monkeypatch.setattr("sys.stdout", stdout := io.TextIOWrapper(io.BytesIO(), "ascii", write_through=True))
+    assert main(["create", "-f", saved(MAP), "--dry-run=client", "-o", "yaml"]) == 0
+    assert "Grüße".encode() in stdout.buffer.getvalue()
