@@ -43,7 +43,7 @@ def _is_chaos_mesh(part: YamlPart) -> bool:
 def _is_experiment(part: YamlPart) -> bool:
     """Chaos Toolkit's: what it, or the journal of one, cannot do without."""
     known = set(part.fields())
-    return "capstan" not in known and ({"title", "method"} <= known or {"chaoslib-version", "experiment"} <= known)
+    return "capstan" not in known and ("method" in known or {"chaoslib-version", "experiment"} <= known)
 
 
 def shipped() -> list[Path]:

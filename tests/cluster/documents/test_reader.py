@@ -129,3 +129,8 @@ def test_objects_are_printed_as_utf8_in_any_locale(saved, monkeypatch):
     monkeypatch.setattr("sys.stdout", stdout := io.TextIOWrapper(io.BytesIO(), "ascii", write_through=True))
     assert main(["create", "-f", saved(MAP), "--dry-run=client", "-o", "yaml"]) == 0
     assert "Grüße".encode() in stdout.buffer.getvalue()
+
+
+def test_an_experiment_without_a_title_is_still_one_of_chaos_toolkit(saved):
+    with pytest.raises(UsageError, match="method: nothing to do"):
+        files.load(saved('{"method": []}'))
