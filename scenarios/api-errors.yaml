@@ -37,4 +37,4 @@ checks:
 - replicas-not-exceeded: {slack: 3s}
 - bound-once
 - one-incarnation
-- faults-hit
+- faults-hit: {atLeast: 15}

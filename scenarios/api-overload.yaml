@@ -33,4 +33,4 @@ checks:
 - replicas-not-exceeded: {slack: 3s}
 - bound-once
 - one-incarnation
-- faults-hit
+- faults-hit: {atLeast: 100}

@@ -35,4 +35,4 @@ checks:
 - duplicated-writes
 - one-leader-per-term
 - converged
-- faults-hit
+- faults-hit: {atLeast: 1000}

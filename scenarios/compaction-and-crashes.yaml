@@ -26,7 +26,10 @@ timeline:
 - wait: 11s
 - kill: follower:store
   for: 3s
-- wait: 5s
+- await: store is whole
+  within: 2s
+  expect: never
+- wait: 3s
 - await: store is whole
   within: 10s
 checks:

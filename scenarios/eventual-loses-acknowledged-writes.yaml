@@ -35,4 +35,4 @@ checks:
   expect: violated
   because: one of two concurrent writes wins, and the other had been acknowledged
 - converged
-- faults-hit
+- faults-hit: {atLeast: 12}

@@ -29,4 +29,4 @@ checks:
 - bound-once
 - own-status
 - ready-again
-- faults-hit
+- faults-hit: {atLeast: 4}

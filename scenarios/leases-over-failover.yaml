@@ -31,4 +31,4 @@ checks:
 - lease-not-early
 - one-leader-per-term
 - converged
-- faults-hit
+- faults-hit: {atLeast: 35}

@@ -34,4 +34,4 @@ checks:
 - linearizable: {model: lock}
 - one-leader-per-term
 - converged
-- faults-hit
+- faults-hit: {atLeast: 120}

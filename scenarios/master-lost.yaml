@@ -22,6 +22,9 @@ timeline:
   poweroff: machine of leader:controller-manager
   name: outage
   for: 8s
+- await: store is whole
+  within: 2s
+  expect: never
 - await: deployment web is rolled out
   within: 60s
 - await: endpoints web = 6

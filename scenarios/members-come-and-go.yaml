@@ -42,4 +42,5 @@ checks:
 - one-leader-per-term
 - lost-writes
 - converged
+- failover
 - faults-hit

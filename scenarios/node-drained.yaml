@@ -23,9 +23,10 @@ timeline:
 - await: pods app=web ready = 6
   within: 40s
 - poweroff: worker-2
-  name: off
+  name: outage
   for: 5s
-- wait: 6s
+- await: node worker-2 is NotReady
+  within: 10s
 - await: all nodes are Ready
   within: 30s
 - heal: maintenance

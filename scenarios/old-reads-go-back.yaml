@@ -38,4 +38,4 @@ checks:
   expect: violated
   because: serializable reads promise nothing of the kind
 - lost-writes
-- faults-hit
+- faults-hit: {atLeast: 60}

@@ -36,4 +36,4 @@ checks:
 - one-leader-per-term
 - lost-writes
 - converged
-- faults-hit
+- faults-hit: {atLeast: 150}

@@ -31,4 +31,4 @@ checks:
 - lost-writes
 - converged
 - availability: {kind: write, atLeast: 70%}
-- faults-hit
+- faults-hit: {atLeast: 60}

@@ -31,4 +31,4 @@ checks:
 - one-leader-per-term
 - lost-writes
 - converged
-- faults-hit
+- faults-hit: {atLeast: 200}

@@ -32,4 +32,4 @@ checks:
 - one-leader-per-term
 - lost-writes
 - converged
-- faults-hit
+- faults-hit: {atLeast: 200}

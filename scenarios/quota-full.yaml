@@ -33,4 +33,5 @@ checks:
   because: a full store still answers reads
 - availability: {kind: write, atMost: 80%}
   because: and refuses writes, once it is full
+- failover
 - faults-hit

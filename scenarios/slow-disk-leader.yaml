@@ -32,4 +32,4 @@ checks:
 - availability: {during: fault, atLeast: 90%}
   because: two of three disks are fast, and two are a majority
 - converged
-- faults-hit
+- faults-hit: {atLeast: 5}

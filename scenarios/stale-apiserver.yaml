@@ -55,4 +55,4 @@ checks:
 - one-incarnation
 - bound-once
 - deletion-announced
-- faults-hit
+- faults-hit: {atLeast: 30}

@@ -31,4 +31,4 @@ checks:
 - watch-complete
 - lost-writes
 - converged
-- faults-hit
+- faults-hit: {atLeast: 35}

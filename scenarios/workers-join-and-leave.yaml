@@ -20,6 +20,8 @@ timeline:
 - await: daemonset kube-system/log-agent ready = 5
   within: 30s
 - leave: worker-0
+- await: node worker-0 is gone
+  within: 5s
 - await: nodes count = 4
   within: 20s
 - await: pods app=web ready = 6

@@ -5,14 +5,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from cluster.checkers.checker import Check, Finding, nothing_to_check
-from cluster.checkers.options import Options
+from cluster.checkers.numbers import counted
+from cluster.checkers.options import Option, Options
 from cluster.history.run import InjectedFault, Run
 
 STEADY_STATE_PREFIX = "steady state"
 """How `cluster.experiments.runner` begins the texts of the steady state's conditions."""
 
 
-def _check_faults_hit(run: Run, _: Options) -> Finding:
+def _check_faults_hit(run: Run, options: Options) -> Finding:
     """A fault that let messages pass which it should have hit is a violation. One that could not be injected, or that
     had nothing to hit, leaves the outcome unknown: the run did not test what it was to test."""
     if not run.strikes:
@@ -29,6 +30,10 @@ def _check_faults_hit(run: Run, _: Options) -> Finding:
     if failed or idle:
         first = _describe_fault((*failed, *idle)[0])
         return Finding("faults-hit", "unknown", first, count, sentences, evidence, figures)
+    hits = sum(link.hit for fault in run.strikes for link in fault.links)
+    if hits < options["atLeast"]:
+        text = f"the faults were too short or too weak: {counted(hits, 'hit')} of at least {options['atLeast']}"
+        return Finding("faults-hit", "unknown", text, count, sentences, evidence, figures)
     summary = "the only fault took effect" if count == 1 else f"all {count} faults took effect"
     return Finding("faults-hit", "ok", summary, count, sentences, figures=figures)
 
@@ -93,7 +98,12 @@ def _check_converged(run: Run, _: Options) -> Finding:
 
 
 CHECKS: Mapping[str, Check] = {
-    "faults-hit": Check("Every injected fault took effect.", _check_faults_hit, ("strikes",)),
+    "faults-hit": Check(
+        "Every injected fault took effect.",
+        _check_faults_hit,
+        ("strikes",),
+        {"atLeast": Option("integer", "the fewest hits of all faults together; fewer is unknown", 0, above=-1)},
+    ),
     "steady-state": Check(
         "The steady state held before the faults and again after healing.", _check_steady_state, ("moments",)
     ),

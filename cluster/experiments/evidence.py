@@ -71,7 +71,7 @@ def confirm_faults(
                 effect = _describe_counts(fault, links)
             case "ends":
                 ended = _hosts_with_event(fault, host_events, ENDS)
-                links = [LinkCount(host, "ended", 1, 0) for host in ended]
+                links = [LinkCount(host, "ended", _times_ended(fault, host, host_events), 0) for host in ended]
                 lost = _undelivered_links(replace(fault, targets=tuple(ended)), drops)
                 effect = describe_changes(links) or "no target was running"
                 effect += f"; {counted(sum(link.hit for link in lost), 'message')} not delivered" if lost else ""
@@ -151,6 +151,13 @@ def _hosts_with_event(fault: InjectedFault, records: Iterable[Record], events: S
     return list(
         dict.fromkeys(r[2] for r in records if r[4] in events and r[2] in fault.targets and _during(fault, r[0]))
     )
+
+
+def _times_ended(fault: InjectedFault, host: str, records: Iterable[Record]) -> int:
+    """Each end in a crash loop is followed by one boot, while the journal may have the end itself twice."""
+    if fault.action != "crashLoop":
+        return 1
+    return max(1, sum(r[4] == "boot" and r[2] == host and _during(fault, r[0]) for r in records))
 
 
 def _undelivered_links(fault: InjectedFault, drops: Iterable[Record]) -> list[LinkCount]:

@@ -69,3 +69,10 @@ def test_replicas_converge(case: str, parts: dict[str, Any], sentence: str) -> N
 
 def test_one_replica_alone_is_unknown() -> None:
     assert run_check("converged", run(finals={"store": {A: {"revision": 5, "hash": "h"}}})).outcome == "unknown"
+
+
+def test_too_few_hits_are_unknown() -> None:
+    case = run(strikes=[strike("loss", 1, 2, proof="confirmed", links=(LinkCount("a", "b", 3, 9),))] * 2)
+    assert run_check("faults-hit", case, atLeast=6).outcome == "ok"
+    few = run_check("faults-hit", case, atLeast=7)
+    assert (few.outcome, few.summary) == ("unknown", "the faults were too short or too weak: 6 hits of at least 7")

@@ -1,0 +1,44 @@
+"""No shipped scenario holds when its faults miss. One twin of each; with `--seeds N` all its twins under N seeds."""
+
+from dataclasses import replace
+
+from tests.scenarios.test_shipped_scenarios import FILES, load
+from tests.scenarios.twins import WAYS, for_the_sim, objection, twin
+
+ANY_LENGTH = ("lost-unsynced-writes", "members-come-and-go", "quota-full", "workers-join-and-leave")
+"""About a crash or a change of members, which has happened however soon it is undone."""
+FIRST_HITS = ("crash-between-writes", "duplicate-bind", "full-disk", "job-counted-once", "lying-disks", "torn-write")
+"""About the first messages or syncs that the fault meets; healing after them is no miss."""
+SLOW_TO_NOTICE = (
+    *("cron-and-clocks", "statefulset-out-of-service", "node-lost-during-rollout", "service-while-a-node-is-lost"),
+    *("scheduler-split", "zone-lost", "controller-manager-paused", "stays-terminating", "statefulset-node-deleted"),
+)
+"""A short fault shows only when a long wait is over, which takes seconds to simulate."""
+
+
+def ways_to_miss(name):
+    """The quickest first."""
+    if name in ANY_LENGTH:
+        return ["wrong_target"]
+    if name in SLOW_TO_NOTICE:
+        return list(WAYS)
+    return ["too_short", "wrong_target", *(() if name in FIRST_HITS else ("healed_early",))]
+
+
+def pytest_generate_tests(metafunc):
+    if "way" in metafunc.fixturenames:
+        sweep = any(str(word).startswith("--seeds") for word in metafunc.config.invocation_params.args)
+        cases = [(name, way) for name in FILES for way in ways_to_miss(name)[: None if sweep else 1]]
+        metafunc.parametrize(("name", "way"), cases)
+        metafunc.parametrize("rng", range(int(metafunc.config.getoption("--seeds")) if sweep else 1))
+
+
+def test_a_twin_that_misses_does_not_hold(name, way, rng):
+    assert objection(twin(for_the_sim(load(name)), way), rng), "await a consequence, or set atLeast of faults-hit"
+
+
+def test_a_twin_holds_if_its_scenario_asks_too_little():
+    scenario = load("slow-disk-leader")
+    lax = replace(scenario, checks=tuple(replace(c, options={}) for c in scenario.checks if c.check == "faults-hit"))
+    assert objection(twin(lax, "healed_early"), 0) == ""
+    assert "too short or too weak" in objection(twin(scenario, "healed_early"), 0)
