@@ -1,8 +1,8 @@
 """Decides whether each action of a run hit something, and says what.
 
-One definition serves all actions: an action hit if it changed at least one message, request, sync, process, clock or
-object. Rules count what they change, the journal shows what happened to processes, other actions compare before and
-after. All of that becomes `LinkCount`s, and `proof_of` alone judges them.
+One definition serves all actions: an action hit if it changed at least one message, connection, request, sync, process,
+clock or object. Rules count what they change, the journal shows what happened to processes, other actions compare
+before and after. All of that becomes `LinkCount`s, and `proof_of` alone judges them.
 """
 
 from __future__ import annotations

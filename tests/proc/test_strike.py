@@ -123,3 +123,9 @@ def test_an_experiment_runs_under_the_real_chaos_toolkit(shell: Striker) -> None
     ]
     for when in ("before", "after"):
         assert journal["steady_states"][when]["steady_state_met"]
+
+
+def test_a_strike_that_hit_nothing_is_unknown(shell: Striker) -> None:
+    shell.run("kill", "proxy-0")
+    shell.run("strike", "kill: proxy-0", "--for", "100ms", status=2)
+    shell.run("strike", "{loss: 100%, kinds: none}", "--for", "100ms", status=2)

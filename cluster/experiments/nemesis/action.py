@@ -96,6 +96,13 @@ class ActionContext:
 
         return undo
 
+    async def hosts_in(
+        self, hosts: Sequence[str], states: Sequence[str], effect: str
+    ) -> list[tuple[str, str, int, int]]:
+        """The hits of an action that changes hosts in these states. Call it before acting."""
+        statuses = await self.context.world.host_statuses()
+        return [change(h, statuses[h].state in states, effect, f"was {statuses[h].state} already") for h in hosts]
+
     def usage_error(self, text: str, remedy: str = "") -> UsageError:
         """A UsageError whose place is this entry of the timeline."""
         return UsageError(text, place=self.step.place, remedy=remedy)

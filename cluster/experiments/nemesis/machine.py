@@ -18,6 +18,7 @@ POLL_INTERVAL = 0.1
 async def poweroff(act: ActionContext) -> ActionResult:
     machines, world = await act.targets("machines"), act.context.world
     hosts = tuple(h for h, s in (await world.host_statuses()).items() if s.machine in machines)
+    hits = await act.hosts_in(hosts, ("running", "paused"), "ended")
     for machine in machines:
         await world.poweroff(machine)
 
@@ -28,7 +29,13 @@ async def poweroff(act: ActionContext) -> ActionResult:
                 await world.poweron(machine)
 
     return ActionResult(
-        f"power off {join_names(machines)}", (*machines, *hosts), (), act.plain_args(), evidence="ends", undo=undo
+        f"power off {join_names(machines)}",
+        (*machines, *hosts),
+        (),
+        act.plain_args(),
+        hits=hits,
+        evidence="ends",
+        undo=undo,
     )
 
 

@@ -14,6 +14,7 @@ from cluster.world.faults import KillAfter
 
 async def kill(act: ActionContext) -> ActionResult:
     targets, wipe = await act.targets("hosts"), act.arg("disk") == "wipe"
+    hits = await act.hosts_in(targets, ("running", "paused"), "ended")
     for host in targets:
         await act.context.world.crash(host)
 
@@ -21,7 +22,9 @@ async def kill(act: ActionContext) -> ActionResult:
         await restart_stopped(act.context, targets, wipe=wipe)
 
     wiped = " (its disk is lost)" if wipe else ""
-    return ActionResult(f"kill {join_names(targets)}{wiped}", targets, (), act.plain_args(), evidence="ends", undo=undo)
+    return ActionResult(
+        f"kill {join_names(targets)}{wiped}", targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo
+    )
 
 
 @renamed_arguments(stage="context")
@@ -35,6 +38,7 @@ async def restart_stopped(context: RunContext, hosts: Sequence[str], *, wipe: bo
 
 async def pause(act: ActionContext) -> ActionResult:
     targets = await act.targets("hosts")
+    hits = await act.hosts_in(targets, ("running",), "paused")
     for host in targets:
         await act.context.world.pause(host)
 
@@ -44,7 +48,9 @@ async def pause(act: ActionContext) -> ActionResult:
             if host in statuses:
                 await act.context.world.resume(host)
 
-    return ActionResult(f"pause {join_names(targets)}", targets, (), act.plain_args(), evidence="stops", undo=undo)
+    return ActionResult(
+        f"pause {join_names(targets)}", targets, (), act.plain_args(), hits=hits, evidence="stops", undo=undo
+    )
 
 
 async def resume(act: ActionContext) -> ActionResult:

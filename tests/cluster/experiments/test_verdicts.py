@@ -218,3 +218,9 @@ def test_a_cluster_that_does_not_come_back_violates_its_steady_state():
         head, "{disk: {targets: members, way: flip}, for: 1s}", "{restart: members, at: 2s}", checks="steady-state"
     )
     assert verdict.reason.startswith("steady-state: steady state again: store has a leader did not hold")
+
+
+def test_a_delay_of_pods_is_not_confirmed_by_messages_of_their_nodes():
+    _, verdict = play(NGINX, "{delay: 300ms, from: 'pods:app=nginx'}", checks="faults-hit")
+    assert verdict.outcome == "unknown"
+    assert "nothing to hit: no connection" in verdict.reason
