@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from tests.scenarios.test_shipped_scenarios import FILES, load
-from tests.scenarios.twins import WAYS, for_the_sim, objection, twin
+from tests.scenarios.twins import ABOUT_CONNECTIONS, WAYS, for_the_sim, objection, twin
 
 ANY_LENGTH = ("lost-unsynced-writes", "members-come-and-go", "quota-full", "workers-join-and-leave")
 """About a crash or a change of members, which has happened however soon it is undone."""
@@ -18,6 +18,8 @@ SLOW_TO_NOTICE = (
 
 def ways_to_miss(name):
     """The quickest first."""
+    if name in ABOUT_CONNECTIONS:
+        return []
     if name in ANY_LENGTH:
         return ["wrong_target"]
     if name in SLOW_TO_NOTICE:

@@ -11,6 +11,9 @@ from cluster.scenario.sections import WORKLOADS
 from cluster.scenario.target import parse
 from cluster.world.sim import SimWorld
 
+ABOUT_CONNECTIONS = ("late-policy", "zones-cut-prefer-close")
+"""Their twins run on real processes: the sim has no connections, so even the real faults would miss."""
+
 
 def wrong_target(step: Step) -> Step:
     """Rules select what never comes. Other faults go to a bystander, or where any host would do, to none."""

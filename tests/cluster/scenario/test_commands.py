@@ -87,7 +87,8 @@ def test_convert_refuses_what_it_would_lose_or_lists_it(folder: Path, capsys: py
 def test_where_it_cannot_be_written(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["scenario", "convert", "good.yaml", "--to", "capstan", "-o", "no/such/folder.yaml"]) == 2
     assert (
-        capsys.readouterr().err == "error: no/such/folder.yaml: No such file or directory; name a file that can be written\n"
+        capsys.readouterr().err
+        == "error: no/such/folder.yaml: No such file or directory; name a file that can be written\n"
     )
 
 
