@@ -196,7 +196,7 @@ def test_refused_membership_changes_have_a_reason_and_a_remedy(shell: Operator) 
     table = shell.run("store", "status")
     assert f"{follower}   no answer" in table
     assert not shell.data("store", "hash", status=1)["same"]
-    assert shell.run("store", "hash", status=1).endswith(f"nothing to compare with of {follower}\n")
+    assert shell.run("store", "hash", status=1).endswith(f"no hash of {follower}\n")
     assert shell.names() == ["store-0", "store-1", "store-2"]
 
 
@@ -250,8 +250,8 @@ def test_compaction_and_other_maintenance(shell: Operator) -> None:
     assert "(Compacted)" in shell.run("store", "compact", "2", status=1)
     past = shell.run("store", "hash", "--revision", "2", status=1)
     assert "(Compacted)" in past
-    assert past.endswith("nothing to compare with of store-0, store-1, store-2\n"), "not: they differ"
-    assert "say two things" in shell.run("store", "compact", "5", "--keep", "1", status=2)
+    assert past.endswith("no hash of store-0, store-1, store-2\n"), "not: they differ"
+    assert "exclude each other" in shell.run("store", "compact", "5", "--keep", "1", status=2)
     lease = shell.data("store", "lease", "grant", "100")
     assert lease["ttl"] == 100
     assert [row["id"] for row in shell.data("store", "lease", "list")] == [lease["id"]]
@@ -264,8 +264,8 @@ def test_compaction_and_other_maintenance(shell: Operator) -> None:
     assert {row["quota"] for row in shell.data("store", "status")["members"]} == {used + 500_000}
     assert shell.run("store", "quota", "0").endswith(", no limit\n")
     assert shell.data("store", "alarm", "clear") == {"alarms": []}
-    assert "which lease?" in shell.run("store", "lease", "revoke", status=2)
-    assert "engine raft has none to name" in shell.run("store", "conflicts", status=2)
+    assert "ID is missing" in shell.run("store", "lease", "revoke", status=2)
+    assert "engine raft has no conflicts" in shell.run("store", "conflicts", status=2)
 
 
 def test_backup_under_load_and_restore(shell: Operator) -> None:
@@ -276,7 +276,7 @@ def test_backup_under_load_and_restore(shell: Operator) -> None:
     assert whole["keys"] > shell.data("store", "verify", "first")["keys"]
     assert whole["bytes"] == (shell.folder / "second").stat().st_size
     old = shell.data("store", "hash")["members"][0]["revision"]
-    assert "there is a file already" in shell.run("store", "backup", "second", status=1)
+    assert "this file exists already" in shell.run("store", "backup", "second", status=1)
     assert "is up already" in shell.run("store", "restore", "second", status=1)
     shell.run("down")
     assert "there is data already" in shell.run("store", "restore", "second", status=1)
