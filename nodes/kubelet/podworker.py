@@ -78,6 +78,8 @@ class PodWorker:
             for name, facts in self.facts.containers.items():
                 if facts.start_failure is not None and _images(pod) != _images(self.pod):  # no back-off for a new image
                     self.facts = self.facts.put(name, replace(facts, start_failure=None))
+            if self.uid in self._context.admitted and pod.get("spec") != self.pod.get("spec"):
+                self._context.admit(pod, known=True)  # it may have been resized
             self.pod = pod
             self._status_manager.observe(pod)
         self.schedule_sync()

@@ -137,3 +137,24 @@ def test_a_new_leader_with_an_old_cache_attaches_nothing_twice() -> None:
         stand.leader.hear(kind, len(stand.server.log))
     stand.settle_blindly(200)
     assert [a["spec"]["nodeName"] for a in stand.server.all("VolumeAttachment")] == ["n0"]
+
+
+def test_an_attachment_that_is_only_in_an_old_cache_is_not_given_to_the_kubelet() -> None:
+    stand = Stand(*disk(), consumer("old", "n0"))
+    stand.settle()
+    earlier = len(stand.server.log)
+    stand.remove("Pod", "old")
+    stand.server.add(consumer("new", "n1"))
+    stand.settle()
+    stand.restart()
+    stand.leader.hear("Node", len(stand.server.log))
+    for kind in ("Pod", "PersistentVolume", CLAIM, "VolumeAttachment"):
+        stand.leader.hear(kind, earlier)
+    stand.settle_blindly(200)
+    assert stand.get("Node", "n0")["status"]["volumesAttached"] == []
+
+
+def test_the_attachments_of_other_drivers_are_left_alone() -> None:
+    foreign = attachment("n0")
+    foreign["spec"]["attacher"] = "other.example.com"
+    assert attachdetach.reconcile(view(place("n0"), foreign), "disk", ctx(memory=Memory())).actions == ()

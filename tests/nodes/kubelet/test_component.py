@@ -434,3 +434,19 @@ def test_a_pod_may_request_ephemeral_storage() -> None:
         assert "ephemeral-storage" in bench.api.of("Node", "worker-0")["status"]["allocatable"]
 
     play(scenario)
+
+
+def test_a_pod_that_was_made_smaller_leaves_room() -> None:
+    def asking(cpu: str) -> Object:
+        return {"name": "a", "image": "nginx", "resources": {"requests": {"cpu": cpu}}}
+
+    async def scenario(bench: Bench) -> None:
+        await bench.boot()
+        bench.pod("p", asking("4"))
+        await eventually(lambda: bench.ready("p"), within=2)
+        pod = bench.api.of("Pod", "default/p")
+        bench.api.put({**pod, "spec": {**pod["spec"], "containers": [asking("1")]}})
+        bench.pod("q", asking("3"))
+        await eventually(lambda: bench.ready("q"), within=2)
+
+    play(scenario)

@@ -8,7 +8,8 @@ from typing import Any
 
 from cluster.api.views import pod_ready
 from cluster.client.client import Client
-from cluster.world.faults import Delay
+from cluster.world.faults import Delay, KillAfter
+from tests.zoo.faults import MANAGERS
 from tests.zoo.objects import Object, pod
 from tests.zoo.simulated_cluster import SimulatedCluster, attempt
 from tests.zoo.workloads.api import run_clients
@@ -67,11 +68,19 @@ async def claims(cluster: SimulatedCluster, rng: Random) -> None:
             if volume and rng.random() < 0.3:
                 await attempt(client.patch(VOLUME, volume, {"spec": {"persistentVolumeReclaimPolicy": "Retain"}}))
             doomed = [("Pod", name, "default"), (CLAIM, name, "default"), (VOLUME, volume or name, "")]
-            doomed = doomed[: rng.choice((2, 3))]
+            doomed = doomed[: rng.choice((1, 2, 3, 3, 3))]
             for kind, each, namespace in rng.sample(doomed, len(doomed)):
                 await attempt(client.delete(kind, each, namespace))
                 await asyncio.sleep(rng.uniform(0.0, 0.8))
 
+    if rng.random() < 0.5:  # the last gap of a binding, which deaths at random moments seldom hit
+        await cluster.until(lambda: bool(cluster.leader(MANAGERS)), 2.0)
+        leader = cluster.leader(MANAGERS)
+        await cluster.fault(KillAfter(src=(leader,), kinds=("persistentvolumeclaim.patch",), n=2), 0.3)
+        await cluster.admin.create(claim("lasting"))
+        await asyncio.sleep(0.3)
+        if not cluster.world.running(leader):
+            await cluster.world.restart(leader)
     await run_clients(cluster, "claim", work)
 
 
