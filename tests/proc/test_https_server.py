@@ -136,7 +136,7 @@ CASES = {
     "a strange verb": (request("PURGE", MAPS), 405, "not allow"),
     "a verb that is none": (request("BREW", MAPS), 400, "HTTP"),
     "no HTTP": (b"\x16\x03 hello\r\n\r\n", 400, "HTTP"),
-    "a long header": (request("GET", MAPS, b"", "X-Long: " + "x" * 100_000), 400, "HTTP"),
+    "a long header": (request("GET", MAPS, b"", "X-Long: " + "x" * 1_048_577), 400, "HTTP"),
     "a number that is none": (request("GET", MAPS + "?limit=many"), 400, "invalid syntax"),
     "a page of nowhere": (request("GET", MAPS + "?continue=nonsense"), 400, "continue"),
 }  # fmt: skip

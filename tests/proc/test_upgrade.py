@@ -3,6 +3,7 @@
 import io
 import json
 import os
+import shutil
 import subprocess
 import sys
 import tarfile
@@ -77,6 +78,15 @@ def releases(tmp_path_factory):
     return Release(folder / "earlier", folder / "work"), Release(ROOT, folder / "work")
 
 
+def assert_all_kept(before, after):
+    """A release may add objects of its own, and rules to default roles, as an upgrade of Kubernetes does."""
+    for key, (*identity, rest) in before.items():
+        *identity_now, now = after[key]
+        if key[0] == "clusterrole" and rest.get("rules"):
+            now = {**now, "rules": [rule for rule in now["rules"] if rule in rest["rules"]]}
+        assert (identity_now, now) == (identity, rest), key
+
+
 def test_the_cluster_and_backup_of_an_earlier_release(releases):
     earlier, today = releases
     (earlier.folder / "objects.yaml").write_text(OBJECTS)
@@ -93,10 +103,20 @@ def test_the_cluster_and_backup_of_an_earlier_release(releases):
     today.run("store", "verify", "kept.backup")
     today.run("up", *small, "--name", "kept")
     try:
-        assert today.objects("kept") == before
+        assert_all_kept(before, today.objects("kept"))
         today.run("scale", "deployment", "web", "--replicas", "1", "--name", "kept")
+        shutil.copy(today.folder / ".capstan" / "kept" / "pki" / "encryption.yaml", today.folder)
     finally:
         today.run("down", "--wipe", "--name", "kept")
+
+    today.run("store", "restore", "kept.backup", "--masters", "1", "--keys", "encryption.yaml", "--name", "restored")
+    today.run("up", *small, "--name", "restored")
+    try:
+        restored = today.objects("restored")
+        for key in (("secret", "default", "password"), ("configmap", "default", "settings")):
+            assert restored[key] == before[key]
+    finally:
+        today.run("down", "--wipe", "--name", "restored")
 
 
 def test_a_run_of_an_earlier_release_is_checked_and_drawn(releases):
@@ -104,7 +124,8 @@ def test_a_run_of_an_earlier_release_is_checked_and_drawn(releases):
     earlier.run("run", "minority-with-leader", "--world", "sim", "--seed", "3", "--out", "run")
     first = json.loads(earlier.run("check", "run", "-o", "json"))
     again = json.loads(today.run("check", "run", "-o", "json"))
-    assert (again["outcome"], len(again["findings"])) == (first["outcome"], len(first["findings"]))
+    assert again.keys() >= first.keys()
+    assert (again["outcome"], len(again["results"])) == (first["outcome"], len(first["results"]))
     (earlier.folder / "run" / "report.html").unlink()
     today.run("report", "run")
     assert "<script" in (earlier.folder / "run" / "report.html").read_text()
@@ -112,5 +133,6 @@ def test_a_run_of_an_earlier_release_is_checked_and_drawn(releases):
 
 def test_scenario_files_of_an_earlier_release(releases):
     earlier, today = releases
-    for file in sorted((earlier.source / "scenarios").glob("*.yaml")):
-        assert today.run("scenario", "check", str(file))
+    files = sorted((earlier.source / "scenarios").glob("*.yaml"))
+    printed = today.run("scenario", "check", *map(str, files))
+    assert [file.name for file in files if file.name not in printed] == []

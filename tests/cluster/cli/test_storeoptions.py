@@ -36,7 +36,7 @@ def test_all_are_told_of() -> None:
         ("members=a", "no option 'members'"),
         ("keepSeconds", "keepSeconds has no value"),
         ("keepSeconds=soon", "keepSeconds: 'soon' is not a duration"),
-        ("snapshotEntries=1.5", "snapshotEntries='1.5' is no whole number"),
+        ("snapshotEntries=1.5", "snapshotEntries='1.5' is not a whole number"),
         ("snapshotEntries=0", "snapshot_entries=0 is not possible; more than 0"),
         ("election=60ms", "election=0.06 is not possible; at least two heartbeats of 0.05 s"),
     ],

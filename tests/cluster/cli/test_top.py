@@ -92,7 +92,7 @@ def test_nodes(tell: Callable[..., None]) -> None:
         assert (await seat.run("top", "node/worker-0")).rows == [head, first]
         quiet = await seat.run("top", "node", "worker-2")
         assert (quiet.status, quiet.out) == (1, "")
-        assert "top node worker-2: no figures of it yet: its kubelet does not answer; see `get nodes`" in quiet.error
+        assert "top node worker-2: no figures yet: its kubelet does not answer; see `get nodes`" in quiet.error
         assert 'nodes "worker-9" not found' in (await seat.run("top", "node", "worker-9")).error
 
     tell(story)
@@ -114,7 +114,7 @@ def test_pods(tell: Callable[..., None]) -> None:
         silent = await seat.run("top", "pod", "-l", "app=idle")
         assert silent.status == 1
         assert "no figures yet of 1 pod: no container runs, or its kubelet does not answer" in silent.error
-        assert "top pod idle-c: no figures of it yet" in (await seat.run("top", "pod", "idle-c")).error
+        assert "top pod idle-c: no figures yet" in (await seat.run("top", "pod", "idle-c")).error
         assert 'pods "nobody" not found' in (await seat.run("top", "pod", "nobody")).error
         none = await seat.run("top", "pod", "-n", "empty")
         assert (none.status, none.error) == (0, "No resources found in empty namespace.\n")
@@ -133,10 +133,10 @@ def test_nobody_has_figures_yet(tell: Callable[..., None]) -> None:
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        ((), "of what?"),
+        ((), "name nodes or pods"),
         (("deploy",), "top deploy: of what?; top node [NAME] or top pod [NAME]"),
-        (("pod", "a", "b"), "of what?"),
-        (("pod/",), "of what?"),
+        (("pod", "a", "b"), "name nodes or pods"),
+        (("pod/",), "name nodes or pods"),
         (("pod", "--sort-by", "disk"), "--sort-by: 'disk' is not possible; cpu or memory"),
         (("pod", "a", "-l", "a=b"), "-l: a name and a selector cannot be mixed"),
         (("pod", "a", "-A"), "-A: a resource cannot be retrieved by name across all namespaces"),
