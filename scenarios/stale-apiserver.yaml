@@ -25,6 +25,7 @@ steadyState:
 timeline:
 - await: pod web-0 is Ready
   within: 30s
+- restart: kubelet-1  # back to apiserver-1, if it went on to apiserver-2 while the cluster booted
 - wait: 1s
 - partition: "apiserver-2 | members"
   name: past
