@@ -19,6 +19,8 @@ timeline:
   name: loop
   for: 12s
 - wait: 13s
+- await: event Starting on node/worker-0 seen >= 3
+  within: 1s
 - await: all nodes are Ready
   within: 20s
 - await: pods app=web ready = 6
