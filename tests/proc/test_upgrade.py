@@ -125,7 +125,7 @@ def test_a_run_of_an_earlier_release_is_checked_and_drawn(releases):
     first = json.loads(earlier.run("check", "run", "-o", "json"))
     again = json.loads(today.run("check", "run", "-o", "json"))
     assert again.keys() >= first.keys()
-    assert (again["outcome"], len(again["results"])) == (first["outcome"], len(first["results"]))
+    assert (again["outcome"], len(again["checks"])) == (first["outcome"], len(first["checks"]))
     (earlier.folder / "run" / "report.html").unlink()
     today.run("report", "run")
     assert "<script" in (earlier.folder / "run" / "report.html").read_text()
