@@ -60,7 +60,7 @@ def run(options: Options) -> list[Row]:
     if folder(NAME).exists():
         launch("down", "--wipe")
     try:
-        ip = dns_ip(json.loads(launch("up", "--masters", "1", "--workers", "1", "-o", "json"))["subnet"])
+        ip = dns_ip(json.loads(launch("up", "--dns", "--masters", "1", "--workers", "1", "-o", "json"))["subnet"])
         for _ in range(600):
             with suppress(ConnectionRefusedError):
                 ask(ip, repeat(QUERY), 0)

@@ -180,7 +180,7 @@ async def _wait_booted(session: Session, hosts: list[str], stamp: float) -> None
 )
 @click.option("--runtime", default="process", show_default=True, help="What containers are: process or simulated.")
 @click.option("--strict-images/--no-strict-images", help="Fail to pull what `image ls` does not show.")
-@click.option("--dns/--no-dns", default=True, show_default=True, help="Install kube-dns, and let pods ask it.")
+@click.option("--dns/--no-dns", help="Install kube-dns, and let pods ask it.")
 @click.option("--dns-upstream", default="", help="For names outside of the cluster: IP[:PORT] or /etc/resolv.conf.")
 @click.option("--zones", default="", help="Zones, comma-separated: the workers are in them in turn.")
 @click.option("--subnet", type=int, default=0, help="Use the addresses 127.SUBNET.x.y.  [default: a free subnet]")

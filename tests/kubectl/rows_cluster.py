@@ -22,7 +22,7 @@ CLUSTER: dict[str, tuple[Row, ...]] = {
         row("get no -o name", r"^node/worker-0$", r"^node/worker-1$"),
         row("describe node worker-0", r"^Name: +worker-0", "^Conditions:", r"Ready +True", "^Capacity:", "^Events:"),
         row("get all -A", r"service/kubernetes"),
-        row("get Deployments,Pods,replicasets,services -n kube-public", "No resources found"),
+        row("get Deployments,Pods,replicasets,services -n kube-system", "No resources found"),
         row("get ServiceAccounts -n kube-system", "^default +0 "),
         row("get ClusterRole,ClusterRoleBinding", "/cluster-admin +"),
         row("get --raw /version", '"gitVersion":"v1.37'),

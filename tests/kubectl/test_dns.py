@@ -49,7 +49,7 @@ class Upstream(socketserver.DatagramRequestHandler):
 def kubectl(tmp_path_factory):
     with socketserver.UDPServer(("127.0.0.1", 0), Upstream) as upstream:
         threading.Thread(target=upstream.serve_forever, daemon=True).start()
-        options = "--masters", "1", "--workers", "1", "--dns-upstream", f"127.0.0.1:{upstream.server_address[1]}"
+        options = "--masters=1", "--workers=1", "--dns", "--dns-upstream", f"127.0.0.1:{upstream.server_address[1]}"
         with cluster(tmp_path_factory.mktemp("dns"), "dev", SUBNET, *options) as one:
             one.check(row("run client --image=busybox -- sleep 900"))
             one.check(row("run web --image=whoami --port=80 --expose"))
