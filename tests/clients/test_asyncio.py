@@ -87,6 +87,7 @@ def test_kubernetes_asyncio_talks_to_a_pod(place: Place) -> None:
     with_api(place, story)
 
 
+@pytest.mark.filterwarnings("ignore:Kubernetes version .* is not supported")  # kr8s lags behind the releases
 def test_kr8s(place: Place) -> None:
     kr8s = needed("kr8s")
 

@@ -67,7 +67,8 @@ class Setup:
         self._dialled: list[asyncio.StreamWriter] = []
 
     def note(self, event: str, data: Any) -> None:
-        self.states[data["machine"]] = data["state"]
+        if event == "balance":
+            self.states[data["machine"]] = data["state"]
 
     async def until(self, **states: str) -> None:
         await eventually(lambda: {**self.states, **states} == self.states, within=WITHIN, every=0.01)

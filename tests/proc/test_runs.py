@@ -220,9 +220,9 @@ def test_on_a_cluster_that_is_up_it_heals_even_when_it_is_killed(tmp_path: Path)
             Started(tmp_path, "run", "short.yaml", "--on", "mine", "--out", out).end(0)
         left = Started(tmp_path, "get", "configmaps", "--name", "mine", "-l", "experiments=objects").end(0)
         assert "things" not in left
-        refused = Started(tmp_path, "run", "grow.yaml", "--on", "mine", "--out", "other")
         (tmp_path / "grow.yaml").write_text(LONG.replace("- pause: store-0", "- grow: 1"))
-        assert "in a cluster of its own" in refused.process.communicate(timeout=60)[1]
+        refused = Started(tmp_path, "run", "grow.yaml", "--on", "mine", "--out", "other")
+        assert "run it in a new cluster" in refused.process.communicate(timeout=60)[1]
         assert refused.process.returncode == 2
     finally:
         Started(tmp_path, "down", "--name", "mine", "--wipe").end(0)

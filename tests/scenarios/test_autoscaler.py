@@ -11,7 +11,7 @@ from cluster.api.meta import condition, name_of
 from cluster.api.views import pod_node
 from cluster.world.faults import Loss
 from nodes.runtime.simulated_load import ANNOTATION
-from tests.scenarios.clusters import Cluster, Object, tell
+from tests.scenarios.clusters import Cluster, Object, run_scenario
 
 WEB = {"app": "web"}
 
@@ -45,7 +45,7 @@ async def status(cluster: Cluster) -> Object:
 
 
 def test_a_deployment_grows_with_its_load_and_shrinks_later(seed: int) -> None:
-    async def story(cluster: Cluster) -> None:
+    async def scenario(cluster: Cluster) -> None:
         await cluster.client.create(deployment(1))
         await cluster.until(lambda: cluster.settled(WEB, 1), "one pod")
         await cluster.client.create(autoscaler())
@@ -62,11 +62,11 @@ def test_a_deployment_grows_with_its_load_and_shrinks_later(seed: int) -> None:
         assert found["desiredReplicas"] == 1
         assert (condition({"status": found}, "ScalingActive") or {})["reason"] == "ValidMetricFound"
 
-    tell(story, seed)
+    run_scenario(scenario, seed, masters=1)
 
 
 def test_missing_samples_do_not_shrink_a_workload(seed: int) -> None:
-    async def story(cluster: Cluster) -> None:
+    async def scenario(cluster: Cluster) -> None:
         await cluster.client.create(deployment(4))
         await cluster.until(lambda: cluster.settled(WEB, 4), "four pods")
         await load(cluster, "cpu=20m")
@@ -79,7 +79,7 @@ def test_missing_samples_do_not_shrink_a_workload(seed: int) -> None:
         await cluster.world.heal(loss)
         await cluster.until(lambda: cluster.settled(WEB, 2), "two pods: 20 % of a target of 50 %", within=60.0)
 
-    tell(story, seed)
+    run_scenario(scenario, seed, masters=1)
 
 
 def test_to_zero_and_back_by_a_metric_from_outside() -> None:
@@ -88,7 +88,7 @@ def test_to_zero_and_back_by_a_metric_from_outside() -> None:
     async def lengthen(cluster: Cluster, length: str) -> None:
         await cluster.client.patch("ConfigMap", "queue", {"data": {"queue": length}}, namespace="default")
 
-    async def story(cluster: Cluster) -> None:
+    async def scenario(cluster: Cluster) -> None:
         labels = {"metrics.capstan.dev/external": "true"}
         meta = {"name": "queue", "namespace": "default", "labels": labels}
         await cluster.client.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": {"queue": "0"}})
@@ -104,13 +104,13 @@ def test_to_zero_and_back_by_a_metric_from_outside() -> None:
         assert cluster.pods(WEB) == [], "a user wants none"
         assert (condition({"status": await status(cluster)}, "ScalingActive") or {})["reason"] == "ScalingDisabled"
 
-    tell(story)
+    run_scenario(scenario, masters=1)
 
 
 def test_a_metric_of_the_pods_themselves() -> None:
     source = {"metric": {"name": "requests"}, "target": {"type": "AverageValue", "averageValue": "10"}}
 
-    async def story(cluster: Cluster) -> None:
+    async def scenario(cluster: Cluster) -> None:
         await cluster.client.create(deployment(1))
         await cluster.until(lambda: cluster.settled(WEB, 1), "one pod")
         await load(cluster, "requests=35")
@@ -118,7 +118,7 @@ def test_a_metric_of_the_pods_themselves() -> None:
         await cluster.until(lambda: len(cluster.pods(WEB)) == 4, "35 requests, 10 for each pod")
         assert "New size: 4; reason: pods metric requests above target" in cluster.said("SuccessfulRescale")
 
-    tell(story)
+    run_scenario(scenario, masters=1)
 
 
 @pytest.mark.parametrize(
@@ -136,7 +136,7 @@ def test_a_metric_of_the_pods_themselves() -> None:
     ],
 )  # fmt: skip
 def test_a_metric_that_cannot_be_read_says_why(metric: Object, reason: str, text: str) -> None:
-    async def story(cluster: Cluster) -> None:
+    async def scenario(cluster: Cluster) -> None:
         await cluster.client.create(deployment(2))
         await cluster.client.create(autoscaler(metrics=[metric]))
         await cluster.until(lambda: any(text in each for each in cluster.said(reason)), text)
@@ -146,25 +146,25 @@ def test_a_metric_that_cannot_be_read_says_why(metric: Object, reason: str, text
         assert active["message"].startswith(f"the HPA was unable to compute the replica count: {text}")
         assert len(cluster.pods(WEB)) == 2
 
-    tell(story)
+    run_scenario(scenario, masters=1)
 
 
 def test_a_target_outside_of_its_bounds_is_corrected_without_a_metric() -> None:
-    async def story(cluster: Cluster) -> None:
+    async def scenario(cluster: Cluster) -> None:
         await cluster.client.create(deployment(5))
         await cluster.client.create(autoscaler(most=3))
         await cluster.until(lambda: "New size: 3; reason: Current number of replicas above Spec.MaxReplicas"
                             in cluster.said("SuccessfulRescale"), "the correction")  # fmt: skip
 
-    tell(story)
+    run_scenario(scenario, masters=1)
 
 
 def test_a_target_that_does_not_exist() -> None:
-    async def story(cluster: Cluster) -> None:
+    async def scenario(cluster: Cluster) -> None:
         await cluster.client.create(autoscaler())
         await cluster.until(lambda: 'deployments.apps "web" not found' in cluster.said("FailedGetScale"), "the reason")
         await cluster.client.create(deployment(5))
         await asyncio.sleep(5.0)
         assert (condition({"status": await status(cluster)}, "AbleToScale") or {})["status"] == "True"
 
-    tell(story)
+    run_scenario(scenario, masters=1)

@@ -47,4 +47,4 @@ def test_volumes_are_made_where_their_pods_go_and_keep_them_there(seed):
         await c.until(lambda: c.settled(WEB, 3), "three pods again")
         assert places(c) == before
 
-    tell(scenario, seed)
+    tell(scenario, seed, masters=2, store=1)

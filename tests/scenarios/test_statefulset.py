@@ -76,7 +76,7 @@ def test_pods_start_and_are_updated_in_order():
         await c.until(lambda: complete(c, 1) and c.settled(WEB, 1), "one is left")
         assert c.names(WEB) == ["web-0"]
 
-    run_scenario(scenario)
+    run_scenario(scenario, masters=1)
 
 
 def test_a_lost_node_keeps_its_pods_name():
@@ -94,7 +94,7 @@ def test_a_lost_node_keeps_its_pods_name():
         await c.world.poweron(node)
         await c.until(lambda: complete(c) and set(images(c).values()) == {"nginx:1.28"}, "updated", within=120)
 
-    run_scenario(scenario)
+    run_scenario(scenario, masters=1)
 
 
 @pytest.mark.parametrize("policy", ["OrderedReady", "Parallel"])
@@ -110,4 +110,4 @@ def test_no_pod_is_created_twice_when_controller_managers_crash(seed, policy):
         await c.until(lambda: complete(c) and set(images(c).values()) == {"nginx:1.28"}, "updated", within=180)
         assert sorted(images(c)) == ["web-0", "web-1", "web-2"]
 
-    run_scenario(scenario, seed)
+    run_scenario(scenario, seed, masters=2, store=1)

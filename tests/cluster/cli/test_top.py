@@ -134,7 +134,7 @@ def test_nobody_has_figures_yet(tell: Callable[..., None]) -> None:
     ("words", "message"),
     [
         ((), "name nodes or pods"),
-        (("deploy",), "top deploy: of what?; top node [NAME] or top pod [NAME]"),
+        (("deploy",), "top deploy: name nodes or pods; top node [NAME] or top pod [NAME]"),
         (("pod", "a", "b"), "name nodes or pods"),
         (("pod/",), "name nodes or pods"),
         (("pod", "--sort-by", "disk"), "--sort-by: 'disk' is not possible; cpu or memory"),

@@ -172,8 +172,8 @@ async def _failover(cluster: Cluster, steps: dict[str, float]) -> None:
             return await scene.available("web") == 3
 
         await scene.until(up)
-        await scene.renew("n0", "n1", "n2")
         silent_since = loop.time()
+        await scene.renew("n0", "n1", "n2")
         scene.dead.append("n0")
 
         async def beat() -> None:
