@@ -18,11 +18,12 @@ test: $(VENV)/.installed bytecode
 	$(MAKE) --no-print-directory --jobs 4 --keep-going --output-sync=target check coverage pure proc
 
 pure: $(VENV)/.installed
-	nice $(PYTEST) -n 2 --dist worksteal -m "not proc" --ignore tests/store/raft --ignore tests/test_architecture.py tests
+	nice $(PYTEST) -n 2 --dist worksteal -m "not proc" --ignore tests/test_architecture.py tests
 
-# The raft core's own tests run every line and branch of it; what they no longer do is named.
+# The raft core's own tests run every line and branch of it, without the help of chance; what they no longer do is named.
 coverage: $(VENV)/.installed
-	nice $(BIN)/python -m pytest -q --cov store.raft --cov-branch --cov-fail-under 100 --cov-report term-missing:skip-covered tests/store/raft
+	nice $(BIN)/python -m pytest -q --cov store.raft --cov-branch --cov-fail-under 100 --cov-report term-missing:skip-covered tests/store/raft \
+		--ignore tests/store/raft/test_fuzz.py --ignore tests/store/raft/test_bugs.py
 
 check: $(VENV)/.installed
 	$(BIN)/ruff check .

@@ -50,5 +50,5 @@ def rewrite(request: pytest.FixtureRequest) -> bool:
 def pytest_runtest_teardown(item: pytest.Item) -> Generator[None, None, None]:
     """Sockets that a library leaves open are collected in the test that excuses them, not in one that comes later."""
     yield
-    if any("ResourceWarning" in text for mark in item.iter_markers("filterwarnings") for text in mark.args):
+    if item.get_closest_marker("filterwarnings"):
         gc.collect()

@@ -170,3 +170,11 @@ def test_a_member_alone_has_a_lease_as_soon_as_it_leads() -> None:
     network = Network(("a",), lease_clock_error=ERROR)
     node = network.elect("a")
     assert node.lease_read(network.now) == 1
+
+
+def test_3_3_a_reply_of_an_earlier_term_renews_no_lease_and_gets_no_answer() -> None:
+    node = leased()
+    turn(node)
+    node.step(AppendReply("c", "a", 0, 1, round=99, src_id=3), 10.05)
+    assert turn(node) == []
+    assert node.lease_read(10.0 + LENGTH + 0.001) is None
