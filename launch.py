@@ -18,7 +18,7 @@ def main() -> None:
 
     if sys.argv[1:2] in (["up"], ["tour"]):
         # It imports what the cluster's processes need, while this process imports what the command needs.
-        prefork_pool.append(PreforkProcess())
+        prefork_pool.append(PreforkProcess("cluster.topology:MODULES"))
     from cluster.cli.main import main as run
 
     try:

@@ -1,4 +1,4 @@
-"""`python -m cluster.world.proc FD`: the first process of a cluster, started by `prefork.PreforkProcess`.
+"""`python -m cluster.world.proc FD [PRELOAD]`: the first process of a cluster, started by `prefork.PreforkProcess`.
 
 It receives its configuration over the socket FD, imports everything, and forks once: the child is the supervisor, this
 process stays as the fork server.
@@ -9,9 +9,11 @@ from __future__ import annotations
 import gc
 import importlib
 import os
+import pkgutil
 import socket
 import sys
 import traceback
+from contextlib import suppress
 from typing import NoReturn
 
 from cluster.config import parse
@@ -28,16 +30,21 @@ the default of 700 objects costs time for nothing."""
 
 
 def main() -> None:
+    gc.set_threshold(*COLLECT)
+    for modules in sys.argv[2:]:
+        for module in pkgutil.resolve_name(modules):
+            importlib.import_module(module)
     directory, data, lock, ready = prefork.wait_for_config(int(sys.argv[1]))
     layout = Layout.of(directory)
     config = parse(ProcConfig, data, place="proc")
     for module in config.preload:
         importlib.import_module(module)
+    with suppress(ImportError):  # no wheel for this platform
+        importlib.import_module("uvloop")
     many_files()
     listener = fork_server.listen(layout)
     to_server, to_supervisor = socket.socketpair()
     gc.collect()
-    gc.set_threshold(*COLLECT)
     gc.freeze()
     pid = os.fork()
     if pid == 0:

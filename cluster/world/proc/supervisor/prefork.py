@@ -21,9 +21,9 @@ from cluster.framing import FrameBuffer, encode_frame
 
 
 class PreforkProcess:
-    """OSError if no process can be started."""
+    """`preload`: "module:NAME" of a list of modules to import at once. OSError if no process can be started."""
 
-    def __init__(self) -> None:
+    def __init__(self, preload: str = "") -> None:
         self._socket, child_end = socket.socketpair()
         root = str(Path(cluster.__file__).absolute().parents[1])
         path = os.pathsep.join(p for p in (root, os.environ.get("PYTHONPATH", "")) if p)
@@ -37,6 +37,7 @@ class PreforkProcess:
                     "-m",
                     "cluster.world.proc",
                     str(child_end.fileno()),
+                    *([preload] if preload else []),
                 ],
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.DEVNULL,
