@@ -92,8 +92,6 @@ class Timing:
     scheduler_backoff_max: float = 10.0
     unschedulable_retry: float = 60.0
     """The scheduler retries a pod that fits nowhere at least this often; changes of the cluster wake it earlier."""
-    volume_bind: float = 600.0
-    """The scheduler waits so long for the volumes of a pod, then chooses again (VolumeBinding: bindTimeoutSeconds)."""
     queue_backoff_start: float = 0.005
     queue_backoff_max: float = 60.0
     """Of work queues: first and longest wait after a failed reconcile."""
@@ -109,11 +107,6 @@ class Timing:
     """Shortest election timeout; each is drawn from [1, 2) of it (Raft thesis 3.4, 9.3)."""
     node_ttl_gc: float = 20.0
     """The garbage collector sweeps, and looks for pods of deleted nodes, this often."""
-    job_sync: float = 1.0
-    """The job controller looks at one Job at most this often, unless its spec has changed."""
-    job_backoff_start: float = 10.0
-    job_backoff_max: float = 600.0
-    """A failed pod of a Job is replaced after this long, doubled with each further failure in a row."""
     disruption_timeout: float = 120.0
     """A pod that was evicted and is still there after this counts as staying."""
     force_detach: float = 360.0
@@ -135,6 +128,13 @@ class Timing:
     initialization-period)."""
     autoscaler_initial_readiness: float = 30.0
     """A pod that was not ready later than this after its start has been ready once."""
+    volume_bind: float = 600.0
+    """The scheduler waits so long for the volumes of a pod, then chooses again (VolumeBinding: bindTimeoutSeconds)."""
+    job_sync: float = 1.0
+    """The job controller looks at one Job at most this often, unless its spec has changed."""
+    job_backoff_start: float = 10.0
+    job_backoff_max: float = 600.0
+    """A failed pod of a Job is replaced after this long, doubled with each further failure in a row."""
 
     def scaled(self, factor: float) -> Timing:
         """All intervals divided by `factor`, but not below what the machine's own speed allows."""

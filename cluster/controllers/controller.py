@@ -87,10 +87,10 @@ class Controller:
     all_kinds: bool = False
     """It gets changes of all other kinds too, also of those that are defined later. For a kind that no controller has
     in `kinds`, the objects have only their metadata."""
-    event_source: str = ""
-    """The component that its Events name, where Kubernetes calls it otherwise than `name`."""
     extra_keys: tuple[str, ...] = field(default=())
     """Keys that belong to no object; reconciled at the start of each term and at each resync."""
+    event_source: str = ""
+    """The component that its Events name, where Kubernetes calls it otherwise than `name`."""
 
 
 def workload_keys(owner_kind: str) -> KeyFunc:

@@ -40,8 +40,6 @@ class ProcConfig:
     journal: str = "messages"
     """off | events | messages"""
     journal_bytes: int = MAX_BYTES
-    log_level: str = "info"
-    """Of the text logs: debug | info | warning | error"""
     sync_in_thread: bool = False
     curve: bool = False
     """The bus is encrypted, and accepts only keys of this cluster."""
@@ -49,6 +47,8 @@ class ProcConfig:
     """Processes run on a slower event loop, whose clock can drift (`World.drift`)."""
     retention: bool = False
     """Old journals are removed by the limits of `retention.py`: for a cluster that lives long."""
+    log_level: str = "info"
+    """Of the text logs: debug | info | warning | error"""
 
 
 @dataclass(slots=True)
