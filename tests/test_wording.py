@@ -47,3 +47,8 @@ def test_no_refused_word(folder):
             if REFUSED.search(PERSON.sub("", line)) and not allowed:
                 found.append(f"{where}:{number}: {line.strip()[:150]}")
     assert not found, f"{len(found)} lines:\n" + "\n".join(found[:40])
+
+
+def test_no_refused_word_in_the_name_of_a_test():
+    names = [name for path in (ROOT / "tests").rglob("*.py") for name in re.findall(r"def test_\w+", path.read_text())]
+    assert [name for name in names if REFUSED.search(name)] == []

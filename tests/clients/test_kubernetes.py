@@ -130,3 +130,50 @@ def test_custom_objects(api: Any) -> None:
     assert names == ["py"]
     custom.delete_namespaced_custom_object(*HERE, "py")
     assert custom.list_namespaced_custom_object(*HERE)["items"] == []
+
+
+def seen(function, holds):
+    """The first object of the namespace default for which `holds`; each version goes through the client's models."""
+    from kubernetes import watch
+
+    events = watch.Watch().stream(function, "default", timeout_seconds=120)
+    return next(event["object"] for event in events if holds(event["object"]))
+
+
+def test_a_statefulset_waits_for_its_storage_class_and_an_autoscaler_says_what_it_lacks(api):
+    apps, core, autoscaling = api.AppsV1Api(), api.CoreV1Api(), api.AutoscalingV2Api()
+    claim = {"storageClassName": "late", "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1M"}}}
+    body = {**deployment("py-set"), "kind": "StatefulSet"}
+    body["spec"] |= {"serviceName": "py-set", "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}]}
+    apps.create_namespaced_stateful_set("default", body)
+    event = seen(core.list_namespaced_event, lambda each: each.reason == "ProvisioningFailed")
+    assert '"late" not found' in event.message
+    provisioner = api.StorageV1Api().read_storage_class("network").provisioner
+    api.StorageV1Api().create_storage_class({"metadata": {"name": "late"}, "provisioner": provisioner})
+    seen(apps.list_namespaced_stateful_set, lambda each: each.status.ready_replicas == 1)
+    assert core.read_namespaced_persistent_volume_claim("data-py-set-0", "default").status.phase == "Bound"
+
+    target = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "py-set"}
+    autoscaler = {"metadata": {"name": "py-set"}, "spec": {"scaleTargetRef": target, "maxReplicas": 2}}
+    autoscaling.create_namespaced_horizontal_pod_autoscaler("default", autoscaler)
+    found = seen(autoscaling.list_namespaced_horizontal_pod_autoscaler, lambda each: each.status.conditions)
+    assert {each.type: each.reason for each in found.status.conditions}["ScalingActive"] == "FailedGetResourceMetric"
+    autoscaling.delete_namespaced_horizontal_pod_autoscaler("py-set", "default")
+    apps.delete_namespaced_stateful_set("py-set", "default")
+
+
+def test_a_job_waits_for_room_in_its_quota(api):
+    batch, core = api.BatchV1Api(), api.CoreV1Api()
+    quota = {"metadata": {"name": "none"}, "spec": {"hard": {"pods": "0"}, "scopes": ["Terminating"]}}
+    core.create_namespaced_resource_quota("default", quota)
+    seen(core.list_namespaced_resource_quota, lambda each: each.status.used)
+    containers = [{"name": "main", "image": "hello-world"}]
+    pod = {"containers": containers, "restartPolicy": "Never", "activeDeadlineSeconds": 600}
+    batch.create_namespaced_job("default", {"metadata": {"name": "py-job"}, "spec": {"template": {"spec": pod}}})
+    event = seen(core.list_namespaced_event, lambda each: each.involved_object.name == "py-job")
+    assert (event.reason, event.source.component) == ("FailedCreate", "job-controller")
+    assert "exceeded quota: none" in event.message
+    core.delete_namespaced_resource_quota("none", "default")
+    job = seen(batch.list_namespaced_job, lambda each: each.status.completion_time)
+    assert (job.status.succeeded, job.status.failed) == (1, None)
+    batch.delete_namespaced_job("py-job", "default", propagation_policy="Background")

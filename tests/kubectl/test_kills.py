@@ -82,7 +82,7 @@ def revive(kubectl: Kubectl) -> None:
         kubectl.check(until(f"--context {NAME}-master-{i} get --raw /readyz", "^ok"))
 
 
-def test_whoever_lives_answers_at_the_balancers_address(kubectl: Kubectl) -> None:
+def test_a_live_apiserver_answers_at_the_balancers_address(kubectl: Kubectl) -> None:
     """Killed or standing still: the next command finds another master, and none has to be repeated."""
     act(kubectl, "crash", "apiserver-0")
     kubectl.check(row("get nodes", "worker-0"))
@@ -116,7 +116,7 @@ def test_a_rollout_is_followed_over_the_death_of_its_apiserver(kubectl: Kubectl)
     revive(kubectl)
 
 
-def test_a_hundred_clients_are_told_the_truth(kubectl: Kubectl) -> None:
+def test_a_hundred_clients_get_true_answers(kubectl: Kubectl) -> None:
     """Each watches what ten of them write, while an apiserver and the store's leader are killed: no event is skipped,
     none comes twice or out of order, and what was acknowledged is there."""
     asyncio.run(_hundred(kubectl))
@@ -169,7 +169,7 @@ async def _all_write(clients: list[Client], times: int) -> None:
         pytest.fail(f"{len(late)} clients cannot write any more, such as {late[0]}")
 
 
-def test_an_apiserver_that_is_told_to_end_ends_its_watches_as_one_does(kubectl: Kubectl) -> None:
+def test_an_apiserver_that_gets_sigterm_ends_its_watches_as_one_does(kubectl: Kubectl) -> None:
     """SIGTERM: kubectl's watch is over without an error, and the process is gone by itself."""
     watch = kubectl.start("--context", f"{NAME}-master-2", "get", "ns", "-w", "-o", "name")
     assert watch.stdout is not None

@@ -160,7 +160,7 @@ def test_a_dead_member_is_replaced_in_one_step(seed: int) -> None:
     play(scenario, seed)
 
 
-def test_a_removed_member_that_comes_back_disturbs_nobody_and_is_told(seed: int) -> None:
+def test_a_removed_member_that_comes_back_disturbs_no_election_and_is_notified(seed: int) -> None:
     async def scenario(world: SimWorld) -> None:
         names = await start(world, 3)
         store, admin = await seats(world)
@@ -213,7 +213,7 @@ def test_an_empty_disk_under_an_old_name_is_refused_and_comes_back_by_remove_and
     play(scenario, seed)
 
 
-def test_who_lags_is_not_promoted_and_the_numbers_are_said() -> None:
+def test_a_member_that_lags_is_not_promoted_and_the_numbers_are_said() -> None:
     async def scenario(world: SimWorld) -> None:
         await start(world, 3)
         store, admin = await seats(world)
@@ -258,7 +258,7 @@ def test_what_would_leave_too_few_that_answer_is_refused_with_the_numbers(seed: 
     play(scenario, seed)
 
 
-def test_a_new_leader_does_not_count_on_whom_it_has_not_heard(seed: int) -> None:
+def test_a_new_leader_does_not_count_on_followers_that_have_not_answered(seed: int) -> None:
     """One of five is down and the leader dies; at once the heir is asked to remove one of the two that answer."""
 
     async def scenario(world: SimWorld) -> None:
@@ -337,7 +337,7 @@ def test_a_leader_that_is_moved_under_writes_loses_nothing(seed: int) -> None:
     play(scenario, seed)
 
 
-def test_whoever_cannot_take_over_does_not() -> None:
+def test_a_member_that_cannot_take_over_does_not() -> None:
     async def scenario(world: SimWorld) -> None:
         names = await start(world, 3)
         store, admin = await seats(world)
@@ -492,7 +492,7 @@ def test_a_backup_under_load_becomes_a_new_cluster_whose_revisions_are_higher(se
     play(after, seed)
 
 
-def test_a_backup_that_nobody_reads_on_is_given_up() -> None:
+def test_a_backup_that_is_not_read_is_given_up() -> None:
     async def scenario(world: SimWorld) -> None:
         await start(world, 1)
         store, admin = await seats(world, 1)

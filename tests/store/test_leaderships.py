@@ -104,7 +104,7 @@ def test_a_refusal_says_what_to_name(leader: str, details: dict[str, object]) ->
     assert member(Raft(leader=leader)).not_leader().details == details
 
 
-def test_no_term_is_told_before_somebody_has_led_in_it() -> None:
+def test_no_term_is_reported_before_a_member_has_led_in_it() -> None:
     """The heir of a leadership leads in a term that begins later: a client that named it would be believed by whoever
     wins it."""
     raft = Raft(role=Role.LEADER, leader="store-0")

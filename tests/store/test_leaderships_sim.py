@@ -70,7 +70,7 @@ def test_a_leader_takes_only_what_names_its_term() -> None:
     play(scenario)
 
 
-def test_a_client_names_the_leadership_that_it_has_heard_of() -> None:
+def test_a_client_names_the_leadership_that_it_knows() -> None:
     """Its first write costs one refusal; none after a change that a follower, a status or a refusal told it of."""
 
     async def scenario(world: SimWorld) -> None:

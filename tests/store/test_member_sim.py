@@ -221,7 +221,7 @@ def test_a_watch_reports_progress_previous_values_and_its_servers_death() -> Non
     play(scenario)
 
 
-def test_history_is_compacted_by_itself_and_watchers_are_told() -> None:
+def test_history_is_compacted_by_itself_and_watchers_are_notified() -> None:
     async def scenario(world: SimWorld) -> None:
         names = await start(world, keep_revisions=20)
         store = await seat(world, "seat")
@@ -528,7 +528,7 @@ def test_a_machine_that_stood_still_as_a_whole_holds_no_election(seed: int) -> N
     play(scenario, seed)
 
 
-def test_who_stood_still_alone_has_missed_an_election(seed: int) -> None:
+def test_a_member_that_stood_still_alone_has_missed_an_election(seed: int) -> None:
     async def scenario(world: SimWorld) -> None:
         await start(world)
         store = await seat(world, "seat", timeout=3.0)

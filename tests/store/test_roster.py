@@ -86,7 +86,7 @@ def test_a_member_that_was_asked_and_has_gone_meanwhile_is_no_trouble() -> None:
     play(scenario)
 
 
-def test_news_of_who_leads_is_learned_and_what_is_older_is_not() -> None:
+def test_news_of_the_leader_is_learned_and_what_is_older_is_not() -> None:
     async def scenario(world: SimWorld) -> None:
         roster = Router(Rpc(await world.join("seat", "desk")), OLD, None)
         roster.observe(status(1, *OLD, term=4, leader="store-1"))

@@ -211,7 +211,7 @@ def test_a_watch_of_a_kind_ends_with_its_definition_and_objects_go_first() -> No
     simulate(story, apiservers=2)
 
 
-def test_names_are_given_to_the_first_who_asks() -> None:
+def test_names_are_given_to_the_first_request() -> None:
     async def story(cluster: Cluster) -> None:
         client = await cluster.client()
         await client.create(definition())

@@ -57,7 +57,7 @@ async def other(real: Real, name: str, *keys: tuple[str, bytes]) -> Client:
     return client
 
 
-def test_only_secrets_are_encrypted_and_everybody_reads_them_as_before() -> None:
+def test_only_secrets_are_encrypted_and_every_client_reads_them_as_before() -> None:
     async def story(real: Real) -> None:
         client, scout = await real.client(), await real.scout()
         made = await client.create(secret("x"))

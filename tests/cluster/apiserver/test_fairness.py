@@ -70,7 +70,7 @@ def test_a_seat_is_free_or_one_waits_or_is_refused() -> None:
     assert crowd.served == ["1", "2", "joe"]
 
 
-def test_who_holds_least_is_next() -> None:
+def test_the_flow_that_holds_least_is_next() -> None:
     crowd = Crowd(small(seats=3, queue=5, waiting=9))
     tickets = [crowd.comes(JANE, f"jane{n}") for n in range(6)]
     crowd.comes(JOE, "joe0")
@@ -117,7 +117,7 @@ def test_watches_are_counted() -> None:
 
 
 @given(st.lists(st.tuples(st.sampled_from(["a", "b", "c"]), st.integers(1, 4), st.booleans()), max_size=60))
-def test_seats_are_never_oversold_and_everybody_is_served(moves: list[tuple[str, int, bool]]) -> None:
+def test_seats_are_never_oversold_and_every_request_is_served(moves: list[tuple[str, int, bool]]) -> None:
     fairness = FlowController([PriorityLevel("workload", 3, 50, 100)])
     tickets: list[Ticket] = []
     served: list[int] = []

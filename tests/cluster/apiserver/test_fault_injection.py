@@ -107,7 +107,7 @@ def test_missed_events_are_left_out_and_lists_know_better() -> None:
     simulate(scenario)
 
 
-def test_writes_are_noted_with_who_asked_only_if_wanted() -> None:
+def test_writes_are_noted_with_their_user_only_if_wanted() -> None:
     async def scenario(cluster: Cluster) -> None:
         client = await cluster.client("writer")
         await client.create(settings("a"))

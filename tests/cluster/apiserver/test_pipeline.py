@@ -60,7 +60,7 @@ def test_a_crowd_waits_and_is_asked_to_come_back_while_the_admin_is_served() -> 
     standing(story, caller=slow.call, fairness=few())
 
 
-def test_who_waits_too_long_is_asked_to_come_back_and_holds_no_seat() -> None:
+def test_a_request_that_waits_too_long_is_asked_to_come_back_and_holds_no_seat() -> None:
     slow = Slow()
 
     async def story(counter: Counter) -> None:
@@ -98,7 +98,7 @@ def test_watches_are_counted_by_user() -> None:
 # ── the audit log ────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def test_a_line_says_who_did_what_and_how_it_ended() -> None:
+def test_a_line_has_user_verb_and_outcome() -> None:
     async def story(counter: Counter) -> None:
         await counter.ask("POST", SECRETS, SECRET, JANE)
         answer = await counter.ask("GET", f"{MAPS}/nothing", None, JANE)
@@ -146,7 +146,7 @@ def test_levels_and_what_admission_notes() -> None:
     standing(story, audit={"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": rules})
 
 
-def test_the_bus_is_heard_too() -> None:
+def test_the_bus_is_audited_too() -> None:
     async def story(counter: Counter) -> None:
         await counter.client.create(config_map("m"))
         made = next(line for line in await counter.lines() if line["objectRef"]["resource"] == "configmaps")

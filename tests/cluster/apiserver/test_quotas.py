@@ -69,7 +69,7 @@ def test_what_is_not_made_uses_nothing() -> None:
     simulate(story)
 
 
-def test_what_was_given_back_counts_before_the_cache_has_heard_of_it() -> None:
+def test_what_was_given_back_counts_before_the_cache_has_seen_it() -> None:
     async def story(cluster: Cluster) -> None:
         client = await cluster.client()
         await quota(client, configmaps="1")

@@ -47,7 +47,7 @@ def revision(obj: Object) -> int:
     return int(obj["metadata"]["resourceVersion"])
 
 
-def test_pages_are_of_one_snapshot_whoever_serves_them() -> None:
+def test_pages_are_of_one_snapshot_whichever_apiserver_serves_them() -> None:
     """While pages are turned, objects are changed, deleted and made; the second page comes from the other apiserver."""
 
     async def story(real: Real) -> None:

@@ -71,7 +71,7 @@ def test_lists_select_and_page() -> None:
     simulate(story)
 
 
-def test_a_list_is_as_fresh_as_the_store_whoever_serves_it() -> None:
+def test_a_list_is_as_fresh_as_the_store_whichever_apiserver_serves_it() -> None:
     async def story(cluster: Cluster) -> None:
         writer, reader = await cluster.client("writer"), await cluster.client("reader", first=1)
         for i in range(20):
@@ -217,7 +217,7 @@ class Counted(bytes):
         type(self).living -= 1
 
 
-def test_a_watch_that_goes_on_keeps_nothing_of_what_it_has_told() -> None:
+def test_a_watch_that_goes_on_keeps_nothing_of_what_it_has_sent() -> None:
     """Informers watch for as long as they live: what they began with must not be kept for so long."""
     told: list[int] = []
     codec = Codec("counted", lambda type, obj: Counted(type, "ascii"), lambda obj: b"")

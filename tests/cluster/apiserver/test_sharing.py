@@ -11,7 +11,7 @@ from cluster.errors import StatusError
 from cluster.world.sim import SimWorld
 
 
-def test_nobody_is_answered_by_a_question_that_was_sent_before_they_asked() -> None:
+def test_no_caller_is_answered_by_a_question_that_was_sent_before_they_asked() -> None:
     sent: list[float] = []
 
     async def question(_: float) -> float:
@@ -37,7 +37,7 @@ def test_nobody_is_answered_by_a_question_that_was_sent_before_they_asked() -> N
         world.run(story())
 
 
-def test_an_error_reaches_all_who_share_the_question_and_not_the_next() -> None:
+def test_an_error_reaches_all_callers_of_one_read_and_not_the_next() -> None:
     count = 0
 
     async def question(_: float) -> int:
@@ -60,7 +60,7 @@ def test_an_error_reaches_all_who_share_the_question_and_not_the_next() -> None:
         world.run(story())
 
 
-def test_who_goes_away_takes_nothing_from_the_others() -> None:
+def test_a_caller_that_goes_away_takes_nothing_from_the_others() -> None:
     async def question(_: float) -> str:
         await asyncio.sleep(1.0)
         return "yes"

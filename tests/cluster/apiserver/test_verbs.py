@@ -244,7 +244,7 @@ def test_a_namespace_that_has_changed_takes_new_objects_all_the_same() -> None:
     simulate(story, apiservers=2)
 
 
-def test_services_get_addresses_that_nobody_else_has() -> None:
+def test_services_get_addresses_that_are_unique() -> None:
     async def story(cluster: Cluster) -> None:
         one, two = await cluster.client("one"), await cluster.client("two", first=1)
         made = await asyncio.gather(*(c.create(service(f"s{i}")) for i, c in enumerate([one, two] * 3)))

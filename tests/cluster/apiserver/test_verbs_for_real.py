@@ -24,7 +24,7 @@ NO_FAKE_NEEDED = (
     verbs.test_deletion_of_pods,
     verbs.test_finalizers_and_propagation,
     verbs.test_namespaces_go_when_they_are_finalized,
-    verbs.test_services_get_addresses_that_nobody_else_has,
+    verbs.test_services_get_addresses_that_are_unique,
     verbs.test_node_ports_come_and_go_with_the_type,
     verbs.test_scale,
     verbs.test_table_is_printed_by_the_server,

@@ -122,7 +122,7 @@ def test_a_quiet_kind_does_not_expire() -> None:
         cache.since("Pod", 5)
 
 
-def test_what_was_told_before_is_passed_over() -> None:
+def test_what_was_reported_before_is_passed_over() -> None:
     cache = WatchCache(("Pod",), 10)
     cache.reset(5, [StoreEvent("Pod", "a/x", 4, obj("a/x"))])
     assert cache.apply(5, [StoreEvent("Pod", "a/x", 4, obj("a/x"))]) == []

@@ -37,7 +37,7 @@ def test_all_that_hold_make_a_campaign_that_holds() -> None:
     assert tally.strikes == {"kill": {"confirmed": 5}}
 
 
-def test_one_that_is_violated_makes_it_violated_and_is_told_as_it_comes() -> None:
+def test_one_that_is_violated_makes_it_violated_and_is_reported_as_it_comes() -> None:
     seen: list[Result] = []
     runs = jobs.prepare({"bad": [2, 4]})
     campaign = Campaign(range(5), frozenset(), 1)

@@ -130,7 +130,7 @@ def test_it_ends_with_its_runs_and_says_so() -> None:
     assert found.runs <= 20 + 10
 
 
-def test_smaller_stories_can_be_read_but_for_those_that_lack_whom_they_strike() -> None:
+def test_smaller_scenarios_can_be_read_but_for_those_that_lack_their_targets() -> None:
     large = scenario(LARGE)
     several = list(reduced_scenarios(large))
     refused = []
@@ -172,7 +172,7 @@ def test_strikes_are_pinned_at_their_times_and_on_their_targets() -> None:
     assert again.seed == 5
 
 
-def test_a_story_that_waits_for_something_is_not_pinned() -> None:
+def test_a_scenario_that_waits_for_something_is_not_pinned() -> None:
     text = EVENTUAL.replace("timeline:", "timeline:\n- {await: store has a leader}")
     told = scenario(text)
     assert pin_timeline(told, nothing(told)) is None
@@ -217,7 +217,7 @@ checks: [linearizable]
 """
 
 
-def test_a_planted_bug_of_raft_is_found_and_shrunk_to_a_story_that_needs_it(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_planted_bug_of_raft_is_found_and_shrunk_to_a_scenario_that_needs_it(monkeypatch: pytest.MonkeyPatch) -> None:
     """A leader that answers reads without asking a majority (Raft thesis 6.4): a lone one answers with the past."""
     told = scenario(PLANTED)
     with monkeypatch.context() as patch:

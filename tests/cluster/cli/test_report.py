@@ -31,7 +31,7 @@ def test_the_page_goes_into_the_folder(made: Path, capsys: pytest.CaptureFixture
     assert 'class="verdict holds"' in text
 
 
-def test_it_goes_where_it_is_told_to(made: Path, tmp_path: Path) -> None:
+def test_it_goes_to_the_given_path(made: Path, tmp_path: Path) -> None:
     target = tmp_path / "elsewhere.html"
     assert main(["report", str(made), "-o", str(target)]) == 0
     assert target.exists()
@@ -46,7 +46,9 @@ def test_two_folders_make_a_comparison(made: Path, tmp_path: Path) -> None:
     assert "Comparison of two runs" in (other / "comparison.html").read_text()
 
 
-def test_a_run_that_goes_on_is_told_to_be_half(made: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_run_that_goes_on_is_reported_as_incomplete(
+    made: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     run = store_run()
     half = tmp_path / "half"
     meta = replace(run.meta, complete=False, problem="the store had no leader")

@@ -22,7 +22,7 @@ def test_names_and_values() -> None:
     assert set(STORE_OPTIONS) <= {field.name for field in dataclasses.fields(Config)}
 
 
-def test_all_are_told_of() -> None:
+def test_all_are_reported() -> None:
     told = (Path(__file__).parents[3] / "docs/engines.md").read_text()
     for name in STORE_OPTIONS:
         first, *rest = name.split("_")

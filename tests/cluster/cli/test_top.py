@@ -122,7 +122,7 @@ def test_pods(tell: Callable[..., None]) -> None:
     tell(story)
 
 
-def test_nobody_has_figures_yet(tell: Callable[..., None]) -> None:
+def test_there_are_no_figures_yet(tell: Callable[..., None]) -> None:
     async def story(seat: Seat) -> None:
         none = await seat.run("top", "node")
         assert (none.status, none.error) == (0, "No resources found.\n")

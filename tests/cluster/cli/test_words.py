@@ -82,7 +82,7 @@ def test_tables_and_references() -> None:
     assert to_yaml({"b": "x\ny\n", "a": "1"}) == 'a: "1"\nb: |\n  x\n  y\n'
 
 
-def test_the_command_that_tells_a_story_again() -> None:
+def test_the_command_that_replays_a_run() -> None:
     assert replaying("a b.yaml", "sim", 3, schedule="pct:2") == (
         "launch.py run 'a b.yaml' --world sim --seed 3 --schedule pct:2"
     )

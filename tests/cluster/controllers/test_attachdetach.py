@@ -66,7 +66,7 @@ def test_it_is_detached_when_the_kubelet_has_released_it() -> None:
     assert stand.get("Node", "n0")["status"]["volumesAttached"] == []
 
 
-def test_a_second_node_has_to_wait_and_is_told_once_why() -> None:
+def test_a_second_node_has_to_wait_and_gets_one_event() -> None:
     memory = Memory()
     objects = (place("n0", used=True, attached=True), place("n1"), attachment("n0"))
     pods = (consumer("old", "n0", creationTimestamp=stamp(60)), consumer("new", "n1", creationTimestamp=stamp()))

@@ -89,7 +89,7 @@ def test_the_status_follows_the_jobs():
     assert events(plan) == {"SawCompletedJob": f"Saw completed job: tick-{int(NOW // 60)}, condition: Complete"}
 
 
-def test_a_job_that_vanished_and_one_that_somebody_else_has_created():
+def test_a_job_that_vanished_and_one_that_another_client_created():
     owner = cronjob()
     plan = look(running(owner, job(owner), last=0), job(owner, name="by-hand"))
     (verify,) = of(plan, Verify)
@@ -147,7 +147,7 @@ def test_the_time_zone():
     assert meta.annotations_of(of(plan, Create)[0].obj)[SCHEDULED] == "2027-01-15T09:00:00+01:00"
 
 
-def test_a_create_that_fails_is_told_and_tried_again():
+def test_a_create_that_fails_is_reported_and_tried_again():
     plan = look(cronjob(), failure=Failure("create", "Job", "Forbidden", "exceeded quota: small"))
     assert events(plan)["FailedCreate"] == "Error creating job: exceeded quota: small"
     assert len(created(plan)) == 1

@@ -236,7 +236,7 @@ def test_a_store_without_a_leader_has_none_to_strike() -> None:
     ]
 
 
-def test_members_and_workers_that_come_in_the_story_may_be_named() -> None:
+def test_members_and_workers_that_come_in_the_scenario_may_be_named() -> None:
     entries = "- grow: 2\n- kill: store-4\n- join: 1\n- kill: kubelet-3\n"
     assert problems(HEAD + "timeline:\n" + entries) == []
     assert len(problems(HEAD + "timeline:\n" + entries.replace("store-4", "store-5"))) == 1

@@ -75,7 +75,7 @@ SELECTED = [
 
 
 @pytest.mark.parametrize(("whom", "target"), SELECTED, ids=[target for _, target in SELECTED])
-def test_whom_a_selector_means(whom: dict[str, Any], target: str) -> None:
+def test_which_targets_a_selector_means(whom: dict[str, Any], target: str) -> None:
     assert timeline("TimeChaos", {**whom, "timeOffset": "-10m", "duration": "30s"}) == [
         {"clockJump": {"targets": target, "by": "-10m"}, "for": "30s"}
     ]
@@ -379,7 +379,7 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
 
 
 @pytest.mark.parametrize(("kind", "spec", "said"), REFUSED, ids=[said for _, _, said in REFUSED])
-def test_what_has_no_counterpart_is_told_with_its_place(kind: str, spec: dict[str, Any], said: str) -> None:
+def test_what_has_no_counterpart_is_reported_with_its_place(kind: str, spec: dict[str, Any], said: str) -> None:
     found = problems(resource(kind, spec))
     assert any(said in problem for problem in found), found
     assert all(problem.startswith("mesh.yaml:") for problem in found)

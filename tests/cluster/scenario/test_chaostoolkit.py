@@ -168,7 +168,7 @@ def experiment(*activities: dict[str, Any], **more: Any) -> dict[str, Any]:
     return {"title": "Mine", "description": "What it is about.", "method": list(activities), **more}
 
 
-def test_an_experiment_of_somebody_else() -> None:
+def test_an_experiment_of_another_tool() -> None:
     probe = process("strike", '{"await": "store is writable"}', type="probe", name="writable", tolerance=0)
     found = scenario_writer.scenario_to_dict(
         read(
@@ -229,7 +229,7 @@ LOST: list[tuple[dict[str, Any], str]] = [
 
 
 @pytest.mark.parametrize(("data", "said"), LOST, ids=[said for _, said in LOST])
-def test_what_would_be_lost_is_told(data: dict[str, Any], said: str) -> None:
+def test_what_would_be_lost_is_reported(data: dict[str, Any], said: str) -> None:
     with pytest.raises(FileError) as error:
         read(data)
     assert any(said in str(problem) for problem in error.value.problems), error.value.problems
@@ -254,7 +254,7 @@ ANYTHING = st.recursive(
     ),
     ANYTHING,
 )
-def test_any_experiment_is_told_and_never_a_traceback(activities: list[Any], other: Any) -> None:
+def test_any_experiment_is_reported_and_never_a_traceback(activities: list[Any], other: Any) -> None:
     data = {
         "title": "x",
         "method": activities,
@@ -288,7 +288,7 @@ FIELDS = [
 
 @settings(max_examples=60)
 @given(st.sampled_from(KINDS), ANYTHING | st.dictionaries(st.sampled_from(FIELDS), ANYTHING, max_size=6))
-def test_any_resource_is_told_and_never_a_traceback(kind: str, spec: Any) -> None:
+def test_any_resource_is_reported_and_never_a_traceback(kind: str, spec: Any) -> None:
     body = {"apiVersion": "chaos-mesh.org/v1alpha1", "kind": kind, "metadata": {"name": "x"}, "spec": spec}
     said = "mesh.json"
     try:

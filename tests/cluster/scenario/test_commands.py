@@ -24,7 +24,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-def test_the_shipped_stories_are_listed(capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_shipped_scenarios_are_listed(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["scenario", "list", "-o", "json"]) == 0
     rows = json.loads(capsys.readouterr().out)
     assert [row["name"] for row in rows] == [file.stem for file in files.shipped()]
@@ -33,7 +33,7 @@ def test_the_shipped_stories_are_listed(capsys: pytest.CaptureFixture[str]) -> N
     assert len(capsys.readouterr().out.splitlines()) == len(rows) + 1
 
 
-def test_a_story_is_shown_by_its_name_or_its_file(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_scenario_is_shown_by_its_name_or_its_file(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["scenario", "show", "leader-paused"]) == 0
     assert capsys.readouterr().out == files.find("leader-paused").read_text()
     assert main(["scenario", "show", "good.yaml"]) == 0

@@ -211,14 +211,14 @@ def test_without_a_duration_the_timeline_lasts_as_its_entries_do() -> None:
     assert plain(text).seconds == 23.0
 
 
-def test_manifests_are_looked_for_beside_the_story(tmp_path: Path) -> None:
+def test_manifests_are_looked_for_beside_the_scenario(tmp_path: Path) -> None:
     (tmp_path / "mine.yaml").write_text("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: mine}\n")
     text = "capstan: 1\nchecks: [faults-hit]\ncluster: {objects: [mine.yaml, daemonset-log-agent.yaml]}\n"
     found = read(text, "story.yaml", tmp_path).shape.objects
     assert [o["metadata"]["name"] for o in found] == ["mine", "log-agent"]
 
 
-def test_a_manifest_that_is_wrong_is_told_with_its_own_line(tmp_path: Path) -> None:
+def test_a_manifest_that_is_wrong_is_reported_with_its_own_line(tmp_path: Path) -> None:
     (tmp_path / "mine.yaml").write_text("apiVersion: v1\nkind: Podd\nmetadata: {name: mine}\n")
     text = "capstan: 1\nchecks: [faults-hit]\ncluster: {objects: [mine.yaml]}\n"
     with pytest.raises(UsageError) as error:
@@ -233,7 +233,7 @@ def test_anchors_and_merges() -> None:
     assert [s.lasting for s in plain(text).timeline] == [5.0, 1.0]
 
 
-def test_all_problems_are_told_and_the_first_of_them_in_one_line() -> None:
+def test_all_problems_are_reported_and_the_first_of_them_in_one_line() -> None:
     with pytest.raises(FileError) as error:
         plain("capstan: 1\nnmae: x\ntimeline: [{kil: store-0}]\nchecks: [faults-hit]\n")
     assert [str(problem) for problem in error.value.problems] == [

@@ -58,7 +58,7 @@ def test_values_are_read_as_they_were_written(seconds: float, share: float, size
 
 
 @pytest.mark.parametrize("file", files.shipped(), ids=lambda file: file.stem)
-def test_shipped_stories_are_written_and_read_again(file: Any) -> None:
+def test_shipped_scenarios_are_written_and_read_again(file: Any) -> None:
     scenario = files.load(file)
     again = read(writer.dump(scenario), str(file), file.parent)
     assert placeless(again) == placeless(scenario)
@@ -97,19 +97,19 @@ def only_usage_errors(text: str) -> None:
 
 @settings(max_examples=50)
 @given(st.dictionaries(st.sampled_from(KEYS), ANYTHING, max_size=6))
-def test_any_data_under_known_keys_is_told_and_never_a_traceback(data: dict[str, Any]) -> None:
+def test_any_data_under_known_keys_is_reported_and_never_a_traceback(data: dict[str, Any]) -> None:
     only_usage_errors(yaml.safe_dump({"capstan": 1, **data}))
 
 
 @settings(max_examples=50)
 @given(st.lists(st.dictionaries(st.sampled_from(KEYS), ANYTHING, min_size=1, max_size=3), max_size=4))
-def test_any_timeline_is_told_and_never_a_traceback(data: list[dict[str, Any]]) -> None:
+def test_any_timeline_is_reported_and_never_a_traceback(data: list[dict[str, Any]]) -> None:
     only_usage_errors(yaml.safe_dump({"capstan": 1, "timeline": data}))
 
 
 @settings(max_examples=50)
 @given(st.text(alphabet=st.sampled_from("ab:-[]{}&*!|>'\"#%@`, \n\t<0\u0085\ufeff"), max_size=60))
-def test_any_text_is_told_and_never_a_traceback(text: str) -> None:
+def test_any_text_is_reported_and_never_a_traceback(text: str) -> None:
     only_usage_errors(text)
 
 
@@ -128,6 +128,6 @@ def test_any_text_is_told_and_never_a_traceback(text: str) -> None:
         "capstan: 1\nchecks: {a: {b: 2020-01-01}}",
     ],
 )
-def test_ill_will_is_told_and_never_a_traceback(text: str) -> None:
+def test_ill_will_is_reported_and_never_a_traceback(text: str) -> None:
     with pytest.raises(UsageError):
         files.parse(text, "f.yaml", None, CHECKS)

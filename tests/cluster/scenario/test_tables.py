@@ -65,7 +65,7 @@ def test_the_tables_of_the_manual_are_in_step(name: str, rewrite: bool) -> None:
     assert file.read_text() == page, "pytest --rewrite tests/cluster/scenario/test_tables.py"
 
 
-def test_the_first_story_of_the_page_is_one() -> None:
+def test_the_first_scenario_of_the_page_is_one() -> None:
     page = (DOCS / "scenarios.md").read_text()
     blocks = [part.partition("```")[0] for part in page.split("```yaml\n")[1:]]
     stories = [block for block in blocks if block.startswith("capstan: 1")]
@@ -86,12 +86,12 @@ def test_the_schema_is_a_schema() -> None:
 
 
 @pytest.mark.parametrize("file", files.shipped(), ids=lambda file: file.stem)
-def test_shipped_stories_fit_the_schema(file: Path) -> None:
+def test_shipped_scenarios_fit_the_schema(file: Path) -> None:
     assert errors(yaml.safe_load(file.read_text())) == []
 
 
 @pytest.mark.parametrize("file", files.shipped(), ids=lambda file: file.stem)
-def test_shipped_stories_are_read_without_a_problem(file: Path) -> None:
+def test_shipped_scenarios_are_read_without_a_problem(file: Path) -> None:
     assert files.load(file, CHECKS).name == file.stem
 
 

@@ -55,7 +55,7 @@ async def ready(cluster: Cluster) -> Client:
     return client
 
 
-def test_pods_are_bound_spread_and_told_so() -> None:
+def test_pods_are_bound_spread_and_get_an_event() -> None:
     async def scenario(cluster: Cluster) -> None:
         client = await ready(cluster)
         await create(client, node("a"), node("b"), node("c"))

@@ -82,7 +82,7 @@ CASES: list[tuple[str, Object, list[Object], str]] = [
 
 
 @pytest.mark.parametrize(("wanted", "nodes", "said"), [c[1:] for c in CASES], ids=[c[0] for c in CASES])
-def test_what_a_pod_without_company_is_told(wanted: Object, nodes: list[Object], said: str) -> None:
+def test_the_reason_for_a_pod_without_company(wanted: Object, nodes: list[Object], said: str) -> None:
     assert why(wanted, nodes) == said
 
 
@@ -228,7 +228,7 @@ def test_the_strategy_spreads_or_packs(strategy: str, most: int) -> None:
     assert max(len(info.pods) for info in made.nodes.values()) == most
 
 
-def test_ties_are_broken_by_the_dice_that_are_given() -> None:
+def test_ties_are_broken_by_the_rng_that_is_given() -> None:
     def draws(seed: int) -> list[str]:
         cycle = SchedulingCycle(snapshot([node(name) for name in "abc"]), Random(seed))
         return [cycle.schedule(PodInfo.of(pod("p"))).node for _ in range(300)]

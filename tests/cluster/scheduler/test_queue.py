@@ -12,7 +12,7 @@ def queue() -> SchedulingQueue:
     return SchedulingQueue(backoff_start=1, backoff_max=10, retry=60)
 
 
-def test_higher_priority_first_then_who_came_first() -> None:
+def test_higher_priority_first_then_by_arrival() -> None:
     q = queue()
     for key, priority, at in (("low", 0, 0.0), ("late", 5, 2.0), ("early", 5, 1.0)):
         q.add(key, priority, at)

@@ -21,7 +21,7 @@ from tests.cluster.scheduler.objects import node
 from tests.cluster.scheduler.test_component import create, fresh, nodes_of, start
 
 STORIES = (
-    stories.test_pods_are_bound_spread_and_told_so,
+    stories.test_pods_are_bound_spread_and_get_an_event,
     stories.test_what_fits_nowhere_says_why_and_a_new_node_wakes_it,
     stories.test_a_deleted_pod_makes_room,
     stories.test_pods_of_other_schedulers_and_gated_ones_are_left_alone,

@@ -87,7 +87,7 @@ def test_leases_survive_a_dump_with_their_keys() -> None:
     assert (keys(copy, 7), keys(copy, 8)) == ([b"a", b"b"], [])
 
 
-def test_changes_are_told_once() -> None:
+def test_changes_are_reported_once() -> None:
     space = space_with(7, 8)
     space.revoke(8)
     assert space.leases.take_changes() == [(7, 10), (8, 0)]

@@ -122,7 +122,7 @@ def test_one_event_order_for_all_watchers() -> None:
     assert [event.kv.key for event in audience.events(3)] == [b"a", b"b"]
 
 
-def test_those_who_ask_the_same_share_one_batch() -> None:
+def test_watchers_that_ask_the_same_share_one_batch() -> None:
     """So that it is packed once."""
     space, watchers = Space(), Watchers()
     for id in range(100):
@@ -137,7 +137,7 @@ def test_those_who_ask_the_same_share_one_batch() -> None:
     assert told == {1: [2, 3], 0: [2, 3]}
 
 
-def test_those_who_come_at_the_same_revision_share_their_history() -> None:
+def test_watchers_that_come_at_the_same_revision_share_their_history() -> None:
     space, watchers = Space(), Watchers()
     space.put(b"a", b"1")
     for id in range(3):
@@ -147,7 +147,7 @@ def test_those_who_come_at_the_same_revision_share_their_history() -> None:
     assert [kv[3] for kv, _ in batch.events] == [2]
 
 
-def test_previous_versions_only_for_those_who_ask() -> None:
+def test_previous_versions_only_for_watchers_that_ask() -> None:
     space, audience = Space(), Audience()
     audience.add(1, b"k", None, 2)
     audience.add(2, b"k", None, 2, prev=True)
@@ -244,7 +244,7 @@ def test_a_snapshot_tells_nothing_twice() -> None:
     assert [event.kv.mod_revision for event in audience.events(2)] == [4]
 
 
-def test_a_deletion_at_the_compacted_revision_is_still_told() -> None:
+def test_a_deletion_at_the_compacted_revision_is_still_reported() -> None:
     space, audience = Space(), Audience()
     space.put(b"k", b"1")
     space.txn((), (Delete(b"k"),))
@@ -254,7 +254,7 @@ def test_a_deletion_at_the_compacted_revision_is_still_told() -> None:
     assert [event.deleted for event in audience.events(1)] == [True]
 
 
-def test_those_who_left_are_told_nothing() -> None:
+def test_watchers_that_left_get_nothing() -> None:
     space, audience = Space(), Audience()
     for id, end in ((1, None), (2, UNBOUNDED), (3, None), (4, b"l"), (5, b"m")):
         audience.add(id, b"k", end, 0)

@@ -66,9 +66,9 @@ RULES: dict[str, Callable[[], None]] = {
         later.test_4_2_1_a_new_server_joins_as_a_non_voting_member_that_is_not_counted_towards_majorities
     ),
     "snapshot-without-configuration": snapshots.test_5_1_a_snapshot_brings_the_configuration_of_its_place_in_the_log,
-    "another-disk": disks.test_no_answer_of_another_disk_counts_and_it_is_told,
+    "another-disk": disks.test_no_answer_of_another_disk_counts_and_it_is_refused,
     "accused-by-late-answer": (
-        disks.test_a_rejection_that_may_have_been_sent_before_the_acknowledgement_accuses_nobody
+        disks.test_a_rejection_that_may_have_been_sent_before_the_acknowledgement_accuses_no_member
     ),
     "read-without-round": (
         later.test_6_4_the_leader_makes_sure_it_has_not_been_superseded_by_a_round_of_heartbeats_after_the_read
@@ -116,7 +116,7 @@ def test_the_test_of_its_rule_finds_it(name: str, monkeypatch: pytest.MonkeyPatc
 
 
 @pytest.mark.parametrize("name", DICE)
-def test_dice_find_it(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_fuzzer_finds_it(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     BUGS[name].install(monkeypatch)
     with pytest.raises(BROKEN):
         play(DICE[name])

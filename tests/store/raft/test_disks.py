@@ -112,7 +112,7 @@ def test_no_vote_of_another_disk_counts() -> None:
     assert node.role is Role.LEADER
 
 
-def test_no_answer_of_another_disk_counts_and_it_is_told() -> None:
+def test_no_answer_of_another_disk_counts_and_it_is_refused() -> None:
     node = member(Stored(HardState(1, commit=1), entries=log(1)))
     lead(node)
     turn(node)
@@ -128,7 +128,7 @@ def test_no_answer_of_another_disk_counts_and_it_is_told() -> None:
     assert node.status().commit == 2
 
 
-def test_nobody_is_told_of_a_configuration_that_may_not_last() -> None:
+def test_no_member_is_notified_of_a_configuration_that_may_not_last() -> None:
     node = member()
     lead(node)
     turn(node)
@@ -208,7 +208,7 @@ def liar(network: Network, kept: int = 1) -> None:
 
 
 @pytest.mark.parametrize("error", [0.0, 0.05])
-def test_a_member_that_has_lost_what_it_acknowledged_is_told_so_and_counts_no_more(error: float) -> None:
+def test_a_member_that_has_lost_what_it_acknowledged_learns_it_and_counts_no_more(error: float) -> None:
     network = Network(THREE, lease_clock_error=error)
     leader = network.elect("a")
     for _ in range(3):
@@ -239,7 +239,7 @@ def acknowledged() -> Node:
     return node
 
 
-def test_a_rejection_that_may_have_been_sent_before_the_acknowledgement_accuses_nobody() -> None:
+def test_a_rejection_that_may_have_been_sent_before_the_acknowledgement_accuses_no_member() -> None:
     node = acknowledged()
     assert node.status().followers[0].match == 2
     node.step(AppendReply("b", "a", 1, 2, True, 0, 0, 2, 2), 10.01)
@@ -271,7 +271,7 @@ def test_only_the_disk_that_is_meant_and_only_in_that_term_believes_it() -> None
     assert ready.refused == Refused("b", "a", 1, 1, 1, 9)
 
 
-def test_who_rejected_entries_before_a_snapshot_brought_them_is_not_accused() -> None:
+def test_a_member_that_rejected_entries_before_a_snapshot_brought_them_is_not_accused() -> None:
     """The rejection is of a later round than the last entry that it had acknowledged, but older than the snapshot."""
     network = Network(THREE, lease_clock_error=0.05, retain_entries=0)
     leader = network.elect("a")

@@ -348,7 +348,7 @@ def test_every_seed_that_ever_failed(failed: int) -> None:
     play(failed)
 
 
-def test_the_dice_reach_what_matters() -> None:
+def test_random_runs_reach_what_matters() -> None:
     runs = [play(seed) for seed in range(2, 20)]
     assert sum(len(run.acknowledged) for run in runs) > 100
     assert sum(run.answered for run in runs) > 50

@@ -69,7 +69,7 @@ def test_a_member_of_an_old_cluster_waits_a_whole_election_timeout() -> None:
     assert 6.0 <= node.deadline() < 7.0
 
 
-def test_who_is_no_voter_waits_for_ever() -> None:
+def test_a_member_that_is_no_voter_waits_for_ever() -> None:
     node = Node(Config("d", ()), Stored(HardState(id=4)), Random(1), 0.0)
     assert node.deadline() == inf
     node.tick(99.0)

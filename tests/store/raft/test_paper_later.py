@@ -167,7 +167,7 @@ def test_4_2_3_if_a_server_receives_a_request_vote_within_the_minimum_election_t
     assert turn(node) == [VoteReply("a", "c", 7, True, src_id=1)]
 
 
-def test_4_2_3_a_removed_server_cannot_disrupt_the_cluster_and_is_told_so() -> None:
+def test_4_2_3_a_removed_server_cannot_disrupt_the_cluster_and_learns_it() -> None:
     network = Network(THREE)
     leader = network.elect("a")
     network.run(0.2)
@@ -182,7 +182,7 @@ def test_4_2_3_a_removed_server_cannot_disrupt_the_cluster_and_is_told_so() -> N
     assert [(m.disk_id, m.index) for m in network.members["c"].refused] == [(0, leader.status().last)]
 
 
-def test_4_2_3_a_server_is_told_as_soon_as_its_removal_is_committed() -> None:
+def test_4_2_3_a_server_is_notified_as_soon_as_its_removal_is_committed() -> None:
     network = Network(THREE)
     network.elect("a")
     network.run(0.2)

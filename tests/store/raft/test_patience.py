@@ -145,7 +145,7 @@ def test_the_silence_between_two_leaders_is_no_delay() -> None:
     assert wait(node) == ELECTION
 
 
-def test_who_suspected_a_leader_and_hears_it_again_in_the_same_term_was_wrong_and_learns() -> None:
+def test_a_member_that_suspected_a_leader_and_hears_it_again_in_the_same_term_was_wrong_and_learns() -> None:
     node = follower()
     node.tick(node.deadline())
     assert node.role is Role.PRE_CANDIDATE
@@ -153,7 +153,7 @@ def test_who_suspected_a_leader_and_hears_it_again_in_the_same_term_was_wrong_an
     assert wait(node) == CAP
 
 
-def test_who_elected_another_leader_for_a_delay_learns_when_the_old_one_speaks() -> None:
+def test_a_member_that_elected_another_leader_for_a_delay_learns_when_the_old_one_speaks() -> None:
     node = follower()
     heartbeat(node, 11.5, "c", 2)
     assert wait(node) == ELECTION
@@ -162,14 +162,14 @@ def test_who_elected_another_leader_for_a_delay_learns_when_the_old_one_speaks()
     heartbeat(node, 11.7, "c", 2)
 
 
-def test_who_leads_instead_of_a_late_leader_learns_when_that_one_speaks() -> None:
+def test_a_member_that_leads_instead_of_a_late_leader_learns_when_that_one_speaks() -> None:
     node = follower()
     lead(node, node.deadline())
     heartbeat(node, 12.0, "b", 1)
     assert wait(node) == CAP, "2 s"
 
 
-def test_a_leader_of_a_term_in_which_it_was_never_heard_teaches_nothing() -> None:
+def test_a_leader_of_a_term_in_which_it_sent_nothing_teaches_nothing() -> None:
     node = follower()
     heartbeat(node, 10.1, "c", 7)
     heartbeat(node, 10.9, "b", 5)

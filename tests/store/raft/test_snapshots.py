@@ -301,7 +301,7 @@ def test_5_1_answers_that_make_no_sense_for_the_snapshot_change_nothing() -> Non
     assert (after.state, after.arrived) == (before.state, before.arrived)
 
 
-def test_5_1_who_votes_while_it_installs_forgets_neither() -> None:
+def test_5_1_a_member_that_votes_while_it_installs_forgets_neither() -> None:
     node = follower()
     ready = step(node, chunk(0, 10, done=True))
     node.step(Vote("c", "a", 2, 99, 1), 1.0)

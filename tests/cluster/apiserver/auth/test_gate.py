@@ -105,7 +105,7 @@ def test_roles_are_there_and_count(behind: Tell) -> None:
     behind(story)
 
 
-def test_nobody_gives_what_they_do_not_have(behind: Tell) -> None:
+def test_no_user_gives_what_they_do_not_have(behind: Tell) -> None:
     async def story(browser: Browser) -> None:
         verbs = ["create", "get", "patch", "update"]  # "*" would be escalate and bind, too
         rules = [
@@ -257,7 +257,7 @@ def test_json_of_the_answers(behind: Tell) -> None:
     behind(story)
 
 
-def test_somebody_else_verifies_a_token_with_what_is_served(behind: Tell) -> None:
+def test_a_third_party_verifies_a_token_with_what_is_served(behind: Tell) -> None:
     async def story(browser: Browser) -> None:
         await browser.ask("POST", ACCOUNTS, {"metadata": {"name": "bot"}})
         token = await token_of(browser, audiences=["vault"])

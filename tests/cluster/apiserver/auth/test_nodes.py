@@ -75,7 +75,7 @@ def test_what_a_kubelet_may_touch(asked: Attributes, allowed: bool) -> None:
     assert authorizer().allows(KUBELET, asked) is allowed
 
 
-def test_who_is_a_kubelet() -> None:
+def test_which_user_is_a_kubelet() -> None:
     assert node_of(KUBELET) == "worker-1"
     assert node_of(UserInfo("system:node:worker-1", (AUTHENTICATED,))) == ""
     assert not authorizer().allows(UserInfo("jane", (NODES,)), Attributes("get", "", "nodes", name="worker-1"))

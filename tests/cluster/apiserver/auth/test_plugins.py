@@ -112,7 +112,7 @@ APPROVED = {"conditions": [{"type": "Approved", "status": "True"}]}
 
 
 @pytest.mark.parametrize("name", [certificates.CLIENT, "kubernetes.io/*"])
-def test_who_may_approve_and_sign(name: str) -> None:
+def test_which_user_may_approve_and_sign(name: str) -> None:
     approval = reviewed(certificates.KIND, csr(**APPROVED), csr(), subresource="approval")
     check(plugins(("approve", name))["CertificateApproval"], SOURCES, approval)
     with pytest.raises(StatusError, match='not permitted to approve requests with signerName "kubernetes.io/kube-api'):
@@ -180,7 +180,7 @@ def test_every_container_finds_its_token() -> None:
     assert again == spec
 
 
-def test_who_does_not_want_a_token_gets_none() -> None:
+def test_a_pod_that_does_not_want_a_token_gets_none() -> None:
     assert mounted(pod(automountServiceAccountToken=False)) == pod(automountServiceAccountToken=False)["spec"]
     assert "volumes" not in mounted(pod(), automountServiceAccountToken=False)
     assert "volumes" in mounted(pod(automountServiceAccountToken=True), automountServiceAccountToken=False)

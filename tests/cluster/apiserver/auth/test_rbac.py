@@ -65,7 +65,7 @@ def world() -> RbacAuthorizer:
         (ANONYMOUS, Attributes("get", "", "pods", "", "web"), False),
     ],
 )
-def test_who_may_do_what(who: UserInfo, asked: Attributes, allowed: bool) -> None:
+def test_which_user_may_do_what(who: UserInfo, asked: Attributes, allowed: bool) -> None:
     rbac = world()
     assert rbac.allows(who, asked) is allowed
     assert rbac.allows(who, asked) is allowed  # as remembered

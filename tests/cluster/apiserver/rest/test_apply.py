@@ -43,7 +43,7 @@ def test_apply_makes_changes_and_removes() -> None:
     browse(story)
 
 
-def test_a_conflict_is_told_and_force_wins() -> None:
+def test_a_conflict_is_reported_and_force_wins() -> None:
     async def story(browser: Browser) -> None:
         await apply(browser, config_map(a="1"))
         query = {"fieldManager": "editor"}

@@ -154,7 +154,7 @@ def test_a_watch_tells_all_changes_and_ends_in_time() -> None:
     browse(story)
 
 
-def test_bookmarks_for_those_who_want_them() -> None:
+def test_bookmarks_for_watchers_that_want_them() -> None:
     async def story(browser: Browser) -> None:
         events, watching = await browser.watch("/api/v1/configmaps", allowWatchBookmarks="true", timeoutSeconds="60")
         await browser.ask("POST", "/api/v1/namespaces/default/secrets", {"metadata": {"name": "s"}})
@@ -175,7 +175,7 @@ def test_a_watch_from_what_is_forgotten_is_one_error_event() -> None:
     browse(story)
 
 
-def test_a_watch_says_when_all_there_was_is_told() -> None:
+def test_a_watch_says_when_its_initial_events_end() -> None:
     async def story(browser: Browser) -> None:
         query = {"sendInitialEvents": "true", "resourceVersionMatch": "NotOlderThan", "timeoutSeconds": "2"}
         events, watching = await browser.watch("/api/v1/namespaces", **query)
@@ -238,7 +238,7 @@ def test_documents_and_health() -> None:
     browse(story)
 
 
-def test_who_is_nobody_sees_that_it_lives_and_nothing_else() -> None:
+def test_an_anonymous_user_sees_that_it_lives_and_nothing_else() -> None:
     async def story(browser: Browser) -> None:
         browser.user = ANONYMOUS
         assert (await browser.raw("GET", "/readyz")).status == 200
@@ -260,7 +260,7 @@ def test_who_is_nobody_sees_that_it_lives_and_nothing_else() -> None:
     browse(story)
 
 
-def test_who_asks_for_a_revision_that_is_not_there_yet_is_soon_told_so() -> None:
+def test_a_client_that_asks_for_a_revision_that_is_not_there_yet_is_refused_soon() -> None:
     async def story(browser: Browser) -> None:
         base, loop = "/api/v1/namespaces/default/configmaps", asyncio.get_running_loop()
         for query in ({"resourceVersion": "99999999"}, {"continue": "99999999:z"}):
