@@ -4,6 +4,7 @@ PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 SEEDS ?= 200
+JOBS ?= $(shell n=$$(nproc); echo $$((n < 8 ? n : 8)))
 PYTEST := $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 20
 # Tests start hundreds of commands, and each would compile its modules anew.
 unexport PYTHONDONTWRITEBYTECODE
@@ -18,7 +19,7 @@ test: $(VENV)/.installed bytecode
 	$(MAKE) --no-print-directory --jobs 4 --keep-going --output-sync=target check coverage pure proc
 
 pure: $(VENV)/.installed
-	nice $(PYTEST) -n 2 --dist worksteal -m "not proc" --ignore tests/test_architecture.py tests
+	nice $(PYTEST) -n $(JOBS) --dist worksteal -m "not proc" --ignore tests/test_architecture.py tests
 
 # The raft core's own tests run every line and branch of it, without the help of chance; what they no longer do is named.
 coverage: $(VENV)/.installed
@@ -34,8 +35,9 @@ check: $(VENV)/.installed
 sim: $(VENV)/.installed
 	$(BIN)/python -m pytest -n 2 --seeds $(SEEDS) tests/sim tests/scenarios
 
+# A cluster under load needs two cores.
 proc: $(VENV)/.installed
-	$(PYTEST) -n 2 --dist loadfile -m proc tests
+	$(PYTEST) -n $$((($(JOBS) + 1) / 2)) --dist loadfile -m proc tests
 
 bench: $(VENV)/.installed bytecode
 	$(BIN)/python launch.py bench all

@@ -7,7 +7,7 @@ import socket
 import stat
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -142,14 +142,25 @@ def test_a_key_of_another_cluster_is_refused_and_reported_once(directory: Path) 
     assert not delivered(directory, "foreign.kind")
 
 
+def greet_without_a_key(directory: Path) -> None:
+    """ZeroMQ's own socket may see the mismatch first and leave before p has read its greeting; this one stays."""
+    with socket.create_connection(endpoint(directory), timeout=60) as sock:
+        sock.sendall(b"\xff" + bytes(8) + b"\x7f\x03\x01" + b"NULL".ljust(52, b"\0"))
+        with suppress(ConnectionError):
+            while sock.recv(64):
+                pass
+
+
 @pytest.mark.parametrize("knows", ["nothing", "another key"])
 def test_peers_without_a_key_or_with_a_wrong_server_key_are_refused(directory: Path, knows: str) -> None:
     before = pids(directory)
     server, mine = (None, None) if knows == "nothing" else (KeyPair.new(), key(directory, "q"))
-    whys = {handshakes.NO_KEY, handshakes.CLOSED_EARLY} if knows == "nothing" else {handshakes.INVALID_HANDSHAKE}
+    why = handshakes.NO_KEY if knows == "nothing" else handshakes.INVALID_HANDSHAKE
     with dealer(directory, server, mine) as sock:
         sock.send(message_to_p("deaf.kind"))
-        until(lambda: whys & {data["why"] for data in events(directory, "unheard")})
+        if knows == "nothing":
+            greet_without_a_key(directory)
+        until(lambda: why in {data["why"] for data in events(directory, "unheard")})
     still_well(directory, before)
     assert not delivered(directory, "deaf.kind")
 
