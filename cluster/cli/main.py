@@ -147,14 +147,23 @@ def _sigterm_as_interrupt() -> Iterator[None]:
         yield  # only the main thread may handle signals
         return
 
-    def interrupt(number: int, frame: object) -> None:
-        raise KeyboardInterrupt
-
-    before = signal.signal(signal.SIGTERM, interrupt)
+    before = signal.signal(signal.SIGTERM, _on_sigterm)
     try:
         yield
     finally:
         signal.signal(signal.SIGTERM, before)
+
+
+def _on_sigterm(number: int, frame: object) -> None:
+    """An exception in the middle of an event loop's own work can lose a task, for which the clean-up waits for ever."""
+    if callable(signal.getsignal(signal.SIGINT)):
+        signal.raise_signal(signal.SIGINT)  # asyncio's handler cancels the main task
+        return
+    asyncio = sys.modules.get("asyncio")  # a shell has commands in the background ignore SIGINT
+    if asyncio and isinstance(loop := asyncio._get_running_loop(), asyncio.BaseEventLoop):
+        loop.call_soon_threadsafe(signal.default_int_handler, number, None)
+    else:
+        raise KeyboardInterrupt
 
 
 def _run(args: Sequence[str]) -> int:

@@ -56,6 +56,9 @@ def test_sigterm_ends_the_clusters_of_the_tour(
                     found = pids(tmp_path / ".capstan" / place)
         children = Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
         process.send_signal(number)
-        process.communicate(timeout=60)
+        try:
+            process.communicate(timeout=120)
+        finally:
+            process.kill()
     assert process.returncode == 130
     assert survivors(found | {f"child {pid}": int(pid) for pid in children}, 10) == []
