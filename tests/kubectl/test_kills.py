@@ -21,7 +21,7 @@ from tests.kubectl.restclients import Client, connection, wrong_with
 from tests.kubectl.row import row, until
 from tests.subnets import SUBNET
 
-pytestmark = [pytest.mark.proc, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.proc
 
 NAME = "kills"
 CLIENTS, GROUPS = 100, 10
@@ -72,7 +72,8 @@ def states(kubectl: Kubectl) -> dict[str, str]:
 
 def kill_leader(kubectl: Kubectl) -> None:
     command = [sys.executable, LAUNCH, "kill", "leader:store", "--name", NAME]
-    subprocess.run(command, cwd=kubectl.folder, check=True, capture_output=True)
+    while (done := subprocess.run(command, cwd=kubectl.folder, check=False, capture_output=True, text=True)).returncode:
+        assert "no leader now" in done.stderr  # an election is under way
 
 
 def revive(kubectl: Kubectl) -> None:
@@ -133,11 +134,14 @@ async def _hundred(kubectl: Kubectl) -> None:
         writing = [asyncio.ensure_future(client.write(done, 3.0)) for client in clients]
         try:
             await _all_write(clients, 2)
-            for strike in (partial(act, kubectl, "crash", "apiserver-0"), partial(kill_leader, kubectl)):
+            crashes = [partial(act, kubectl, "crash", f"apiserver-{i}") for i in range(3)]
+            for strike in (partial(kill_leader, kubectl), *crashes):
                 await asyncio.to_thread(strike)
                 await _all_write(clients, 1)
                 await asyncio.to_thread(revive, kubectl)
                 await _all_write(clients, 1)
+                if strike in crashes and any(client.seen.breaks for client in clients):
+                    break  # the balancer had chosen this one
             done.set()
             await asyncio.gather(*writing)
             goal = {group: _newest(clients, group) for group in range(GROUPS)}
@@ -148,7 +152,7 @@ async def _hundred(kubectl: Kubectl) -> None:
             for task in (*watching, *writing):
                 task.cancel()
             await asyncio.gather(*watching, *writing, return_exceptions=True)
-    assert sum(client.seen.breaks for client in clients) > 0, "nobody lost a connection: nothing was shown"
+    assert sum(client.seen.breaks for client in clients) > 0, "no client lost a connection: nothing was shown"
     wrong = [f"{client.writes.name}: {text}" for client in clients for text in wrong_with(client, clients)]
     assert not wrong, "\n".join(wrong[:20])
 

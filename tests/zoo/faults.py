@@ -144,6 +144,14 @@ async def answers_get_lost(cluster: SimulatedCluster, rng: Random) -> None:
         await cluster.fault(Loss(kinds=(rng.choice(kinds),), probability=0.5), rng.uniform(0.2, 0.8))
 
 
+async def new_jobs_go_unseen(cluster: SimulatedCluster, rng: Random) -> None:
+    """When a minute begins, neither a reply nor a watch tells the managers of the Jobs that they create."""
+    await asyncio.sleep(59.9 - cluster.world.time() % 60)
+    while True:
+        await cluster.fault(Loss(kinds=("job.*.reply", "job.watch.item*"), probability=1.0), rng.uniform(0.5, 8.0))
+        await asyncio.sleep(60)
+
+
 async def leaders_pause(cluster: SimulatedCluster, rng: Random) -> None:
     """The leading controller manager is paused for about the duration of its lease."""
     while True:

@@ -73,7 +73,12 @@ def cron_names_random(patch: Patch) -> None:
         made["metadata"]["name"] = f"{meta.name_of(owner)}-{meta.random_suffix(rng, 8)}"
         return made
 
+    def due_time(owner: Object, made: Object) -> float:
+        """Without this the controller would not know its own Jobs, and create more without end."""
+        return meta.parse_time(meta.annotations_of(made)[cronjob.SCHEDULED])
+
     patch.setattr(cronjob, "_new_job", new_job)
+    patch.setattr(cronjob, "_due_time", due_time)
 
 
 @planted(
