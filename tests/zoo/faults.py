@@ -144,12 +144,16 @@ async def answers_get_lost(cluster: SimulatedCluster, rng: Random) -> None:
         await cluster.fault(Loss(kinds=(rng.choice(kinds),), probability=0.5), rng.uniform(0.2, 0.8))
 
 
-async def new_jobs_go_unseen(cluster: SimulatedCluster, rng: Random) -> None:
-    """When a minute begins, neither a reply nor a watch tells the managers of the Jobs that they create."""
-    await asyncio.sleep(59.9 - cluster.world.time() % 60)
+async def creates_outlive_their_leader(cluster: SimulatedCluster, rng: Random) -> None:
+    """When a minute begins, the leading manager's creates of Jobs are held up until another one has taken over."""
     while True:
-        await cluster.fault(Loss(kinds=("job.*.reply", "job.watch.item*"), probability=1.0), rng.uniform(0.5, 8.0))
-        await asyncio.sleep(60)
+        await asyncio.sleep(59.9 - cluster.world.time() % 60)
+        host = cluster.leader(MANAGERS) or "controller-manager-0"
+        await cluster.fault(Delay(src=(host,), kinds=("job.create",), seconds=rng.uniform(1.5, 3.0)), 0.4)
+        await asyncio.sleep(0.4)
+        await cluster.world.crash(host)
+        await asyncio.sleep(4.0)
+        await cluster.world.restart(host)
 
 
 async def leaders_pause(cluster: SimulatedCluster, rng: Random) -> None:

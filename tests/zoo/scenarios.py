@@ -192,7 +192,7 @@ _ALL = (
         "schedules",
         "CronJobs are due every minute; controllers crash between two writes, and replies are lost.",
         {**CONTROL, "masters": 2},
-        (jobs.cronjobs, faults.job_controllers_crash, faults.answers_get_lost, faults.new_jobs_go_unseen),
+        (jobs.cronjobs, faults.job_controllers_crash, faults.answers_get_lost, faults.creates_outlive_their_leader),
         (ManualCheckRequest("cronjob-runs-once"),),
         seconds=135.0,
         settle=1.0,
