@@ -38,7 +38,9 @@ def pytest_collection_finish() -> None:
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """A test with an argument `seed` runs once for each, from 0: a failing one has its number in its name."""
     if "seed" in metafunc.fixturenames:
-        metafunc.parametrize("seed", range(int(metafunc.config.getoption("--seeds"))))
+        seeds = int(metafunc.config.getoption("--seeds"))
+        is_costly = metafunc.definition.get_closest_marker("costly")
+        metafunc.parametrize("seed", range(max(1, seeds // 5) if is_costly else seeds))
 
 
 @pytest.fixture

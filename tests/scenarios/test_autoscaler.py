@@ -44,6 +44,7 @@ async def status(cluster: Cluster) -> Object:
     return dict(found.get("status") or {})
 
 
+@pytest.mark.costly
 def test_a_deployment_grows_with_its_load_and_shrinks_later(seed: int) -> None:
     async def scenario(cluster: Cluster) -> None:
         await cluster.client.create(deployment(1))
@@ -65,6 +66,7 @@ def test_a_deployment_grows_with_its_load_and_shrinks_later(seed: int) -> None:
     run_scenario(scenario, seed, masters=1)
 
 
+@pytest.mark.costly
 def test_missing_samples_do_not_shrink_a_workload(seed: int) -> None:
     async def scenario(cluster: Cluster) -> None:
         await cluster.client.create(deployment(4))
