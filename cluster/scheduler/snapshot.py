@@ -175,6 +175,8 @@ class NodeInfo:
             self.used_other[name] = self.used_other.get(name, 0) + sign * amount
         if pod.owner and not pod.deleting:
             self.owners[pod.owner] = self.owners.get(pod.owner, 0) + sign
+            if not self.owners[pod.owner]:
+                del self.owners[pod.owner]
         for port in pod.ports:
             if sign > 0:
                 self.ports.append(port)

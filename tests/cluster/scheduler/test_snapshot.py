@@ -106,3 +106,14 @@ def test_counters_equal_those_of_a_snapshot_made_anew(history: list[tuple[str, s
     for name, (where, _) in places.items():
         anew.set_pod(bound(objects[name], where))
     assert {name: facts(info) for name, info in made.nodes.items()} == {n: facts(i) for n, i in anew.nodes.items()}
+
+
+def test_a_node_forgets_an_owner_with_its_last_pod():
+    made = Snapshot()
+    made.set_node(node("a"))
+    info = PodInfo.of(pod("p", "1"))
+    info.owner = "job"
+    made.assume(info, "a")
+    assert made.nodes["a"].owners == {"job": 1}
+    made.forget("default/p", info.uid)
+    assert made.nodes["a"].owners == {}
