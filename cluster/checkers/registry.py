@@ -119,7 +119,11 @@ def validate_request(request: CheckRequest) -> None:
 def evaluate(run: Run, checks: Sequence[CheckRequest], clock: Clock | None = None) -> Verdict:
     """The verdict with every check's finding. `clock` (seconds) limits checks that could take long."""
     revisions = _newest_revisions(run)
-    results = tuple(_evaluate_check(run, request, clock, revisions) for request in checks)
+    return verdict_of(run, tuple(_evaluate_check(run, request, clock, revisions) for request in checks))
+
+
+def verdict_of(run: Run, results: tuple[CheckResult, ...]) -> Verdict:
+    """What the results of checks add up to."""
     wrong = [r for r in results if not r.as_expected and r.finding.outcome != "unknown"]
     if wrong:
         return Verdict("violated", _failure_reason(wrong), results)
@@ -134,7 +138,7 @@ def evaluate(run: Run, checks: Sequence[CheckRequest], clock: Clock | None = Non
     unknown = [m for m in run.moments if m.outcome == "unknown"]
     if unknown:
         return Verdict("unknown", f"{unknown[0].place or 'timeline'}: {unknown[0].text}", results)
-    if all(request.check != "faults-hit" for request in checks) and (missed := run_validity.missed_entry(run)):
+    if all(r.finding.check != "faults-hit" for r in results) and (missed := run_validity.missed_entry(run)):
         return Verdict("unknown", missed, results)
     if not results:
         return Verdict("unknown", "nothing was checked", results)

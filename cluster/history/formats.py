@@ -142,6 +142,9 @@ def _in_order(found: Iterable[tuple[Operation, str]]) -> Iterator[Operation]:
 
 
 def dump(history: Iterable[Operation], format: str) -> bytes:
+    history = tuple(history)
+    if other := next((o.kind for o in history if o.kind not in record.KINDS), None):
+        raise UsageError(f"a history's file cannot hold {other!r}", place="--to", remedy="see the run's messages.jsonl")
     if format == "msgpack":
         return msgpack_format.to_bytes(history)
     if format == "edn":

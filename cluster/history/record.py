@@ -14,6 +14,8 @@ from cluster.errors import UsageError
 from cluster.history.text_blocks import json_parser, whole_lines
 
 Kind = Literal["read", "write", "cas", "delete", "txn", "acquire", "release", "grant", "keepalive", "revoke", "append"]
+DatatypeKind = Literal["echo", "generate", "add", "send", "poll", "commit", "committed", "rw-txn"]
+"""Of Maelstrom's workloads (`cluster.checkers.datatypes`). Folders of runs hold them, files of histories do not."""
 Outcome = Literal["ok", "fail", "unknown"]
 
 KINDS: tuple[Kind, ...] = get_args(Kind)
@@ -53,7 +55,7 @@ class Operation:
 
     client: str
     process: int
-    kind: Kind
+    kind: Kind | DatatypeKind
     key: str
     value: Any
     start: float
@@ -71,7 +73,9 @@ class Operation:
         by = f"by {self.client} ({self.start:.3f} {until})"
         if self.kind in ("write", "append"):
             return f'{self.kind} of {self.value!r} to "{self.key}" {by}'
-        if self.kind == "txn":
+        if self.kind in ("add", "send"):
+            return f'{self.kind} of {self.value!r} to "{self.key}" at {self.site} {by}'
+        if self.kind in ("txn", "rw-txn"):
             return f"transaction {format_micro_operations(self.result if self.outcome == 'ok' else self.value)} {by}"
         if self.kind == "read":
             result = f" that returned {self.result!r}" if self.outcome == "ok" else ""
@@ -91,7 +95,9 @@ _FAILURES = {"delete": " that found no key", "keepalive": " that found it expire
 def format_micro_operations(steps: Iterable[tuple[str, Any, Any]]) -> str:
     """Micro-operations of a transaction as text: '[append 3 to "x", read "y" as (1, 2)]'."""
     texts = [
-        f'{name} {value!r} to "{key}"' if name != "r" else f'read "{key}"' + ("" if value is None else f" as {value}")
+        f'{"write" if name == "w" else name} {value!r} to "{key}"'
+        if name != "r"
+        else f'read "{key}"' + ("" if value is None else f" as {value}")
         for name, key, value in steps
     ]
     return f"[{', '.join(texts)}]"
@@ -119,7 +125,15 @@ class Recorder:
         self._processes = 0
 
     def invoke(
-        self, client: str, kind: Kind, key: str, value: Any, now: float, *, mode: str = "", site: str = ""
+        self,
+        client: str,
+        kind: Kind | DatatypeKind,
+        key: str,
+        value: Any,
+        now: float,
+        *,
+        mode: str = "",
+        site: str = "",
     ) -> int:
         """The number of the operation, for `ok`, `fail` or `unknown`. A client has one operation at a time."""
         if client not in self._process:

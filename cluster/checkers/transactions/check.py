@@ -34,21 +34,29 @@ def check_list_append(run: Run, options: Options) -> Finding:
     return _finding(options["model"], analysis, numbers, answered)
 
 
+def edges_of(model: str) -> int:
+    """The bits of the dependencies that count in a model."""
+    edges = WW | WR | RW
+    edges |= PROCESS if any(name.endswith("-process") for name in MODELS[model]) else 0
+    return edges | (REALTIME if any(name.endswith("-realtime") for name in MODELS[model]) else 0)
+
+
+def explain_anomalies(analysis: ListAppendAnalysis, model: str) -> list[str]:
+    """The first of each kind that the model forbids and that need no cycle."""
+    chosen = _limit_per_kind([a for a in analysis.anomalies if a.kind in MODELS[model]])
+    return [sentence for anomaly in chosen for sentence in _explain_anomaly(analysis, anomaly)]
+
+
 def _finding(model: str, analysis: ListAppendAnalysis, numbers: Sequence[int], answered: int) -> Finding:
     forbidden = MODELS[model]
-    edges = WW | WR | RW
-    edges |= PROCESS if any(name.endswith("-process") for name in forbidden) else 0
-    edges |= REALTIME if any(name.endswith("-realtime") for name in forbidden) else 0
-    found = dependency_cycles(analysis, edges)
+    found = dependency_cycles(analysis, edges_of(model))
     kinds = [*(a.kind for a in analysis.anomalies), *(c.kind for c in found)]
     figures = {kind: float(kinds.count(kind)) for kind in dict.fromkeys(kinds)}
     bad = [kind for kind in dict.fromkeys(kinds) if kind in forbidden]
     if not bad:
         allowed = f"; found {', '.join(dict.fromkeys(kinds))}, which it allows" if kinds else ""
         return Finding(NAME, "ok", f"{answered} transactions satisfy {model}{allowed}", answered, figures=figures)
-    because: list[str] = []
-    for anomaly in _limit_per_kind([a for a in analysis.anomalies if a.kind in forbidden]):
-        because += _explain_anomaly(analysis, anomaly)
+    because = explain_anomalies(analysis, model)
     for cycle in found:
         if cycle.kind in forbidden:
             because += [

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from cluster.checkers.transactions.cycles import EDGE_NAMES, PROCESS, REALTIME, RW, WR, WW, Cycle
@@ -10,8 +10,11 @@ from cluster.checkers.transactions.list_append import ListAppendAnalysis, micro_
 from cluster.history.record import NEVER, Operation, format_micro_operations
 
 
-def explain_cycle(analysis: ListAppendAnalysis, cycle: Cycle) -> list[str]:
-    """The transactions by name, then each dependency with its reason; the last one contradicts the others."""
+def explain_cycle(
+    analysis: ListAppendAnalysis, cycle: Cycle, dependency: Callable[[int, int, int, str, str], str] | None = None
+) -> list[str]:
+    """The transactions by name, then each dependency with its reason; the last one contradicts the others.
+    `dependency`(from, to, bit, their names) gives the reasons for data other than lists."""
     nodes = [u for u, _, _ in cycle.edges]
     names = {node: f"T{i}" for i, node in enumerate(nodes, start=1)}
     sentences = [f"Let {names[node]} = {describe_transaction(analysis.history[node])}." for node in nodes]
@@ -19,7 +22,11 @@ def explain_cycle(analysis: ListAppendAnalysis, cycle: Cycle) -> list[str]:
     for i, (u, v, bit) in enumerate(cycle.edges):
         word = "However, " if i == last else "Then " if i == 0 else "And "
         end = ": a contradiction!" if i == last else "."
-        sentences.append(f"{word}{names[u]} < {names[v]}, because {_reason(analysis, (u, v), bit, names)}{end}")
+        if dependency and bit & (WW | WR | RW):
+            reason = dependency(u, v, bit, names[u], names[v])
+        else:
+            reason = _reason(analysis, (u, v), bit, names)
+        sentences.append(f"{word}{names[u]} < {names[v]}, because {reason}{end}")
     return sentences
 
 
