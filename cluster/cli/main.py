@@ -76,6 +76,7 @@ SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
         "scenario": ("scenario", "List, show, check and convert scenario files."),
         "report": ("report", "Write the HTML page of a run, or of two runs side by side."),
         "check": ("check", "Check a history or a recorded run; convert histories."),
+        "check-operator": ("check_operator", "See whether an operator of yours is safe on a stale cache."),
         "cap": ("cap", "Partition a store, and see what each engine gives up: consistency or availability."),
         "zoo": ("zoo", "Test the checks themselves: do they find planted bugs?"),
         "bench": ("bench", "Run benchmarks: boot, failover, links, sim, ..."),
@@ -128,7 +129,7 @@ def cli() -> None:
     Most commands take --name for a cluster other than `dev`."""
 
 
-JUDGING = frozenset({"run", "replay", "check", "cap"})
+JUDGING = frozenset({"run", "replay", "check", "cap", "check-operator"})
 """Commands whose exit status 1 is a verdict (violated, or a run that differs): for them an error is 2."""
 
 

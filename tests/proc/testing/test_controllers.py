@@ -22,7 +22,7 @@ from tests.subnets import free_subnet
 
 pytestmark = pytest.mark.proc
 ROOT = Path(__file__).resolve().parents[3]
-EXAMPLES = ROOT / "examples" / "operators"
+EXAMPLES = ROOT / "labs" / "operators"
 QUICK = Options(lag=0.1, quiet=0.1, within=120)
 
 
@@ -102,7 +102,7 @@ USERS_TESTS = """
 import os, sys, pytest
 
 def test_nothing_is_imported_before_it_is_used():
-    assert "pytest_capstan" in sys.modules and not {"cluster", "zmq", "yaml"} & set(sys.modules)
+    assert "cluster.testing.plugin" in sys.modules and not {"cluster.api", "zmq", "yaml"} & set(sys.modules)
 
 @pytest.mark.parametrize("again", [0, 1])
 def test_each_begins_anew(capstan_cluster, again):
@@ -115,7 +115,7 @@ def test_each_begins_anew(capstan_cluster, again):
 def test_the_plugin_in_another_project(tmp_path):
     (tmp_path / "test_mine.py").write_text(USERS_TESTS)
     env = {**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONPATH": str(ROOT), "PYTEST_ADDOPTS": ""}
-    words = [sys.executable, "-m", "pytest", "-p", "pytest_capstan", "-Werror", "--basetemp", "temp"]
+    words = [sys.executable, "-m", "pytest", "-Werror", "--basetemp", "temp"]
     with free_subnet() as subnet:
         (tmp_path / "pytest.ini").write_text(f"[pytest]\ncapstan_up = --workers 1 --subnet {subnet}")
         done = subprocess.run(words, cwd=tmp_path, env=env, text=True, capture_output=True)
