@@ -115,7 +115,7 @@ def test_each_begins_anew(capstan_cluster, again):
 def test_the_plugin_in_another_project(tmp_path):
     (tmp_path / "test_mine.py").write_text(USERS_TESTS)
     env = {**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONPATH": str(ROOT), "PYTEST_ADDOPTS": ""}
-    words = [sys.executable, "-m", "pytest", "-Werror", "--basetemp", "temp"]
+    words = [sys.executable, "-m", "pytest", "-p", "capstan", "-Werror", "--basetemp", "temp"]
     with free_subnet() as subnet:
         (tmp_path / "pytest.ini").write_text(f"[pytest]\ncapstan_up = --workers 1 --subnet {subnet}")
         done = subprocess.run(words, cwd=tmp_path, env=env, text=True, capture_output=True)
