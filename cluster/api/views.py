@@ -136,6 +136,67 @@ def pod_level_resources(pod: Object) -> Object:
     return (pod.get("spec") or {}).get("resources") or {}
 
 
+WHOLE_POD = ""
+"""Stands for spec.resources among the names of containers."""
+
+
+def desired_resources(pod: Object) -> dict[str, Object]:
+    """Requests and limits in the spec, by container."""
+    found = {each["name"]: each.get("resources") or {} for each in (*init_containers(pod), *containers(pod))}
+    return {**found, WHOLE_POD: pod_level_resources(pod)}
+
+
+def actual_resources(pod: Object) -> dict[str, Object]:
+    """The same as the kubelet has reported them, where it has."""
+    status = pod.get("status") or {}
+    entries = (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ()), status)
+    found = {each.get("name", WHOLE_POD): each["resources"] for each in entries if "resources" in each}
+    return {name: found[name] for name in desired_resources(pod) if name in found} if found else {}
+
+
+def with_resources(pod: Object, resources: Mapping[str, Object]) -> dict[str, Any]:
+    """The pod with other `desired_resources`."""
+    spec = {**pod["spec"], "resources": resources[WHOLE_POD]}
+    for part in ("initContainers", "containers"):
+        spec[part] = [{**each, "resources": resources[each["name"]]} for each in spec.get(part) or ()]
+    return {**pod, "spec": spec}
+
+
+def reserved_requests(pod: Object) -> dict[str, int]:
+    """`pod_requests` during a resize too: the larger of old and new, or the old if the new can never fit."""
+    wanted, actual = pod_requests(pod), actual_resources(pod)
+    if not any(actual.values()):
+        return wanted
+    held = pod_requests(with_resources(pod, desired_resources(pod) | actual))
+    if (meta.condition(pod, "PodResizePending") or {}).get("reason") == "Infeasible":
+        return held
+    return {name: max(amount, held.get(name, 0)) for name, amount in wanted.items()}
+
+
+def restart_rule_action(container: Object, exit_code: int) -> str:
+    """Of the first of its restartPolicyRules that matches: Restart or RestartAllContainers; "" if none does."""
+    for rule in container.get("restartPolicyRules") or ():
+        codes = rule["exitCodes"]
+        if (exit_code in (codes.get("values") or ())) == (codes["operator"] == "In"):
+            return str(rule["action"])
+    return ""
+
+
+def restart_policy(pod: Object, name: str, exit_code: int | None) -> str:
+    """The policy to which a container with that exit code can be held; Always if a rule or a resize may restart it."""
+    own: Object = next((each for each in containers(pod) if each["name"] == name), {})
+    rules = [
+        rule for each in (*init_containers(pod), *containers(pod)) for rule in each.get("restartPolicyRules") or ()
+    ]
+    if (
+        (exit_code is not None and restart_rule_action(own, exit_code))
+        or any(rule["action"] == "RestartAllContainers" for rule in rules)
+        or any(each["restartPolicy"] == "RestartContainer" for each in own.get("resizePolicy") or ())
+    ):
+        return "Always"
+    return own.get("restartPolicy") or pod["spec"].get("restartPolicy") or "Always"
+
+
 def _resources(container: Object, which: str) -> dict[str, int]:
     return quantity.resources((container.get("resources") or {}).get(which))
 

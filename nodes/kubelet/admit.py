@@ -6,7 +6,7 @@ Kubernetes: kubelet admission. A pod that does not fit is rejected for good: Fai
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from cluster.api import meta, quantity
@@ -18,7 +18,7 @@ def requests(pod: Mapping[str, Any]) -> dict[str, int]:
     """The pod's resource requests: cpu in milli-cores, others in whole units, and one of `pods`.
 
     Kubernetes: the sum of its containers and sidecars, or what an init container needs beside the sidecars that were
-    started before it, whichever is more; plus spec.overhead."""
+    started before it, whichever is more, unless spec.resources says it; plus spec.overhead."""
     spec = pod.get("spec") or {}
     running: dict[str, int] = {}
     peak: dict[str, int] = {}
@@ -29,7 +29,8 @@ def requests(pod: Mapping[str, Any]) -> dict[str, int]:
             running = _sum(running, own)
     for container in spec.get("containers") or ():
         running = _sum(running, _container_requests(container))
-    total = _sum(_maximum(peak, running), quantity.resources(spec.get("overhead")))
+    whole = quantity.resources((spec.get("resources") or {}).get("requests"))
+    total = _sum(_maximum(peak, running) | whole, quantity.resources(spec.get("overhead")))
     return {**total, "pods": 1}
 
 
@@ -53,6 +54,20 @@ def admit(
             "NodeAffinity", "Predicate NodeAffinity failed: node(s) didn't match Pod's node affinity/selector"
         )
     return None
+
+
+def admit_resize(pod: Object, others: Sequence[Mapping[str, int]], allocatable: Mapping[str, int]) -> PodFailure | None:
+    """None if the resized pod fits beside the others; Infeasible if it would not even fit alone; else Deferred."""
+    wanted, deferred = requests(pod), None
+    for name in ("cpu", "memory"):
+        amount, capacity = wanted.get(name, 0), allocatable.get(name, 0)
+        used, what = sum(other.get(name, 0) for other in others), f"{name}, requested: {amount}"
+        if amount > capacity:
+            return PodFailure("Infeasible", f"Node didn't have enough capacity: {what}, capacity: {capacity}")
+        if amount and used + amount > capacity:
+            text = f"Node didn't have enough resource: {what}, used: {used}, capacity: {capacity}"
+            deferred = PodFailure("Deferred", text)
+    return deferred
 
 
 def _matches_node(pod: Object, node: Mapping[str, Any]) -> bool:

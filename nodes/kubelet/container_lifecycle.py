@@ -10,16 +10,18 @@ from typing import Literal, Protocol
 
 from cluster.api import meta, quantity
 from cluster.errors import StatusError
+from nodes.kubelet import env_file
 from nodes.kubelet.context import KubeletContext
 from nodes.kubelet.environment import (
     MissingReference,
+    env_files,
     environment,
     expand,
     references,
     token_requests,
 )
 from nodes.kubelet.observed_state import ContainerFacts, Object, PodFacts, key_of
-from nodes.kubelet.pod_dns import resolver_environment
+from nodes.kubelet.pod_dns import hostname_environment, resolver_environment
 from nodes.kubelet.podstate import LEAST_GRACE
 from nodes.kubelet.probes import with_address
 from nodes.kubelet.runtime import Container, ContainerKey, ContainerSpec, RuntimeFailure, Volume
@@ -96,7 +98,11 @@ async def _spec(
     ):  # every pod gets the address of the apiserver
         answer = await context.client.list("Service", HOME, fields="metadata.name=kubernetes", resource_version="0")
         services = [*services, *answer["items"]]
-    env = environment(pod, container, context.environment_sources(ip, sources, services))
+    files = {
+        (volume, path): context.volume_store.read(meta.uid_of(pod), Volume(volume), path, env_file.MAX_BYTES + 1)
+        for volume, path in env_files(container)
+    }
+    env = environment(pod, container, replace(context.environment_sources(ip, sources, services), files=files))
     mounts = mounts_of(container, env)
     names = dict.fromkeys(mount.volume for mount in mounts)
     for name in names:
@@ -109,7 +115,7 @@ async def _spec(
         container.get("image", ""),
         tuple(expand(word, env) for word in container.get("command") or ()),
         tuple(expand(word, env) for word in container.get("args") or ()),
-        {**resolver_environment(pod, context.config.cluster_dns), **env},
+        {**resolver_environment(pod, context.config.cluster_dns), **hostname_environment(pod), **env},
         container.get("workingDir") or "",
         ip,
         quantity.resources((container.get("resources") or {}).get("limits")),

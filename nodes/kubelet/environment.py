@@ -15,6 +15,7 @@ from math import ceil
 from typing import Any
 
 from cluster.api import meta, quantity
+from nodes.kubelet.env_file import read_variable
 from nodes.kubelet.observed_state import Object
 
 Source = tuple[str, str]
@@ -44,6 +45,14 @@ class EnvironmentSources:
     allocatable: Mapping[str, int] = field(default_factory=dict)
     tokens: Mapping[TokenRequest, str] = field(default_factory=dict)
     """Of the pod's service account."""
+    files: Mapping[tuple[str, str], bytes | None] = field(default_factory=dict)
+    """The contents of `env_files`; None for one that does not exist."""
+
+
+def env_files(container: Object) -> list[tuple[str, str]]:
+    """(volume, path) of the files that its variables come from, each once."""
+    refs = [(entry.get("valueFrom") or {}).get("fileKeyRef") for entry in container.get("env") or ()]
+    return list(dict.fromkeys((ref["volumeName"], ref["path"]) for ref in refs if ref))
 
 
 def token_requests(pod: Object) -> list[TokenRequest]:
@@ -134,7 +143,21 @@ def _value_from(pod: Object, container: Object, source: Object, around: Environm
         return field_value(pod, source["fieldRef"].get("fieldPath") or "", around)
     if source.get("resourceFieldRef"):
         return resource_value(container, source["resourceFieldRef"], around)
-    return None
+    return _file_value(source["fileKeyRef"], around) if source.get("fileKeyRef") else None
+
+
+def _file_value(ref: Object, around: EnvironmentSources) -> str | None:
+    content = around.files.get((ref["volumeName"], ref["path"]))
+    place = f'file "{ref["path"]}" of volume "{ref["volumeName"]}"'
+    try:
+        value = None if content is None else read_variable(content, ref["key"])
+    except ValueError as error:
+        raise MissingReference(f"{place}: {error}") from None
+    if value is None and not ref.get("optional"):
+        raise MissingReference(
+            f"{place} not found" if content is None else f"couldn't find key {ref['key']} in {place}"
+        )
+    return value
 
 
 _INDEXED = re.compile(r"metadata\.(labels|annotations)\['(.*)'\]")

@@ -13,6 +13,7 @@ from nodes.kubelet.runtime import Container, ContainerKey
 Object = dict[str, Any]
 
 NEVER = float("inf")
+RESTARTING_CONDITION, RESTARTING_REASON = "AllContainersRestarting", "RestartingAllContainers"
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,6 +141,12 @@ class PodFacts:
     ending_since: float = NEVER
     mounted: bool = True
     evicted: PodFailure | None = None
+    resized: Mapping[str, int] = field(default_factory=dict)
+    """By container: the incarnation that has to make way for one with new resources."""
+    restarting_all: bool = False
+    """A rule RestartAllContainers has matched, and the containers are being killed."""
+    superseded: Mapping[str, int] = field(default_factory=dict)
+    """By container: its last incarnation before all were restarted. How that one ended does not count."""
 
     def of(self, name: str) -> ContainerFacts:
         return self.containers.get(name, _NOTHING)
@@ -192,7 +199,14 @@ def recover_facts(pod: Mapping[str, Any], found: Sequence[Container], now: Insta
             containers[name] = facts
     ip = next((c.ip for c in found if c.ip), "") or str(status.get("podIP") or "")
     started = meta.parse_time(status["startTime"]) if status.get("startTime") else now.wall
-    return PodFacts(containers, ip, started, now.mono - max(now.wall - started, 0.0))
+    restarting = (meta.condition(pod, RESTARTING_CONDITION) or {}).get("status") == "True"
+    superseded = {
+        name: entry.get("restartCount", 0)
+        for name, entry in written.items()
+        if ((entry.get("state") or {}).get("waiting") or {}).get("reason") == RESTARTING_REASON
+    }
+    began = now.mono - max(now.wall - started, 0.0)
+    return PodFacts(containers, ip, started, began, restarting_all=restarting, superseded=superseded)
 
 
 def _from_runtime(mine: Sequence[Container], now: Instant) -> ContainerFacts:

@@ -1,9 +1,9 @@
-"""What Kubernetes writes to a pod's resolv.conf, from its dnsPolicy and dnsConfig, as variables for the runtime."""
+"""A pod's host name, and what Kubernetes writes to its resolv.conf, as variables for the runtime."""
 
 from __future__ import annotations
 
 from cluster.addresses import CLUSTER_DOMAIN
-from cluster.api.meta import namespace_of
+from cluster.api.meta import name_of, namespace_of
 from nodes.kubelet.observed_state import Object
 
 
@@ -26,3 +26,12 @@ def resolver_environment(pod: Object, cluster_dns: str) -> dict[str, str]:
         "CAPSTAN_DNS_OPTIONS": " ".join(f"{name}:{value}" if value else name for name, value in options.items()),
     }
     return {name: value for name, value in variables.items() if value or server}
+
+
+def hostname_environment(pod: Object) -> dict[str, str]:
+    """Empty if the host name is the pod's name."""
+    spec = pod.get("spec") or {}
+    name = spec.get("hostnameOverride") or spec.get("hostname")
+    if spec.get("setHostnameAsFQDN") and spec.get("subdomain"):
+        name = f"{name or name_of(pod)}.{spec['subdomain']}.{namespace_of(pod)}.svc.{CLUSTER_DOMAIN}"
+    return {"HOSTNAME": name} if name else {}

@@ -23,7 +23,7 @@ from nodes.kubelet.volumes import claim_folder, mounted_volumes, on_disk, volume
 
 
 class MountingPod(Protocol):
-    """What `PodVolumes` uses of a `PodWorker`. It sets the facts `mounted` and `evicted`."""
+    """What its parts use of a `PodWorker`. `PodVolumes` sets the facts `mounted` and `evicted`."""
 
     uid: str
     pod: Object

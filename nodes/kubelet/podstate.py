@@ -12,10 +12,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from cluster.api import meta
+from cluster.api import meta, views
 from cluster.backoff import Backoff
 from cluster.config import Timing
-from nodes.kubelet.observed_state import NEVER, ContainerFacts, Instant, Object, PodFacts, PodFailure
+from nodes.kubelet.observed_state import NEVER, RESTARTING_REASON, ContainerFacts, Instant, Object, PodFacts, PodFailure
 
 TERMINAL = ("Succeeded", "Failed")
 LEAST_GRACE = 2.0
@@ -73,7 +73,14 @@ class Finish:
     delete: bool
 
 
-Action = StartContainer | StopContainer | ReportBackoff | Finish
+@dataclass(frozen=True, slots=True)
+class RestartAll:
+    """Set the fact `restarting_all`; or, once all containers are `stopped`, take it back and set `superseded`."""
+
+    stopped: bool
+
+
+Action = StartContainer | StopContainer | ReportBackoff | RestartAll | Finish
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,6 +166,8 @@ class _Computation:
             verdict = PodFailure("DeadlineExceeded", "Pod was active on the node longer than the specified deadline")
         if is_ending(self.pod, self.facts, self.now):
             self._end()
+        elif self._restarts_all(initialized):
+            self._kill_all()
         elif not self._finished(initialized):
             self._run(initialized)
             limit = (self.pod.get("spec") or {}).get("activeDeadlineSeconds")
@@ -167,7 +176,7 @@ class _Computation:
         else:
             self._end()
         for container in (*self.init, *self.mains, *self.ephemeral):
-            self._explain(container["name"])
+            self._explain(container)
         phase = self._phase(initialized, verdict)
         return PodActions(tuple(self.actions), self.wake_at, phase, self.waiting, initialized, verdict)
 
@@ -175,7 +184,7 @@ class _Computation:
 
     def _initialized(self) -> bool:
         """Whether all init containers are done. Once a main container was started they always are."""
-        if any(self.facts.of(c["name"]).attempt >= 0 for c in self.mains):
+        if any(self.facts.of(c["name"]).attempt > self.facts.superseded.get(c["name"], -1) for c in self.mains):
             return True
         return all(self._init_done(c) for c in self.init)
 
@@ -183,13 +192,50 @@ class _Computation:
         facts = self.facts.of(container["name"])
         if is_sidecar(container):
             return facts.phase == "running" and facts.health.started
-        return facts.phase == "exited" and facts.ended is not None and facts.ended.exit_code == 0
+        return self._exit_code(container) == 0 and self._has_finished(container)
 
     def _init_failed(self) -> bool:
-        return self.policy == "Never" and any(
-            facts.phase == "exited" and facts.ended is not None and facts.ended.exit_code != 0
-            for facts in (self.facts.of(c["name"]) for c in self.init if not is_sidecar(c))
+        return any(self._exit_code(c) and self._has_finished(c) for c in self.init if not is_sidecar(c))
+
+    # ── restarts ─────────────────────────────────────────────────────────────────────────────────────────────
+
+    def _exit_code(self, container: Object) -> int | None:
+        """None unless it has exited, and not in order to be started again."""
+        name = container["name"]
+        facts = self.facts.of(name)
+        replaced = facts.attempt in (self.facts.superseded.get(name), self.facts.resized.get(name))
+        return None if facts.phase != "exited" or facts.ended is None or replaced else facts.ended.exit_code
+
+    def _policy_of(self, container: Object) -> str:
+        """For the way it has ended: its rules come first, then its own restartPolicy, then the pod's."""
+        if container in self.ephemeral:
+            return "Never"
+        code = self._exit_code(container)
+        if code is None or views.restart_rule_action(container, code):
+            return "Always"
+        inherited = "OnFailure" if self.policy == "Always" and container in self.init else self.policy
+        return container.get("restartPolicy") or inherited
+
+    def _has_finished(self, container: Object) -> bool:
+        facts = self.facts.of(container["name"])
+        return facts.phase == "exited" and not _has_to_run(facts, self._policy_of(container))
+
+    def _restarts_all(self, initialized: bool) -> bool:
+        """Sidecars that are stopped because the pod's work is done do not count."""
+        return self.facts.restarting_all or any(
+            views.restart_rule_action(container, code) == "RestartAllContainers" and not self._finished(initialized)
+            for container in (*self.init, *self.mains)
+            if container.get("restartPolicyRules") and (code := self._exit_code(container)) is not None
         )
+
+    def _kill_all(self) -> None:
+        """Without grace period and preStop hooks."""
+        live = {name: facts for name, facts in self.facts.containers.items() if facts.phase in ("running", "starting")}
+        if not live or not self.facts.restarting_all:
+            self.actions.append(RestartAll(stopped=not live))
+        for name, facts in live.items():
+            if facts.phase == "running" and self.now.mono < facts.stop_by:
+                self.actions.append(StopContainer(name, self.now.mono, f"Stopping container {name} to restart all"))
 
     # ── running ──────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -197,22 +243,20 @@ class _Computation:
         if not self.facts.ip:
             return
         for container in self.ephemeral:
-            self._keep(container, "Never")
+            self._keep(container)
         if initialized:
             for container in self.init:
                 if is_sidecar(container):
-                    self._keep(container, "Always")
+                    self._keep(container)
             held = False
             for container in self.mains:
                 if not held or self.facts.of(container["name"]).attempt >= 0:
-                    self._keep(container, self.policy)
+                    self._keep(container)
                 held = held or self._awaits_hook(container)
             return
         for container in self.init:
-            if is_sidecar(container):
-                self._keep(container, "Always")
-            elif not self._init_done(container):
-                self._keep(container, "Never" if self.policy == "Never" else "OnFailure")
+            if is_sidecar(container) or not self._init_done(container):
+                self._keep(container)
             if not self._init_done(container):
                 return
 
@@ -223,7 +267,7 @@ class _Computation:
         hook = (container.get("lifecycle") or {}).get("postStart")
         return bool(hook) and (coming or (facts.phase == "running" and facts.in_hook))
 
-    def _keep(self, container: Object, policy: str) -> None:
+    def _keep(self, container: Object) -> None:
         """Start the container if it has to run; stop it if it is not alive."""
         name = container["name"]
         facts = self.facts.of(name)
@@ -233,8 +277,11 @@ class _Computation:
                 grace = float(own or (self.pod.get("spec") or {}).get("terminationGracePeriodSeconds") or 0)
                 why = f"Container {name} failed {facts.health.why} probe, will be restarted"
                 self.actions.append(StopContainer(name, self.now.mono + grace, why))
+            elif self.facts.resized.get(name) == facts.attempt and facts.stop_by == NEVER:
+                why = f"Container {name} resize requires restart"
+                self.actions.append(StopContainer(name, self.now.mono + grace_seconds(self.pod), why))
             return
-        if facts.phase == "starting" or not self.facts.mounted or not _has_to_run(facts, policy):
+        if facts.phase == "starting" or not self.facts.mounted or self._has_finished(container):
             return
         streak, at = self._next_start(facts)
         if self.now.mono < at:
@@ -257,10 +304,7 @@ class _Computation:
         """Whether no main container will run again."""
         if not initialized:
             return self._init_failed()
-        return all(
-            facts.phase == "exited" and not _has_to_run(facts, self.policy)
-            for facts in (self.facts.of(c["name"]) for c in self.mains)
-        )
+        return all(map(self._has_finished, self.mains))
 
     # ── ending ───────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -283,7 +327,8 @@ class _Computation:
 
     # ── status ───────────────────────────────────────────────────────────────────────────────────────────────
 
-    def _explain(self, name: str) -> None:
+    def _explain(self, container: Object) -> None:
+        name = container["name"]
         facts = self.facts.of(name)
         if facts.phase == "running":
             return
@@ -293,25 +338,20 @@ class _Computation:
             initializing = bool(self.init) and any(c["name"] == name for c in self.mains)
             self.waiting[name] = Waiting("PodInitializing" if initializing else "ContainerCreating")
         elif facts.phase == "exited" and facts.ended is not None and not is_ending(self.pod, self.facts, self.now):
-            self._explain_backoff(name, facts)
+            if self.facts.superseded.get(name) == facts.attempt and container not in self.ephemeral:
+                self.waiting[name] = Waiting(RESTARTING_REASON)
+            elif not self._has_finished(container):
+                self._explain_backoff(name, facts)
 
     def _explain_backoff(self, name: str, facts: ContainerFacts) -> None:
         streak, at = self._next_start(facts)
-        if self.now.mono >= at or not _has_to_run(facts, self._policy_of(name)):
+        if self.now.mono >= at:
             return
         wait = self.rules.crash.delay(streak)
         where = f"{meta.name_of(self.pod)}_{meta.namespace_of(self.pod)}({meta.uid_of(self.pod)})"
         message = f"back-off {wait:g}s restarting failed container={name} pod={where}"
         self.waiting[name] = Waiting("CrashLoopBackOff", message)
         self.actions.append(ReportBackoff(name, f"Back-off restarting failed container {name} in pod {where}"))
-
-    def _policy_of(self, name: str) -> str:
-        for container in self.init:
-            if container["name"] == name:
-                if is_sidecar(container):
-                    return "Always"
-                return "Never" if self.policy == "Never" else "OnFailure"
-        return "Never" if any(c["name"] == name for c in self.ephemeral) else self.policy
 
     def _phase(self, initialized: bool, verdict: PodFailure | None) -> str:
         if self.written in TERMINAL:
@@ -328,8 +368,11 @@ class _Computation:
                 for facts in (self.facts.of(c["name"]) for c in self.mains)
             )
             return "Succeeded" if succeeded else "Failed"
+        if self.facts.restarting_all:
+            return self.written
         if not initialized:
-            return "Failed" if self._init_failed() and not live else "Pending"
+            unfinished = self.written if self.facts.superseded else "Pending"
+            return "Failed" if self._init_failed() and not live else unfinished
         mains = [self.facts.of(c["name"]) for c in self.mains]
         if any(facts.attempt < 0 or (facts.phase == "starting" and facts.last is None) for facts in mains):
             return "Pending"

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster.api import meta
-from nodes.kubelet.observed_state import Instant, Object, PodFacts, Termination, key_of
+from nodes.kubelet.observed_state import RESTARTING_CONDITION, Instant, Object, PodFacts, Termination, key_of
 from nodes.kubelet.podstate import PodActions, is_sidecar
 
 PREFIX = "capstan://"
@@ -36,6 +36,8 @@ def render(pod: Object, facts: PodFacts, outcome: PodActions, place: NodeAddress
         "startTime": meta.timestamp(facts.started_at),
         "qosClass": old.get("qosClass") or qos_class(spec),
     }
+    if meta.generation_of(pod) and not meta.deleting(pod):  # a deletion raises it, which is not worth a write
+        status["observedGeneration"] = meta.generation_of(pod)
     if facts.ip:
         status["podIP"] = facts.ip
         status["podIPs"] = [{"ip": facts.ip}]
@@ -150,6 +152,9 @@ def _conditions(
         put("Ready", False, "ReadinessGatesNotReady", f"the status of pod readiness gate {closed[0]!r} is not True")
     else:
         put("Ready", ready, "" if ready else reason, "" if ready else message)
+    if facts.restarting_all or facts.superseded:
+        restarting = facts.restarting_all and not outcome.terminal
+        put(RESTARTING_CONDITION, restarting, "RestartAllContainersStarted" if restarting else "")
     if meta.condition(pod, "PodScheduled") is None:
         put("PodScheduled", True)
     return conditions

@@ -19,6 +19,7 @@ from nodes.kubelet.podstate import (
     Finish,
     PodActions,
     ReportBackoff,
+    RestartAll,
     StartContainer,
     StopContainer,
     compute_pod_actions,
@@ -28,6 +29,7 @@ from nodes.kubelet.podstate import (
 from nodes.kubelet.podstatus import NodeAddress, render
 from nodes.kubelet.prober import Prober, ProbeTarget
 from nodes.kubelet.probes import Health, Purpose, parse_probes
+from nodes.kubelet.resize import PodResizer
 from nodes.kubelet.runtime import Container, ContainerKey, RuntimeFailure
 from nodes.kubelet.status_manager import OWN_CONDITIONS, StatusManager
 
@@ -36,8 +38,8 @@ HOOK_TIMEOUT = 365 * 24 * 3600.0
 
 
 class PodWorker:
-    """`pod`: as the apiserver has it; `facts`: what the kubelet knows. All events of one turn of the loop cause one
-    `_sync`."""
+    """`pod`: as the apiserver has it, with the allocated resources; `facts`: what the kubelet knows. All events
+    of one turn of the loop cause one `_sync`."""
 
     def __init__(
         self, context: KubeletContext, pod: Object, found: Sequence[Container], removed: Callable[[str], None]
@@ -62,6 +64,8 @@ class PodWorker:
         self._node_address = NodeAddress(context.config.node, context.config.node_ip)
         self._hooks: dict[str, asyncio.Task[None]] = {}
         self._volumes = PodVolumes(context, self)
+        self._resizer = PodResizer(context, self)
+        self.pod = self._resizer.observe(pod)
         self._admit(bool(found))
         if self._has_live_containers() or not is_ending(pod, self.facts, context.instant()):
             self._volumes.start()
@@ -78,9 +82,7 @@ class PodWorker:
             for name, facts in self.facts.containers.items():
                 if facts.start_failure is not None and _images(pod) != _images(self.pod):  # no back-off for a new image
                     self.facts = self.facts.put(name, replace(facts, start_failure=None))
-            if self.uid in self._context.admitted and pod.get("spec") != self.pod.get("spec"):
-                self._context.admit(pod, known=True)  # it may have been resized
-            self.pod = pod
+            self.pod = self._resizer.observe(pod)
             self._status_manager.observe(pod)
         self.schedule_sync()
 
@@ -137,6 +139,7 @@ class PodWorker:
         if self._finishing:
             return
         now = self._context.instant()
+        self._resizer.sync()
         pod = self._view()
         if is_ending(pod, self.facts, now):
             if self.facts.ending_since == NEVER:
@@ -148,7 +151,8 @@ class PodWorker:
             self._carry_out(action)
         self._update_probers()
         self._publish(pod, outcome)
-        self._schedule_wake(outcome.wake_at - now.mono)
+        retry = self._context.config.timing.pod_sync if self._resizer.deferred else NEVER
+        self._schedule_wake(min(outcome.wake_at - now.mono, retry))
 
     def _view(self) -> Object:
         """The pod with our latest status, whether or not the apiserver has it yet. A terminal phase that others have
@@ -164,6 +168,7 @@ class PodWorker:
 
     def _publish(self, pod: Object, outcome: PodActions) -> None:
         self._status = render(pod, self.facts, outcome, self._node_address, self._context.instant())
+        self._resizer.add_to_status(self._status, self._context.host.clock.now())
         if outcome.terminal and not self._has_live_containers():
             self._volumes.unmount()
         if self.facts.containers or not self._volumes.first_attempt:  # saves a write for each pod that need not wait
@@ -206,6 +211,10 @@ class PodWorker:
             self._context.spawn(self._start(action.container, action.attempt))
         elif isinstance(action, StopContainer):
             self._order_stop(action)
+        elif isinstance(action, RestartAll):
+            ended = {name: each.attempt for name, each in self.facts.containers.items() if action.stopped}
+            self.facts = replace(self.facts, restarting_all=not action.stopped, superseded=ended)
+            self.schedule_sync()
         elif isinstance(action, ReportBackoff):
             attempt = self.facts.of(action.container).attempt
             if self._backed_off.get(action.container) != attempt:

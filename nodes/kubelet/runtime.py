@@ -211,6 +211,9 @@ class VolumeStore(Protocol):
     def has_claim_folder(self, claim: str) -> bool:
         """Whether an earlier release has left data for `Volume.claim` on this machine."""
 
+    def read(self, pod: str, volume: Volume, path: str, limit: int) -> bytes | None:
+        """The first bytes of a file in it; None if there is no such file."""
+
     async def used(self, pod: str, volume: Volume) -> int:
         """Bytes."""
 
@@ -229,6 +232,9 @@ class Runtime(Protocol):
         """RuntimeFailure ErrImagePull if there is no such image; ErrImageNeverPull, InvalidImageName."""
 
     async def start(self, spec: ContainerSpec) -> Container: ...
+
+    async def update(self, key: ContainerKey, limits: Mapping[str, int]) -> None:
+        """Change `ContainerSpec.limits` of a running container. No error if it does not run."""
 
     async def signal(self, key: ContainerKey, name: Literal["TERM", "KILL"]) -> None:
         """No error if it does not run."""

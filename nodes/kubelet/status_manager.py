@@ -10,11 +10,20 @@ from cluster.api import meta
 from cluster.backoff import Backoff
 from cluster.errors import StatusError
 from nodes.kubelet.context import KubeletContext
-from nodes.kubelet.observed_state import Object
+from nodes.kubelet.observed_state import RESTARTING_CONDITION, Object
 
 FIRST_PAUSE = 0.1
 LONGEST_PAUSE = 2.0
-OWN_CONDITIONS = ("PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady")
+RESIZE_CONDITIONS = ("PodResizePending", "PodResizeInProgress")
+"""They are removed when they no longer hold."""
+OWN_CONDITIONS = (
+    "PodReadyToStartContainers",
+    "Initialized",
+    "Ready",
+    "ContainersReady",
+    RESTARTING_CONDITION,
+    *RESIZE_CONDITIONS,
+)
 
 
 class StatusManager:
@@ -82,4 +91,5 @@ class StatusManager:
 def _same_conditions(mine: Sequence[Object], theirs: Sequence[Object]) -> bool:
     have = {entry["type"]: entry for entry in theirs}
     own = [entry for entry in mine if entry["type"] in OWN_CONDITIONS or entry["type"] not in have]
-    return all(have.get(entry["type"]) == entry for entry in own)
+    outdated = (have.keys() & RESIZE_CONDITIONS) - {entry["type"] for entry in own}
+    return not outdated and all(have.get(entry["type"]) == entry for entry in own)

@@ -1,6 +1,6 @@
 """Rows about what recent versions of kubectl send, and what recent versions of Kubernetes serve. Data only."""
 
-from tests.kubectl.row import Row, row
+from tests.kubectl.row import Row, row, until
 
 CRON_JOB = """
 apiVersion: batch/v1
@@ -47,10 +47,35 @@ NEW_KINDS = """
 {apiVersion: certificates.k8s.io/v1, kind: PodCertificateRequest, metadata: {name: a}, spec: {signerName: example.com/s,
  podName: p, podUID: u, serviceAccountName: s, serviceAccountUID: u, nodeName: w, nodeUID: u, stubPKCS10Request: AA==}}
 ---
-{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {schedulingGates: [{name: g}], hostnameOverride: other,
+{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {schedulingGates: [{name: g}],
+ resourceClaims: [{name: a, resourceClaimName: a}],
  containers: [{name: main, image: nginx, resources: {requests: {cpu: 10m}}}]}}
 """
 RESIZE = '{"spec":{"containers":[{"name":"main","resources":{"requests":{"cpu":"20m"}}}]}}'
+MORE_MEMORY = '{"spec":{"containers":[{"name":"main","resources":{"limits":{"memory":"256Mi"}}}]}}'
+RUNNING = """
+apiVersion: v1
+kind: Pod
+metadata: {name: b}
+spec:
+  restartPolicy: Never
+  terminationGracePeriodSeconds: 1
+  hostnameOverride: other.example
+  volumes: [{name: v, emptyDir: {}}]
+  initContainers:
+  - name: twice
+    image: busybox
+    command: [sh, -c, test -e v/env && exit 0; echo "A='from a file'" > v/env; exit 42]
+    volumeMounts: [{name: v, mountPath: /v}]
+    restartPolicy: Never
+    restartPolicyRules: [{action: Restart, exitCodes: {operator: In, values: [42]}}]
+  containers:
+  - name: main
+    image: busybox
+    command: [sh, -c, "while :; do echo $HOSTNAME $A `ulimit -d`; sleep 0.3; done"]
+    env: [{name: A, valueFrom: {fileKeyRef: {volumeName: v, path: env, key: A}}}]
+    resources: {limits: {memory: 64Mi}}
+"""
 
 CURRENT: dict[str, tuple[Row, ...]] = {
     "protobuf": (
@@ -62,11 +87,17 @@ CURRENT: dict[str, tuple[Row, ...]] = {
         row("autoscale deployment web --max=3 --memory=200Mi -o yaml", "averageValue: 200Mi"),
     ),
     "recent": (
-        row("apply -f -", "resourceclaim.*/a created", "hostnameOverride: has no effect", stdin=NEW_KINDS),
+        row("apply -f -", "resourceclaim.*/a created", "resourceClaims: has no effect", stdin=NEW_KINDS),
         row("get -f -", "/a +pending", "worker-0 +gpu.example.com +p", "fast +1Gi", "/a +secrets", stdin=NEW_KINDS),
         row("get servicecidrs,ip", r"/kubernetes +127\.\d+\.240\.0/20", "services/default/kubernetes"),
         row('patch vac a -p \'{"driverName":"e"}\'', "driverName: .*field is immutable", status=1),
         row(f"patch pod a --subresource resize -p '{RESIZE}' -o yaml", "cpu: 20m"),
         row("delete -f -", '"example.com:s:a" deleted', stdin=NEW_KINDS),
+        row("apply -f -", "pod/b created", stdin=RUNNING, hides="Warning"),
+        until("logs b", "^other.example from a file 327680$"),
+        row(f"patch pod b --subresource resize -p '{MORE_MEMORY}'", "patched", hides="Warning"),
+        until("logs b", " 327680$", " 524288$"),
+        until("get pod b -o jsonpath={.status.containerStatuses[0].resources.limits.memory}", "256Mi"),
+        row("delete pod b --wait=false", "deleted"),
     ),
 }  # fmt: skip

@@ -49,10 +49,9 @@ PodSpec
   imagePullSecrets               [LocalObjectReference] by name repeats
                                                        Secrets with credentials for the image registries. Has no effect
                                                        in this cluster, which pulls no images.
-  hostname                       dns-label             The host name of the pod in the Endpoints of `subdomain`.
+  hostname                       dns-label             Its HOSTNAME, and its name in the Endpoints of `subdomain`.
   subdomain                      dns-label             The headless Service that lists the pod by its host name.
-  setHostnameAsFQDN              bool                  Use the full DNS name as the host name. Has no effect in this
-                                                       cluster.
+  setHostnameAsFQDN              bool                  Use the full DNS name as the containers' HOSTNAME.
   affinity                       Affinity              Rules for choosing a node by its labels and by the pods that run
                                                        there.
   schedulerName?                 string = default-scheduler  The scheduler that chooses the node.
@@ -83,8 +82,7 @@ PodSpec
                                                        this cluster.
   resources                      ResourceRequirements  Requests and limits of the pod as a whole, instead of the sums of
                                                        its containers.
-  hostnameOverride               dns-subdomain         The host name that the containers see. Has no effect in this
-                                                       cluster.
+  hostnameOverride               dns-subdomain         The containers' HOSTNAME. Names in DNS stay as they are.
   schedulingGroup                PodSchedulingGroup    The pods with which this one is scheduled together. Has no effect
                                                        in this cluster.
   evictionResponders             [EvictionResponder] by name
@@ -140,10 +138,9 @@ Container
                                                        may use.
   resizePolicy                   [ContainerResizePolicy]
                                                        Whether the container restarts when its resources are changed.
-                                                       Has no effect in this cluster.
   restartPolicy                  Always|OnFailure|Never
                                                        Always makes an init container a sidecar, which keeps running
-                                                       beside the containers. Other uses have no effect in this cluster.
+                                                       beside the containers. Otherwise it replaces the pod's policy.
   volumeMounts                   [VolumeMount] by mountPath  Where the container sees which of the pod's volumes.
   volumeDevices                  [VolumeDevice] by devicePath
                                                        Block devices for the container. Not supported by this cluster.
@@ -169,7 +166,7 @@ Container
                                                        sees.
   restartPolicyRules             [ContainerRestartRule]
                                                        Exceptions to `restartPolicy` by exit status; the first that
-                                                       matches counts. Has no effect in this cluster.
+                                                       matches counts.
 ContainerRestartRule
   action!                        Restart|RestartAllContainers  What is started again.
   exitCodes!                     ContainerRestartRuleOnExitCodes  When the rule matches.
@@ -208,7 +205,7 @@ EnvVarSource
   resourceFieldRef               ResourceFieldSelector  A request or limit of a container.
   configMapKeyRef                KeySelector           A key of a ConfigMap.
   secretKeyRef                   KeySelector           A key of a Secret.
-  fileKeyRef                     FileKeySelector       A variable of a file in a volume. Not supported by this cluster.
+  fileKeyRef                     FileKeySelector       A variable of a file in a volume, with lines NAME='value'.
 FileKeySelector
   volumeName!                    dns-label             An emptyDir volume of the pod.
   path!                          string                The file, relative to the volume.

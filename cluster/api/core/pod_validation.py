@@ -34,14 +34,42 @@ def containers_and_volumes(spec: Map, path: Path, errors: Errors) -> None:
             if which == "initContainers":
                 names[container["name"]] = None
                 _init_container(container, place, errors)
-            if container.get("restartPolicyRules") and not container.get("restartPolicy"):
-                errors.required(at(place, "restartPolicy"), "must specify restartPolicy when restart rules are used")
+            _restarts(container, spec, place, errors)
+            _env_files(container, spec, place, errors)
             _container(container, place, errors)
             _mounts(container, volumes, place, errors)
             taken = host_ports if which == "containers" else {}  # init containers run one after the other
             _ports(container, taken, bool(spec.get("hostNetwork")), place, errors)
     if spec.get("resources"):
         _pod_level_resources(spec, at(path, "resources"), errors)
+    if spec.get("hostnameOverride"):
+        _hostname_override(spec, at(path, "hostnameOverride"), errors)
+
+
+def _hostname_override(spec: Map, path: Path, errors: Errors) -> None:
+    if len(spec["hostnameOverride"]) > 64:
+        errors.too_long(path, "may not be more than 64 bytes")
+    for other in filter(spec.get, ("setHostnameAsFQDN", "hostNetwork")):
+        errors.forbidden(path, f"may not be specified when {other} is true")
+
+
+def _restarts(container: Map, spec: Map, path: Path, errors: Errors) -> None:
+    if container.get("restartPolicyRules") and not container.get("restartPolicy"):
+        errors.required(at(path, "restartPolicy"), "must specify restartPolicy when restart rules are used")
+    for policy in container.get("resizePolicy") or ():
+        if spec.get("restartPolicy") == "Never" and policy["restartPolicy"] != "NotRequired":
+            why = "must be 'NotRequired' when `restartPolicy` is 'Never'"
+            errors.invalid(at(path, "resizePolicy"), policy["restartPolicy"], why)
+
+
+def _env_files(container: Map, spec: Map, path: Path, errors: Errors) -> None:
+    for index, entry in enumerate(container.get("env") or ()):
+        if entry.get("valueFrom") and (ref := entry["valueFrom"].get("fileKeyRef")):
+            place = at(path, "env", index, "valueFrom", "fileKeyRef")
+            if not any(each["name"] == ref["volumeName"] and "emptyDir" in each for each in spec.get("volumes") or ()):
+                errors.invalid(at(place, "volumeName"), ref["volumeName"], "referenced volume must be of type emptyDir")
+            if ".." in ref["path"].split("/"):
+                errors.invalid(at(place, "path"), ref["path"], "must not contain '..'")
 
 
 def _pod_level_resources(spec: Map, path: Path, errors: Errors) -> None:
