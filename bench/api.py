@@ -27,9 +27,12 @@ CONNECTIONS = 32
 PODS = 5000
 WATCHERS = 1000
 RATE = 100
+KEYS = 100_000
+SCHEMA_FIELDS = (1800, 1700, 1500, 1300, 1300, 1200, 150, 150, 150, 30)
+"""Of ten CustomResourceDefinitions, which together are about as large as those of kube-prometheus-stack."""
 OPEN_SECONDS = 60.0
 """Until the apiserver accepts connections, on a busy machine."""
-NAMES = ("gets", "creates", "lists", "tables", "watch")
+NAMES = ("gets", "creates", "lists", "tables", "watch", "large")
 
 POD: dict[str, Any] = {
     "apiVersion": "v1",
@@ -55,6 +58,7 @@ CONFIG_MAP: dict[str, Any] = {
     "data": {"key": "value" * 20},
 }
 PODS_PATH, MAPS_PATH = "/api/v1/namespaces/default/pods", "/api/v1/namespaces/default/configmaps"
+DEFINITIONS_PATH = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 ACCOUNTS_PATH = "/api/v1/namespaces/default/serviceaccounts"
 
 
@@ -173,6 +177,24 @@ class Bench:
         self.found.add(f"{what}: p99 to each", 1000 * found["delays"].get("p99", float("nan")), "ms", detail)
         self.found.add("memory of an idle watcher", 1024 * idle / WATCHERS, "KB")
 
+    async def large(self) -> None:
+        """One client writes a ConfigMap of many keys, another large definitions, and a third reads a pod."""
+        number = self._made["large"] = self._made.get("large", 0) + 1
+        data = {f"{i:x}": "" for i in range(KEYS)}
+        maps = [{**CONFIG_MAP, "metadata": {"name": f"large-{number}"}, "data": data}]
+        definitions = [_definition(f"r{number}n{i}", fields) for i, fields in enumerate(SCHEMA_FIELDS)]
+        writers = {MAPS_PATH: maps, DEFINITIONS_PATH: definitions}
+        found = await self.load(do="beside", path=f"{PODS_PATH}/bench-0", gap=0.005, writers=writers)
+        detail = f"{found['gets']} GETs while {found['bytes'] / 1e6:.1f} MB were written"
+        self.found.add("GET beside large writes, p99", 1000 * found["waits"]["p99"], "ms", detail)
+        self.found.add("GET beside large writes, longest", 1000 * found["waits"]["max"], "ms")
+        await self.load(do="lists", path="/apis", times=1)  # their schemas are in use
+        await asyncio.sleep(self._seconds / 3)
+        pid = await self._server.pid()
+        used = cpu(pid)
+        await asyncio.sleep(self._seconds)
+        self.found.add("idle with large definitions", 100 * (cpu(pid) - used) / self._seconds, "%", "of a core")
+
     async def _closed_loop(self, what: str, **order: Any) -> dict[str, Any]:
         pid = await self._server.pid()
         used = cpu(pid)
@@ -195,11 +217,26 @@ class Bench:
             "lists": self.lists,
             "tables": self.tables,
             "watch": self.watch,
+            "large": self.large,
         }
-        for _ in range(self._rounds):
-            for name in only or NAMES:
-                await parts[name]()
+        # What `large` leaves behind must not weigh on the others.
+        for name in sorted((only or NAMES) * self._rounds, key="large".__eq__):
+            await parts[name]()
         return self.found.rows()
+
+
+def _definition(name: str, fields: int) -> dict[str, Any]:
+    leaf = {"type": "string", "description": "What this field is for, at the usual length. " * 5}
+    part = {"type": "object", "properties": {f"field{i}": leaf for i in range(10)}}
+    schema = {"type": "object", "properties": {f"part{i}": part for i in range(fields // 10)}}
+    version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}
+    names = {"plural": f"{name}s", "kind": name.capitalize()}
+    return {
+        "apiVersion": "apiextensions.k8s.io/v1",
+        "kind": "CustomResourceDefinition",
+        "metadata": {"name": f"{name}s.example.com"},
+        "spec": {"group": "example.com", "scope": "Namespaced", "names": names, "versions": [version]},
+    }
 
 
 async def _answer(process: asyncio.subprocess.Process) -> dict[str, Any]:

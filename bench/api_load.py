@@ -7,6 +7,7 @@ input and writes one result, both JSON:
     {"do": "creates", ..., "path": "/api/v1/...", "body": {...}}        metadata.name is counted up
     {"do": "lists", ..., "path": ..., "times": 5}
     {"do": "paced", ..., "path": ..., "gap": 0.005}                     one after the other, until standard input ends
+    {"do": "beside", ..., "path": ..., "gap": 0.005, "writers": {path: [objects]}}    the same while these are created
     {"do": "watch", ..., "watchers": 1000, "path": ..., "changes": "/api/v1/...", "rate": 100, "idle": 1.0}
 
 `place`: host, port, and PEM files ca, cert, key (or a bearer token).
@@ -241,15 +242,38 @@ async def lists(place: ServerAddress, order: dict[str, Any]) -> dict[str, Any]:
 async def paced(place: ServerAddress, order: dict[str, Any]) -> dict[str, Any]:
     """A small request every few milliseconds, until standard input ends."""
     (connection,) = await connect(place, 1)
-    request = place.request("GET", order["path"])
-    waits: list[float] = []
     over = asyncio.get_running_loop().run_in_executor(None, sys.stdin.read)
+    return {"waits": await _waits(connection, place.request("GET", order["path"]), order["gap"], over)}
+
+
+async def beside(place: ServerAddress, order: dict[str, Any]) -> dict[str, Any]:
+    """The same while each writer creates its objects as kubectl does."""
+    reader, *writers = await connect(place, 1 + len(order["writers"]))
+    batches = [
+        [place.request("POST", f"{path}?fieldValidation=Strict", json.dumps(obj).encode()) for obj in objects]
+        for path, objects in order["writers"].items()
+    ]
+
+    async def write(connection: ClientConnection, requests: list[bytes]) -> None:
+        for request in requests:
+            status, body = await connection.send(request)
+            if status != 201:
+                raise ValueError(f"a write was answered {status}: {body[:200]!r}")
+
+    over = asyncio.gather(*map(write, writers, batches))
+    waits = await _waits(reader, place.request("GET", order["path"]), order["gap"], over)
+    await over
+    return {"waits": percentiles(waits), "gets": len(waits), "bytes": sum(len(one) for each in batches for one in each)}
+
+
+async def _waits(connection: ClientConnection, request: bytes, gap: float, over: asyncio.Future[Any]) -> list[float]:
+    waits: list[float] = []
     while not over.done():
         began = time.perf_counter()
         await connection.send(request)
         waits.append(time.perf_counter() - began)
-        await asyncio.sleep(order["gap"])
-    return {"waits": waits}
+        await asyncio.sleep(gap)
+    return waits
 
 
 async def watch(place: ServerAddress, order: dict[str, Any]) -> dict[str, Any]:
@@ -301,6 +325,7 @@ DOES: dict[str, Callable[[ServerAddress, dict[str, Any]], Awaitable[dict[str, An
     "fill": fill,
     "lists": lists,
     "paced": paced,
+    "beside": beside,
     "watch": watch,
 }
 

@@ -179,15 +179,15 @@ def encode_value(type: Type | None, value: Any) -> dict[str, Any]:
     if type is ATOMIC_TYPE or (isinstance(type, Struct) and type.name in ATOMIC):
         return {}
     tree: dict[str, Any] = {}
-    plan = _plan if isinstance(type, Struct) and len(value) <= _MOST_PLANNED else _plan.__wrapped__
+    plan = _plan if len(value) <= _MOST_PLANNED and isinstance(type, Struct) else _steps
     for name, step, inner, dotted in plan(type, tuple(value)):
         item = value[name]
         if item.__class__ in _LEAVES:
-            tree[step] = {}
+            tree[step] = _EMPTY
             continue
         below = encode_value(inner, item)
         if below and dotted and isinstance(item, dict):
-            below = {".": {}, **below}
+            below = {".": _EMPTY, **below}
         tree[step] = below
     return tree
 
@@ -196,19 +196,30 @@ def encode_value(type: Type | None, value: Any) -> dict[str, Any]:
 def _plan(type: Type | None, names: tuple[str, ...]) -> list[tuple[str, PathElement, Type | None, bool]]:
     """For a map with these keys: (key, path element, type, whether a map there is a field itself), in order. Cached,
     since one client writes objects with the same keys again and again."""
-    inners = [(name, f"f:{name}", _inner(type, name)) for name in sorted(names)]
-    return [(name, step, inner, not isinstance(inner, Struct)) for name, step, inner in inners]
+    return list(_steps(type, names))
+
+
+def _steps(type: Type | None, names: tuple[str, ...]) -> Iterator[tuple[str, PathElement, Type | None, bool]]:
+    for name in sorted(names):
+        inner = _inner(type, name)
+        yield name, f"f:{name}", inner, not isinstance(inner, Struct)
 
 
 def _encoded_list(type: Type | None, value: Any) -> dict[str, Any]:
-    parts = _parts(type, value) or {}
+    if not isinstance(value, list) or not isinstance(type, ListOf) or not (type.keys or type.set):
+        return {}
     tree: dict[str, Any] = {}
-    for step in sorted(parts):
-        below = encode_value(*parts[step])
-        tree[step] = {".": {}, **below} if below else below
-    return tree
+    for item in value:
+        step = _step(type, item)
+        if step is None or step in tree:
+            return {}  # as in `_parts`
+        below = encode_value(type.item, item)
+        tree[step] = {".": _EMPTY, **below} if below else below
+    return dict(sorted(tree.items())) if len(tree) > 1 else tree
 
 
+_EMPTY: dict[str, Any] = {}
+"""Shared by all results of `encode_value`, which must not be changed."""
 _MOST_PLANNED = 64
 """Maps with more keys are not cached."""
 _LEAVES = (str, int, bool, float, type(None))

@@ -256,12 +256,15 @@ def _unique(items: list[Any], keys: tuple[str, ...], path: Path, errors: Errors)
 def _struct(name: str, fields: dict[str, Field], defaulter: Defaulter | None, doc: str) -> Struct:
     checks = {field.name: field.type.check for field in fields.values()}
     required = tuple(field.name for field in fields.values() if field.required)
+    any_string = frozenset(name for name, check in checks.items() if check is SCALARS["string"].check)
 
     def check(value: Any, path: Path, errors: Errors) -> None:
         if type(value) is not dict:
             errors.wrong_type(path, value, "object")
             return
         for key, item in value.items():
+            if type(item) is str and key in any_string:
+                continue
             found = checks.get(key)
             if found is None:
                 errors.unknown(path, str(key), list(checks))

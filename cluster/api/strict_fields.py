@@ -9,10 +9,13 @@ from cluster.api.conversion import struct_of
 from cluster.api.meta import Object
 from cluster.api.schema import ListOf, MapOf, Struct, Type
 
+_NESTED = (dict, list)
+
 
 def unknown_fields(obj: Object) -> list[str]:
     """Their paths, such as spec.template.spec.containers[0].imagee. [] for an unknown kind."""
-    return list(_unknown(_struct(obj), obj, ""))
+    struct = _struct(obj)
+    return [] if _all_known(struct, obj) else list(_unknown(struct, obj, ""))
 
 
 def drop_unknown_fields(obj: Object) -> Object:
@@ -23,6 +26,22 @@ def drop_unknown_fields(obj: Object) -> Object:
 
 def _struct(obj: Object) -> Struct | None:
     return struct_of(str(obj.get("kind")), str(obj.get("apiVersion")))
+
+
+def _all_known(type: Type | None, value: Any) -> bool:
+    """The usual case, without the cost of paths."""
+    if isinstance(type, Struct) and isinstance(value, dict):
+        fields = type.fields or {}
+        for name, item in value.items():
+            if name not in fields or (item.__class__ in _NESTED and not _all_known(fields[name].type, item)):
+                return False
+    elif isinstance(type, ListOf) and isinstance(value, list):
+        for item in value:
+            if not _all_known(type.item, item):
+                return False
+    elif isinstance(type, MapOf) and isinstance(value, dict):
+        return all(_all_known(type.value, item) for item in value.values() if item.__class__ in _NESTED)
+    return True
 
 
 def _unknown(type: Type | None, value: Any, path: str) -> Iterator[str]:

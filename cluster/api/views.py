@@ -165,9 +165,9 @@ def with_resources(pod: Object, resources: Mapping[str, Object]) -> dict[str, An
 def reserved_requests(pod: Object) -> dict[str, int]:
     """`pod_requests` during a resize too: the larger of old and new, or the old if the new can never fit."""
     wanted, actual = pod_requests(pod), actual_resources(pod)
-    if not any(actual.values()):
+    if not actual or actual.items() <= (desired := desired_resources(pod)).items():
         return wanted
-    held = pod_requests(with_resources(pod, desired_resources(pod) | actual))
+    held = pod_requests(with_resources(pod, desired | actual))
     if (meta.condition(pod, "PodResizePending") or {}).get("reason") == "Infeasible":
         return held
     return {name: max(amount, held.get(name, 0)) for name, amount in wanted.items()}

@@ -1,14 +1,15 @@
 """Requests over the bus: which there are, and how the pipeline reads them.
 
 Served are KIND.VERB for every kind ("pod.create", "deployment.update-scale", "pod.watch"), custom.VERB for kinds that
-are defined at run time, object.VERB for all kinds at once, podmetrics.VERB, nodemetrics.VERB and apiserver.ready. The
-body is a map of arguments.
+are defined at run time, object.VERB for all kinds at once, podmetrics.VERB, nodemetrics.VERB, apiserver.ready and
+apiserver.progress. The body is a map of arguments.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -74,6 +75,7 @@ class BusRequest(ApiRequest[Any]):
             annotations=self.audit.annotations,
             verb=self._verb,
             client=message.src,
+            size=len(pack(message.body)) if self._server.offload.active else 0,
         )
 
     @property
@@ -141,6 +143,7 @@ class BusHandlers:
     def register(self) -> None:
         server, rpc = self._server, self._server.rpc
         rpc.serve("apiserver.ready", partial(self._serve, KINDS["Namespace"], self._ready))
+        rpc.serve("apiserver.progress", self._progress)
         rpc.serve("object.list", partial(self._serve, ANY_KIND, lambda _, call: server.all_kinds.list(call)))
         rpc.serve("object.purge", partial(self._serve, ANY_KIND, lambda _, call: server.all_kinds.purge(call)))
         rpc.serve_stream("object.watch", partial(self._watch, ANY_KIND))
@@ -161,6 +164,14 @@ class BusHandlers:
     async def _ready(self, kind: Kind, call: Call) -> bool:
         await self._server.cacher.ready()
         return True
+
+    async def _progress(self, message: Request) -> None:
+        """Bookmarks for the sender's watches, once the cache has the revision that it names."""
+        server = self._server
+        with suppress(TimeoutError):
+            async with asyncio.timeout(SHARE * server.config.timing.request_timeout):
+                await server.cacher.wait_for_revision(Arguments(message.body).revision() or 0)
+                server.broadcaster.bookmark_for(message.src, server.cache.revision)
 
     async def _custom(self, verb: str, kind: Kind, call: Call) -> Any:
         """Of a kind that the request names, because it was defined at run time."""

@@ -41,6 +41,8 @@ class Call:
     """As handlers are named: "update-status"; "" for this apiserver's own."""
     client: str = ""
     """The host that sent the request over the bus, or the name of the user over HTTPS."""
+    size: int = 0
+    """Bytes of its body, for `Offload`."""
 
     def warn(self, texts: Iterable[str]) -> None:
         """Each text once, however often the work is repeated."""

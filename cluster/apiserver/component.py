@@ -21,6 +21,7 @@ from cluster.apiserver.bootstrap import bootstrap
 from cluster.apiserver.bus import BusHandlers
 from cluster.apiserver.call import Call, VerbHandler
 from cluster.apiserver.config import Config, HttpsConfig
+from cluster.apiserver.offload import Offload
 from cluster.apiserver.pipeline import RequestPipeline
 from cluster.apiserver.registry.all_kinds import AllKinds
 from cluster.apiserver.registry.computed_kinds import ComputedKinds
@@ -92,10 +93,16 @@ class Apiserver:
         self._handlers: dict[tuple[str, str], dict[str, VerbHandler]] = {}
         self.shutting_down = False
         """It takes no new connections any more."""
-        self.verbs = WriteVerbs(host, storage, self.cache, self.cacher, self.admission, (self.ranges, config.trace))
+        self.offload = Offload()
+        self.verbs = WriteVerbs(
+            host, storage, self.cache, self.cacher, self.admission, (self.ranges, config.trace), self.offload
+        )
         self.evictions = Evictions(host, self.cache, self.cacher, self.verbs)
         self.custom_kinds = CustomKinds(self.cache)
-        self.crd_controller = CrdController(host, self.cache, self.cacher, self.verbs, timing.request_timeout)
+        parse_ahead = partial(self.custom_kinds.parse_ahead, self.offload)
+        self.crd_controller = CrdController(
+            host, self.cache, self.cacher, self.verbs, timing.request_timeout, parse_ahead
+        )
         self.all_kinds = AllKinds(self.cache, self.broadcaster, self.cacher, self.verbs, self.custom_kinds.kind)
 
     def _set_up_rbac(self, storage: ObjectStorage) -> None:
@@ -152,7 +159,8 @@ class Apiserver:
     async def _serve_https(self, config: HttpsConfig) -> None:
         from cluster.apiserver.rest.server import serve_https  # needs sockets, which the simulator does not have
 
-        await serve_https(self, config)
+        with self.offload.thread():
+            await serve_https(self, config)
 
     async def wait_until_ready(self) -> None:
         await self.pipeline.ready.wait()

@@ -80,6 +80,9 @@ class ExternalRequest(ApiRequest[Answer]):
     def attributes(self) -> Attributes:
         """What it does, as authorizers see it."""
 
+    async def parse_body(self) -> None:
+        """The part of `decode` that may take long."""
+
 
 class RequestPipeline:
     """`authorizers`: those of an HTTPS API without RBAC, unless `auth` has others."""
@@ -107,6 +110,7 @@ class RequestPipeline:
                 await self._impersonate(request)
                 seat = await self._acquire_seat(request.user, request.seats())
                 await self._authorize(request)
+                await request.parse_body()
             answer = await self._execute(request, request.decode())
         except StatusError as error:
             audit.begin(request.describe)

@@ -46,7 +46,7 @@ class ParsedDefinitions:
 
     def kinds(self, definition: Object) -> tuple[Kind, list[Kind]]:
         """(`storage_kind`, `kinds_of`)."""
-        source = (definition["spec"], (definition.get("status") or {}).get("acceptedNames"), deleting(definition))
+        source = _source(definition)
         known = self._parsed.get(name_of(definition))
         if known is not None and known[0] == source:
             _, stored, served = known
@@ -57,8 +57,16 @@ class ParsedDefinitions:
         self._parsed[name_of(definition)] = (source, stored, served)
         return stored, served
 
+    def has(self, definition: Object) -> bool:
+        known = self._parsed.get(name_of(definition))
+        return known is not None and known[0] == _source(definition)
+
     def keep_only(self, names: Iterable[str]) -> None:
         self._parsed = {name: self._parsed[name] for name in names if name in self._parsed}
+
+
+def _source(definition: Object) -> object:
+    return definition["spec"], (definition.get("status") or {}).get("acceptedNames"), deleting(definition)
 
 
 def kind_of(definition: Object, version: Mapping[str, Any]) -> Kind:

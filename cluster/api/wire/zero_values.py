@@ -61,15 +61,18 @@ def _zero(field: MessageField) -> Any:
 
 def _add(message: str, value: Object) -> Object:
     zeros, below = _plan(message)
-    result = dict(value)
-    for name in below.keys() & value.keys():
+    result = value.copy()
+    for name in value if below else ():
+        if name not in below:
+            continue
         item, inner = value[name], below[name]
         if type(item) is dict:
             result[name] = _add(inner, item)
         elif type(item) is list:
             result[name] = [_add(inner, each) if type(each) is dict else each for each in item]
-    for name, zero in zeros.items():
-        result.setdefault(name, zero)
+    for name in zeros:
+        if name not in result:
+            result[name] = zeros[name]
     return result
 
 

@@ -6,7 +6,7 @@ establishing and finalizing controllers."""
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 
 from cluster.api.apiextensions.custom_kinds import ParsedDefinitions, key_of_kind
 from cluster.api.apiextensions.naming import naming_status, terminating_status
@@ -33,7 +33,16 @@ _TYPES = Codec("type", lambda type, obj: type.encode(), lambda obj: b"")
 
 
 class CrdController:
-    def __init__(self, host: Host, cache: WatchCache, cacher: Cacher, writes: WriteVerbs, timeout: float) -> None:
+    def __init__(
+        self,
+        host: Host,
+        cache: WatchCache,
+        cacher: Cacher,
+        writes: WriteVerbs,
+        timeout: float,
+        parse_ahead: Callable[[Object], Awaitable[None]] | None = None,
+    ) -> None:
+        self._parse_ahead = parse_ahead
         self._host = host
         self._cache = cache
         self._cacher = cacher
@@ -94,6 +103,8 @@ class CrdController:
     async def _accept(self, definition: Object, definitions: list[Object]) -> None:
         now = timestamp(self._host.clock.now())
         status = naming_status(definition, definitions, now)
+        if self._parse_ahead is not None:
+            await self._parse_ahead({**definition, "status": status})
         if status != definition.get("status"):
             await self._write(definition, lambda old: {**old, "status": status})
 

@@ -12,9 +12,10 @@ from typing import Any
 from cluster.api.apiextensions.custom_kinds import ParsedDefinitions
 from cluster.api.apiextensions.validation import established
 from cluster.api.kinds import KINDS, Kind
-from cluster.api.meta import name_of
+from cluster.api.meta import Object, name_of
 from cluster.apiserver.arguments import Arguments
 from cluster.apiserver.call import Call, VerbHandler
+from cluster.apiserver.offload import LARGE, Offload
 from cluster.apiserver.storage.watch_cache import WatchCache
 from cluster.errors import StatusError
 
@@ -54,6 +55,12 @@ class CustomKinds:
         """Changes whenever the kinds may have changed."""
         return self._cache.version(DEFINITION)
 
+    async def parse_ahead(self, offload: Offload, definition: Object) -> None:
+        """Parse a large definition beside the loop, before the first request needs it."""
+        stored = self._cache.get(DEFINITION, name_of(definition))
+        if stored is not None and stored.size >= LARGE and not self._parsed.has(definition):
+            await offload.run(stored.size, self._parsed.kinds, definition)
+
     def _update(self) -> None:
         version = self._cache.version(DEFINITION)
         if version == self._version:
@@ -62,7 +69,7 @@ class CustomKinds:
             (stored.obj for stored in self._cache.objects(DEFINITION) if established(stored.obj)),
             key=lambda obj: (obj["spec"]["group"], obj["spec"]["names"]["plural"]),
         )
-        self._parsed.keep_only(map(name_of, found))
+        self._parsed.keep_only(name_of(stored.obj) for stored in self._cache.objects(DEFINITION))
         parsed = [self._parsed.kinds(definition) for definition in found]
         self._by_key = {stored.key: stored for stored, _ in parsed}
         self._served = tuple(kind for _, served in parsed for kind in served)

@@ -25,6 +25,7 @@ from cluster.apiserver.admission import namespacelifecycle
 from cluster.apiserver.admission.controller import AdmissionController
 from cluster.apiserver.admission.review import CONNECT, CREATE, DELETE, UPDATE, Review
 from cluster.apiserver.call import Call
+from cluster.apiserver.offload import Offload
 from cluster.apiserver.registry import deletion_conditions, field_manager, service_allocator, strategy, subresources
 from cluster.apiserver.registry.decoder import decode, decode_request_object, require_well_formed
 from cluster.apiserver.registry.reads import ReadVerbs
@@ -59,6 +60,7 @@ class WriteVerbs:
         cacher: Cacher,
         admission: AdmissionController,
         settings: tuple[service_allocator.ServiceRanges, bool],
+        offload: Offload | None = None,
     ) -> None:
         """`settings`: (the Services' ranges, whether writes are noted in the journal)."""
         self._host = host
@@ -68,11 +70,12 @@ class WriteVerbs:
         self._admission = admission
         self._allocator = ServiceAllocator(host, cache, cacher, settings[0])
         self._trace = settings[1]
+        self._offload = offload or Offload()
 
     # ── verbs ────────────────────────────────────────────────────────────────────────────────────────────────
 
     async def create(self, kind: Kind, call: Call) -> Object:
-        given = decode_request_object(kind, call)
+        given = await self._offload.run(call.size, decode_request_object, kind, call)
         await self._cacher.ready()
         for _ in range(NAME_TRIES):
             try:
@@ -180,12 +183,14 @@ class WriteVerbs:
             await self._admission.mutate(review, call)
             assert review.obj is not None
             obj = strategy.recompute_qos_class(kind, obj, review.obj)
-        obj = strategy.default_and_validate(kind, obj)
+        obj = await self._offload.run(call.size, strategy.default_and_validate, kind, obj)
         if applied is not None:
             config = conversion.convert_to(given, applied.version)
-            obj = managed_fields.with_entries(obj, managed_fields.entries_for_apply(config, applied))
+            entries = await self._offload.run(call.size, managed_fields.entries_for_apply, config, applied)
+            obj = managed_fields.with_entries(obj, entries)
         else:
-            obj = field_manager.add_owner(obj, call, field_manager.manager_of_call(kind, call, self._host.clock.now()))
+            manager = field_manager.manager_of_call(kind, call, self._host.clock.now())
+            obj = await self._offload.run(call.size, field_manager.add_owner, obj, call, manager)
         if review is not None:
             review.obj = obj
             await self._admission.validate(review, call)
@@ -247,13 +252,15 @@ class WriteVerbs:
         `operation`."""
         if owned is not None:
             change, operation = self._owning(kind, call, change, owned), (UPDATE, owned)
+        validates = owned is not None or operation == (UPDATE, "")  # other changes are quick, and may read the cache
         await self._cacher.ready()
         current, live, taken = self._cache.get(kind.key, key), False, set[str]()
         while True:
             try:
                 if current is None:
                     raise errors.not_found(kind, key.rpartition("/")[2])
-                outcome, charges = await self._admit(kind, operation, call, change(current.obj), current.obj)
+                changed = await self._offload.run(call.size + current.size if validates else 0, change, current.obj)
+                outcome, charges = await self._admit(kind, operation, call, changed, current.obj)
                 outcome = self._allocator.allocate(kind, outcome, current.obj, taken)
             except StatusError:
                 if live:
@@ -355,8 +362,12 @@ class WriteVerbs:
 
     async def _apply(self, kind: Kind, call: Call, subresource: str = "") -> Object:
         """Server-side apply, which creates an object that does not exist."""
-        config = field_manager.check_apply_configuration(
-            kind, require_well_formed(kind, call.args.any("patch")), subresource
+        config = await self._offload.run(
+            call.size,
+            field_manager.check_apply_configuration,
+            kind,
+            require_well_formed(kind, call.args.any("patch")),
+            subresource,
         )
         if _key(kind, config) != call.args.key(kind):
             raise errors.bad_request("name and namespace of the applied object must be those on the URL")
@@ -385,7 +396,7 @@ class WriteVerbs:
     async def _replace(
         self, kind: Kind, call: Call, prepare: Callable[[Object, Object], PreparedWrite], owned: str = ""
     ) -> Object:
-        given = decode_request_object(kind, call)
+        given = await self._offload.run(call.size, decode_request_object, kind, call)
 
         def change(old: Object) -> PreparedWrite:
             if not _over_https(call):

@@ -99,6 +99,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
     _include: str
     """Query parameter includeObject: how much of each object a Table has."""
     _operation: ResourceOperation
+    _body: Any = None
+    _duplicates: list[str] | None = None
 
     def __init__(self, server: Apiserver, handlers: Handlers, http: HttpRequest) -> None:
         self._server = server
@@ -146,6 +148,16 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             self._attributes = attributes_of(http.method, info, http.path, http.query)
         return self._attributes
 
+    async def parse_body(self) -> None:
+        http = self._http
+        if isinstance(self._info, ResourceInfo | ReviewInfo) and http.method in ("POST", "PUT", "PATCH", "DELETE"):
+            run, content_type = self._server.offload.run, http.headers.get("content-type", "")
+            self._body = await run(len(http.body), bodies.decode_body, http.body, content_type)
+            if http.query.get("fieldValidation") in ("Strict", "Warn"):
+                self._duplicates = await run(
+                    len(http.body), bodies.duplicate_fields, http.body, content_type, self._body
+                )
+
     def decode(self) -> Call | None:
         info, http = self._info, self._http
         if isinstance(info, ResourceInfo | ReviewInfo | MetricsInfo):
@@ -167,19 +179,18 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             annotations=self.audit.annotations,
             verb=self._operation.verb,
             client=self.user.name,
+            size=len(http.body),
         )
 
     def _decode_operation(self, info: ResourceInfo) -> ResourceOperation:
         http, content_type = self._http, self._http.headers.get("content-type", "")
-        has_body = http.method in ("POST", "PUT", "PATCH", "DELETE")
-        body = bodies.decode_body(http.body, content_type) if has_body else None
-        operation = requests.parse_operation(http.method, info, http.query, body, content_type)
-        self.audit.set_request_object(body)
+        operation = requests.parse_operation(http.method, info, http.query, self._body, content_type)
+        self.audit.set_request_object(self._body)
         if "fieldManager" in operation.args:
             agent = http.headers.get("user-agent", "").partition("/")[0][:MAX_FIELD_MANAGER_LENGTH]
             operation.args["fieldManager"] = operation.args["fieldManager"] or agent or "unknown"
-            if http.query.get("fieldValidation") in ("Strict", "Warn"):
-                operation.args["duplicates"] = bodies.duplicate_fields(http.body, content_type)
+            if self._duplicates:
+                operation.args["duplicates"] = self._duplicates
         self._include = http.query.get("includeObject", "Metadata")
         if self._include not in INCLUDE_OBJECT_POLICIES:
             raise errors.bad_request(f"unrecognized includeObject value: {self._include!r}")
@@ -225,7 +236,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         self.audit.set_response_object(answer)
         if call.verb.startswith(("create", "update", "patch")):
             call.warn(warnings_about(info.kind.key, answer, info.subresource))
-        return self._object_response(info.kind, call, answer)
+        now = self._server.host.clock.now()
+        return await self._server.offload.run(call.size, self._object_response, info.kind, call, answer, now)
 
     def status_of(self, answer: HttpAnswer) -> int:
         return answer.status if isinstance(answer, HttpResponse) else 0
@@ -237,7 +249,11 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         stored = await self._server.reads.get_from_fresh_cache(kind, call)
         self.audit.set_response_object(stored.obj)
         now = self._server.host.clock.now()
-        return self._response(200, responses.stored_body(kind, self._media, stored, now, self._include))
+        size = stored.size if self._media.media_type == negotiation.YAML else 0  # JSON is quick, and is kept
+        body = await self._server.offload.run(
+            size, responses.stored_body, kind, self._media, stored, now, self._include
+        )
+        return self._response(200, body)
 
     async def _update_or_create(self, kind: Kind, call: Call) -> Object:
         """A body with a uid or resourceVersion was read from an object that is gone, and does not bring it back."""
@@ -263,7 +279,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         now = self._server.host.clock.now()
         return self._response(200, responses.list_body(kind, self._media, page, now, self._include))
 
-    def _object_response(self, kind: Kind, call: Call, answer: Any) -> HttpResponse:
+    def _object_response(self, kind: Kind, call: Call, answer: Any, now: float) -> HttpResponse:
         if call.verb == "delete-collection":
             items = [responses.convert_to_version(kind, item) for item in answer["items"]]
             answer = {"kind": kind.kind + "List", "apiVersion": kind.api_version, "metadata": {}, "items": items}
@@ -271,7 +287,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             answer = rest_status.success_status(kind, answer)
         elif call.verb in ("bind", "evict"):
             answer = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": 201}
-        body = responses.object_body(kind, self._media, answer, self._server.host.clock.now(), self._include)
+        body = responses.object_body(kind, self._media, answer, now, self._include)
         return self._response(201 if call.created else self._operation.status, body)
 
     def _response(self, status: int, body: bytes) -> HttpResponse:
@@ -314,7 +330,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         http, auth, authorizers = self._http, self._server.auth, self._server.pipeline.authorizers
         if http.method != "POST":
             raise StatusError("MethodNotAllowed", requests.NOT_ALLOWED)
-        body = bodies.decode_body(http.body, http.headers.get("content-type", ""))
+        body = self._body
         if info.kind.kind == "TokenReview":
             found = await reviews.answer_token_review(body, auth, DEFAULT_TIMEOUT)
         else:

@@ -128,6 +128,11 @@ class WatchBroadcaster:
             _bookmark(kind, watchers.all(), revision)
         _bookmark("", self._wide, revision)
 
+    def bookmark_for(self, user: str, revision: int) -> None:
+        """The same for the watches of one user."""
+        for kind, watchers in self._kinds.items():
+            _bookmark(kind, (watcher for watcher in watchers.all() if watcher.user == user), revision)
+
     def close_kind(self, kind: str, error: StatusError) -> None:
         """End the watches of one kind."""
         for watcher in list(self._watchers(kind).all()):

@@ -187,7 +187,7 @@ class Cacher:
         arrived: list[StoreEvent] = []
         for event in batch.events:
             value = None if event.deleted else event.kv.value
-            found = decode(event.kv.key, value, event.kv.mod_revision, self._storage.encryption_keys)
+            found = self._storage.decode_event(event.kv.key, value, event.kv.mod_revision)
             if found is not None:
                 arrived.append(found)
         changes = self._cache.apply(batch.revision, arrived)

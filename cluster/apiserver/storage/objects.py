@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from cluster.api.kinds import KINDS, Kind, key_for
 from cluster.apiserver import errors
+from cluster.apiserver.offload import LARGE
 from cluster.apiserver.registry.strategy import stored_metadata
 from cluster.apiserver.storage.watch_cache import StoreEvent, VersionedObject
 from cluster.errors import StatusError
@@ -19,6 +20,7 @@ from store.mvcc.values import Compare, Delete, KeyValue, Op, Put, Range, RangeRe
 Object = dict[str, Any]
 
 REGISTRY = b"/registry/"
+MAX_SENT_BYTES = 4 << 20
 PAGE = 1000
 """Objects per read while a cache fills."""
 
@@ -69,6 +71,27 @@ class ObjectStorage:
         unreadable."""
         self.store = store
         self.encryption_keys = encryption_keys
+        self._sent: dict[bytes, tuple[bytes, StoreEvent]] = {}
+        self._sent_bytes = 0
+
+    def decode_event(self, key: bytes, value: bytes | None, revision: int) -> StoreEvent | None:
+        """As `decode`; an object that this apiserver has just written need not be unpacked."""
+        sent = self._sent.pop(key, None)
+        if sent is not None:
+            self._sent_bytes -= len(sent[0])
+            if sent[0] == value:
+                return sent[1]._replace(revision=revision)
+        return decode(key, value, revision, self.encryption_keys)
+
+    def _put(self, write: ObjectWrite, key: bytes, obj: Object) -> Put:
+        value = self._encoded(write.kind, key, obj)
+        if not write.kind.custom and (not write.expected or len(value) >= LARGE):
+            if self._sent_bytes > MAX_SENT_BYTES:  # of writes that have failed
+                self._sent, self._sent_bytes = {}, 0
+            stored = {**obj, "metadata": stored_metadata(obj)}
+            self._sent[key] = value, StoreEvent(write.kind.key, write.key, 0, stored, size=len(value))
+            self._sent_bytes += len(value)
+        return Put(key, value)
 
     async def get(self, kind: Kind, key: str, timeout: float) -> VersionedObject | None:
         """Linearizable."""
@@ -95,9 +118,7 @@ class ObjectStorage:
             compares.append(Compare(namespace_key, "mod", "=", version))
         charged = [(_key(KINDS["ResourceQuota"], charge.key), charge) for charge in write.quota_updates]
         compares += [Compare(at, "mod", "=", charge.expected) for at, charge in charged]
-        success: list[Op] = (
-            [Delete(key)] if write.obj is None else [Put(key, self._encoded(write.kind, key, write.obj))]
-        )
+        success: list[Op] = [Delete(key)] if write.obj is None else [self._put(write, key, write.obj)]
         success += [Put(claim.encode(), write.key.encode()) for claim in write.claims]
         success += [Delete(claim.encode()) for claim in write.releases]
         success += [Put(at, self._encoded(KINDS["ResourceQuota"], at, charge.obj)) for at, charge in charged]
@@ -236,7 +257,7 @@ def _stored(result: RangeResult, encryption_keys: EncryptionKeys | None) -> Vers
         raise errors.unreadable(arrived.kind or arrived.resource, arrived.key, arrived.unreadable)
     if arrived is None or arrived.obj is None:
         raise StatusError("InternalError", f"{kv.key!r} does not hold an object", definite=True)
-    return VersionedObject(arrived.obj, kv.mod_revision)
+    return VersionedObject(arrived.obj, kv.mod_revision, arrived.size)
 
 
 def _translated(error: StatusError, *, write: bool) -> StatusError:

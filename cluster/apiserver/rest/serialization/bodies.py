@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from itertools import islice
 from typing import Any
@@ -51,12 +52,15 @@ def decode_body(body: bytes, content_type: str) -> Any:
     return value
 
 
-def duplicate_fields(body: bytes, content_type: str) -> list[str]:
+def duplicate_fields(body: bytes, content_type: str, decoded: Any = None) -> list[str]:
     """For fieldValidation: 'duplicate field "spec.replicas"' for each field that a JSON body has more than once (the
-    last one counts). Other bodies are not checked."""
+    last one counts). Other bodies are not checked. `decoded`: the result of `decode_body`, which saves time."""
     media = negotiation.media_type_of(content_type)
     if media not in (negotiation.JSON, *negotiation.PATCH_TYPES) or not body.strip():
         return []
+    with suppress(TypeError):  # YAML may have a number that orjson refuses
+        if b"\\u0022" not in body and orjson.dumps(decoded).count(b'"') == body.count(b'"'):
+            return []  # a name that was dropped would have taken its quotes along
     found: list[_DuplicateNames] = []
 
     def pairs(items: list[tuple[str, Any]]) -> dict[str, Any]:
