@@ -15,6 +15,7 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from types import TracebackType
 from typing import Any, TypedDict, Unpack
 
@@ -87,10 +88,18 @@ class ApiserverPool:
             raise ValueError("a client needs at least one apiserver")
         self.names = tuple(names)
         self._index = 0
+        self.watchers: dict[Address, list[Callable[[], None]]] = {name: [] for name in names}
+        """The reflectors that watch each apiserver. They are called when another one has served a request."""
 
     @property
     def current(self) -> Address:
         return self.names[self._index]
+
+    def record_success(self, server: Address) -> None:
+        for other, watchers in self.watchers.items():
+            if other != server:
+                for notify in watchers:
+                    notify()
 
     def fail_over(self, server: Address) -> None:
         """`server` failed: use the next from now on, unless another request has already switched."""
@@ -192,6 +201,15 @@ class Client:
         """Whether the apiserver in use has loaded its watch cache."""
         return bool(await self._call("apiserver.ready", {}, read=True))
 
+    async def request_progress(self, revision: int) -> None:
+        """Ask for a bookmark on the watches of this client's reflectors as soon as they have reached `revision`. Best
+        effort: a periodic one comes anyway."""
+        for server, watchers in self.servers.watchers.items():
+            if watchers:
+                with suppress(StatusError):
+                    body = {"resourceVersion": str(revision)}
+                    await self.rpc.call(server, "apiserver.progress", body, timeout=self.timeout)
+
     # ── writing ──────────────────────────────────────────────────────────────────────────────────────────────
 
     async def create(self, obj: Object, *, dry_run: bool = False, validation: str = "") -> Object:
@@ -286,7 +304,9 @@ class Client:
             server = self.servers.current
             timeout = min(self.timeout, end - loop.time())
             try:
-                return await self.rpc.call(server, kind, body, timeout=timeout)
+                answer = await self.rpc.call(server, kind, body, timeout=timeout)
+                self.servers.record_success(server)
+                return answer
             except StatusError as error:
                 tries += 1
                 # An apiserver that names the store's new leader knows it already; the others may not.

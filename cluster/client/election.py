@@ -46,12 +46,15 @@ class Candidate:
     observed_at: float = 0.0
     leading_since: float | None = None
     """When the last successful renewal was sent; None if not leading."""
+    has_predecessor: bool = False
+    """The Lease was seen when it was not this candidate's."""
 
     def observe(self, lease: Object | None, now: float) -> None:
         """The Lease as it was read; a change restarts the wait of rule 1."""
         if _lease_record(lease) != _lease_record(self.observed):
             self.observed_at = now
         self.observed = lease
+        self.has_predecessor |= lease is not None and self.holder != self.identity
 
     @property
     def holder(self) -> str:

@@ -9,6 +9,7 @@ kubelet that restarts would otherwise start pods again that were deleted meanwhi
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 
 from cluster.backoff import Backoff
 from cluster.client.client import Client
@@ -45,7 +46,7 @@ class Reflector:
             try:
                 if self._relist:
                     await self._list()
-                await self._watch()
+                await self._watch_until_left_behind()
             except StatusError as error:
                 if error.reason in ("Expired", "Compacted"):
                     self._relist = True
@@ -57,6 +58,27 @@ class Reflector:
             if loop.time() - started > MAX_BACKOFF:
                 delays = backoff.delays(rng)  # it went well for a while
             await asyncio.sleep(next(delays))
+
+    async def _watch_until_left_behind(self) -> None:
+        """An apiserver that is cut off from the store keeps its watches alive, without events. So a watch ends when it
+        stands still while the client's requests are served elsewhere (Kubernetes: OnHeartbeatFailure)."""
+        loop, watchers = asyncio.get_running_loop(), self.client.servers.watchers[self.client.server]
+        revision, since, limit = -1, 0.0, asyncio.timeout(None)
+
+        def served_elsewhere() -> None:
+            nonlocal revision, since
+            if revision != self.revision:
+                revision, since = self.revision, loop.time()
+            elif loop.time() - since > self.client.timeout and limit.when() is None:
+                limit.reschedule(loop.time())
+
+        watchers.append(served_elsewhere)
+        try:
+            with suppress(TimeoutError):
+                async with limit:
+                    await self._watch()
+        finally:
+            watchers.remove(served_elsewhere)
 
     async def _list(self) -> None:
         raise NotImplementedError

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from cluster.api import meta
+from cluster.backoff import Backoff
 from cluster.client.client import Client
 from cluster.client.election import Elector
 from cluster.client.informer import InformerSet
@@ -57,6 +58,8 @@ IGNORED_KINDS = ("Event",)
 """Kinds that no controller needs."""
 DISPENSABLE_KINDS = ("Secret", "ConfigMap")
 """The controllers go on without those that cannot be decrypted. Of other kinds they would take them for deleted."""
+CATCH_UP = Backoff(0.005, 0.1)
+"""Between two looks of a new leader at a cache that lags."""
 YIELD_EVERY = 32
 """Reconciliations with an empty plan before other tasks get their turn."""
 CONTROLLERS = (
@@ -116,9 +119,12 @@ async def run(host: Host, config: Config) -> None:
     async def work() -> None:
         await informers.wait_synced()
         revision = meta.revision_of(elector.candidate.observed or {})
+        takeover = elector.candidate.has_predecessor
         async with asyncio.TaskGroup() as group:
+            if takeover:
+                group.create_task(client.request_progress(revision))
             for runner in runners:
-                group.create_task(runner.lead(revision))
+                group.create_task(runner.take_over(revision) if takeover else runner.lead(revision))
 
     async with asyncio.TaskGroup() as group:
         group.create_task(informers.run())
@@ -177,6 +183,13 @@ class Runner:
         for key in self.controller.keys(self._cache, kind, old, new):
             self._queue.add(key)
         self._wake.set()
+
+    async def take_over(self, revision: int) -> None:
+        """`lead`, once the cache has all that earlier leaders wrote of this controller's kinds (KEP-5647)."""
+        delays = CATCH_UP.delays()
+        while any(self._cache.last_sync_revision(kind) < revision for kind in self.controller.kinds):  # noqa: ASYNC110
+            await asyncio.sleep(next(delays))
+        await self.lead(revision)
 
     async def lead(self, revision: int = 0) -> None:
         """Until cancelled: reconciles all keys at first and at each resync, and otherwise those of changed objects.

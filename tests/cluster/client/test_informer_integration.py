@@ -77,3 +77,18 @@ def test_a_restarted_apiserver_does_not_take_the_cache_back() -> None:
         await eventually(lambda: len(follower.informers.cache.list("ConfigMap")) == 2, within=10)
 
     on_real_store(scenario)
+
+
+def test_watches_follow_the_requests_away_from_an_apiserver_without_a_store() -> None:
+    async def scenario(real: Real) -> None:
+        client, writer = await real.client(), await real.client("writer", first=1, only=True)
+        follower = Follower(InformerSet(client, real.timing), "ConfigMap")
+        await asyncio.sleep(1)
+        await real.world.fault(Partition(src=real.stores, dst=("apiserver-0",)))
+        made = await writer.create(config_map("a"))
+        for _ in range(4):
+            await client.get("Namespace", "default")
+            await asyncio.sleep(client.timeout)
+        assert follower.informers.cache.list("ConfigMap") == [made]
+
+    on_real_store(scenario, apiservers=2)
