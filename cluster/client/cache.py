@@ -14,7 +14,7 @@ Objects are shared by all readers: copy one before you change it.
 from __future__ import annotations
 
 from bisect import bisect_left, insort
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -26,6 +26,8 @@ Object = dict[str, Any]
 Objects = list[Object]
 Callback = Callable[[Object | None, Object | None], None]
 """(old, new): None for an object that did not exist before, or does not any more."""
+IndexFunc = Callable[[Object], Iterable[Hashable]]
+"""The values under which an object is found. The function is the index's name too: define it once."""
 
 
 def is_removed(obj: Object) -> bool:
@@ -53,6 +55,26 @@ class Scope:
 
 
 @dataclass(slots=True)
+class _Index:
+    values_of: IndexFunc
+    keys: dict[Hashable, set[str]] = field(default_factory=dict)
+    values: dict[str, tuple[Hashable, ...]] = field(default_factory=dict)
+
+    def update(self, key: str, obj: Object | None) -> None:
+        old, new = self.values.pop(key, ()), () if obj is None else tuple(self.values_of(obj))
+        if new:
+            self.values[key] = new
+        if old == new:
+            return
+        for value in set(old):
+            self.keys[value].remove(key)
+            if not self.keys[value]:
+                del self.keys[value]
+        for value in new:
+            self.keys.setdefault(value, set()).add(key)
+
+
+@dataclass(slots=True)
 class _KindStore:
     """One kind. `keys` is sorted; `tombstones`: the revisions of removed objects by key."""
 
@@ -62,6 +84,7 @@ class _KindStore:
     tombstones: dict[str, int] = field(default_factory=dict)
     callbacks: list[Callback] = field(default_factory=list)
     revision: int = 0
+    indexes: dict[IndexFunc, _Index] = field(default_factory=dict)
 
 
 class Cache:
@@ -85,6 +108,28 @@ class Cache:
             return [objects[key] for key in store.keys]
         first = bisect_left(store.keys, namespace + "/")
         return [objects[key] for key in store.keys[first : bisect_left(store.keys, namespace + "0")]]
+
+    def by_index(self, kind: str, index: IndexFunc, *values: Hashable) -> Objects:
+        """Objects that have one of the values, sorted by key. An index is built at its first use."""
+        keys = self._index(kind, index)
+        found = {key for value in values for key in keys.get(value, ())}
+        return [self._stores[kind].objects[key] for key in sorted(found)]
+
+    def count_by_index(self, kind: str, index: IndexFunc, *values: Hashable) -> int:
+        """An object counts once for each of the values that it has."""
+        keys = self._index(kind, index)
+        return sum(len(keys.get(value, ())) for value in values)
+
+    def _index(self, kind: str, function: IndexFunc) -> dict[Hashable, set[str]]:
+        store = self._stores.get(kind)
+        if store is None:
+            return {}
+        if function not in store.indexes:
+            index = _Index(function)
+            for key, obj in store.objects.items():
+                index.update(key, obj)
+            store.indexes[function] = index
+        return store.indexes[function].keys
 
     def owned_by(self, uid: str, kind: str) -> Objects:
         """Objects of `kind` with an ownerReference to `uid`, sorted by key."""
@@ -173,7 +218,7 @@ class Cache:
         store.objects[key] = obj
         if old is None:
             insort(store.keys, key)
-        self._index_owners(kind, key, old, obj)
+        self._update_indexes(kind, key, old, obj)
         for callback in store.callbacks:
             callback(old, obj)
 
@@ -187,11 +232,13 @@ class Cache:
             return
         del store.objects[key]
         del store.keys[bisect_left(store.keys, key)]
-        self._index_owners(kind, key, old, None)
+        self._update_indexes(kind, key, old, None)
         for callback in store.callbacks:
             callback(old, None)
 
-    def _index_owners(self, kind: str, key: str, old: Object | None, new: Object | None) -> None:
+    def _update_indexes(self, kind: str, key: str, old: Object | None, new: Object | None) -> None:
+        for index in self._stores[kind].indexes.values():
+            index.update(key, new)
         place = (kind, key)
         for owner in owners_of(old) if old is not None else ():
             dependents = self._owned.get(owner["uid"])
@@ -203,4 +250,4 @@ class Cache:
             self._owned.setdefault(owner["uid"], {})[place] = new  # type: ignore[assignment]
 
 
-__all__ = ["Cache", "Callback", "Object", "Scope", "is_removed"]
+__all__ = ["Cache", "Callback", "IndexFunc", "Object", "Scope", "is_removed"]

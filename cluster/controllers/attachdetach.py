@@ -22,10 +22,10 @@ from cluster.api.core.volume_views import (
     attachable_name,
     claims_of,
     single_node,
-    uses_claim,
     volumes_attached,
     volumes_in_use,
 )
+from cluster.controllers import indexes
 from cluster.controllers.controller import Context, Controller, View, fields_changed
 from cluster.controllers.persistentvolume import guarded_patch
 from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Patch, Plan, PlanBuilder, Recount, Verify
@@ -47,7 +47,7 @@ class Memory:
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
     """One PersistentVolume."""
     volume = view.get(VOLUME, "", key)
-    ours = [a for a in view.list(ATTACHMENT) if volume_of(a) == key and a["spec"]["attacher"] == NETWORK_DRIVER]
+    ours = [a for a in view.by_index(ATTACHMENT, _by_volume, key) if a["spec"]["attacher"] == NETWORK_DRIVER]
     attachments = {a["spec"]["nodeName"]: a for a in ours}
     if volume is None:
         name = _name_of_removed(view, key, ours)
@@ -57,9 +57,9 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     if not name:
         return DONE
     plan = PlanBuilder()
-    for holder in view.list("Node"):
+    for holder in view.by_index("Node", volumes_attached, name):
         node = meta.name_of(holder)
-        if node in attachments or name not in volumes_attached(holder):
+        if node in attachments:
             continue
         # Its VolumeAttachment was deleted by hand. It comes back if it is needed; else that is a forced detachment.
         if node in users:
@@ -102,7 +102,7 @@ def pods_by_node(view: View, volume: Object) -> dict[str, list[Object]]:
     if claim is None or meta.uid_of(claim) != ref["uid"] or claim["spec"].get("volumeName") != meta.name_of(volume):
         return {}
     found: dict[str, list[Object]] = {}
-    pods = [pod for pod in view.list("Pod", ref["namespace"]) if needs_volumes(pod) and uses_claim(pod, ref["name"])]
+    pods = [pod for pod in indexes.pods_with_claim(view, claim) if needs_volumes(pod)]
     for pod in sorted(pods, key=lambda p: (str(p["metadata"].get("creationTimestamp", "")), meta.key_of(p))):
         found.setdefault(views.pod_node(pod), []).append(pod)
     return found
@@ -234,6 +234,10 @@ def observe(memory: Memory, kind: str, old: Object | None, new: Object | None, m
                 memory.unused_since[place] = monotonic
 
 
+def _by_volume(attachment: Object) -> tuple[str]:
+    return (volume_of(attachment),)
+
+
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterator[str]:
     obj = new or old or {}
     if kind == VOLUME:
@@ -251,9 +255,7 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
     elif fields_changed(old, new, "status.volumesInUse", "status.volumesAttached", "spec.taints") or views.node_ready(
         old or {}
     ) != views.node_ready(obj):
-        for attachment in view.list(ATTACHMENT):
-            if attachment["spec"]["nodeName"] == meta.name_of(obj):
-                yield volume_of(attachment)
+        yield from map(volume_of, indexes.on_node(view, ATTACHMENT, meta.name_of(obj)))
 
 
 CONTROLLER = Controller(

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import builtins
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass, field
 from random import Random
 from typing import Any, Protocol
 
 from cluster.api import meta
+from cluster.client.cache import IndexFunc
 from cluster.config import Timing
+from cluster.controllers import indexes
 from cluster.controllers.plan import Object, Plan
 
 
@@ -21,6 +23,12 @@ class View(Protocol):
     def list(self, kind: str, namespace: str | None = None) -> builtins.list[Object]:
         """Sorted by key. `namespace` None: all namespaces."""
         ...
+
+    def by_index(self, kind: str, index: IndexFunc, *values: Hashable) -> builtins.list[Object]:
+        """Objects for which `index` returns one of the values, sorted by key."""
+        ...
+
+    def count_by_index(self, kind: str, index: IndexFunc, *values: Hashable) -> int: ...
 
     def owned_by(self, uid: str, kind: str) -> builtins.list[Object]:
         """Objects with `uid` in metadata.ownerReferences, sorted by key."""
@@ -109,7 +117,7 @@ def workload_keys(owner_kind: str) -> KeyFunc:
                 if reference["kind"] == owner_kind:
                     yield f"{meta.namespace_of(obj)}/{reference['name']}"
         if new is not None and not owned:
-            for candidate in view.list(owner_kind, meta.namespace_of(new)):
+            for candidate in indexes.may_select(view, owner_kind, new):
                 yield meta.key_of(candidate)
 
     return keys

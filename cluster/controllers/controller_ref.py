@@ -10,6 +10,7 @@ from typing import Any
 from cluster.api import meta
 from cluster.api.kinds import kind_key
 from cluster.api.selectors import Selector, from_label_selector, from_labels
+from cluster.controllers import indexes
 from cluster.controllers.controller import View
 from cluster.controllers.plan import Action, Object, Patch, Verify
 
@@ -50,11 +51,9 @@ def claim_objects(view: View, owner: Object, kind: str, member: Callable[[Object
         return ClaimResult(owned, actions)
     orphans = [
         obj
-        for obj in view.list(kind, meta.namespace_of(owner))
-        if meta.controller_of(obj) is None
-        and not meta.deleting(obj)
+        for obj in indexes.selected(view, kind, meta.namespace_of(owner), selector, orphans=True)
+        if not meta.deleting(obj)
         and (obj.get("status", {}).get("phase") not in ("Succeeded", "Failed") if member is None else member(obj))
-        and selector.matches(meta.labels_of(obj))
     ]
     if orphans:
         place = (owner["kind"], meta.namespace_of(owner), meta.name_of(owner))

@@ -7,6 +7,8 @@ from typing import Any
 
 from cluster.api import meta, views
 from cluster.api.policy import disruption
+from cluster.api.selectors import from_label_selector
+from cluster.controllers import indexes
 from cluster.controllers.controller import Context, Controller, View, fields_changed
 from cluster.controllers.plan import DONE, Emit, Object, Patch, Plan, PlanBuilder, Update
 
@@ -28,7 +30,8 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     if budget is None or meta.deleting(budget):
         return DONE
     plan = PlanBuilder()
-    pods = [pod for pod in view.list("Pod", meta.namespace_of(budget)) if disruption.matches_pod(budget, pod)]
+    selector = from_label_selector((budget.get("spec") or {}).get("selector"))
+    pods = indexes.selected(view, "Pod", meta.namespace_of(budget), selector)
     old = budget.get("status") or {}
     if not pods and old.get("observedGeneration") != meta.generation_of(budget):
         plan.add(Emit(budget, "Normal", "NoPods", "No matching pods found"))
@@ -182,15 +185,16 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
     obj = new or old or {}
     if kind == "Pod" and new is not None and _is_target(new):
         yield POD + meta.key_of(new)
-    budgets = view.list("PodDisruptionBudget", meta.namespace_of(obj))
-    if not budgets:
-        return
     if kind == "Pod":
-        for budget in budgets:
+        for budget in indexes.may_select(view, "PodDisruptionBudget", old, new):
             if any(each is not None and disruption.matches_pod(budget, each) for each in (old, new)):
                 yield meta.key_of(budget)
     elif fields_changed(old, new, "spec.replicas"):
-        yield from (meta.key_of(budget) for budget in budgets)
+        owners = [obj, *view.owned_by(meta.uid_of(obj), "ReplicaSet")]
+        pods = [pod for owner in owners for pod in view.owned_by(meta.uid_of(owner), "Pod")]
+        labels = meta.labels_of((obj.get("spec") or {}).get("template") or {})
+        coming = {"metadata": {"namespace": meta.namespace_of(obj), "labels": labels}}
+        yield from map(meta.key_of, indexes.may_select(view, "PodDisruptionBudget", coming, *pods))
 
 
 CONTROLLER = Controller(

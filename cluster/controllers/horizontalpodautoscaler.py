@@ -16,6 +16,7 @@ from typing import Any
 from cluster.api import meta, selectors
 from cluster.api.kinds import key_for
 from cluster.api.quantity import parse
+from cluster.controllers import indexes
 from cluster.controllers.autoscaling_behavior import Bounds, History, decide, record_change
 from cluster.controllers.autoscaling_metrics import FAILURES, Result, evaluate, failure, request
 from cluster.controllers.autoscaling_replicas import Look, MetricError, Tolerances
@@ -136,7 +137,7 @@ class _Autoscaler:
             )
         self._memory.selectors[self._key] = selector
         wanted = selectors.parse_label_selector(selector)
-        pods = [pod for pod in self._view.list("Pod", self._namespace) if wanted.matches(meta.labels_of(pod))]
+        pods = indexes.selected(self._view, "Pod", self._namespace, wanted)
         if len(others := self._autoscalers_of(pods)) > 1:
             text = f"pods by selector {selector} are controlled by multiple HPAs: [{' '.join(others)}]"
             self._emit("Warning", "AmbiguousSelector", text)

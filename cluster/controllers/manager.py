@@ -60,6 +60,8 @@ DISPENSABLE_KINDS = ("Secret", "ConfigMap")
 """The controllers go on without those that cannot be decrypted. Of other kinds they would take them for deleted."""
 CATCH_UP = Backoff(0.005, 0.1)
 """Between two looks of a new leader at a cache that lags."""
+RESYNC_SLICE = 64
+"""Objects that a resync looks at before other tasks get their turn."""
 YIELD_EVERY = 32
 """Reconciliations with an empty plan before other tasks get their turn."""
 CONTROLLERS = (
@@ -207,11 +209,14 @@ class Runner:
 
     async def _resync(self) -> None:
         while True:
-            for key in self.controller.extra_keys:
-                self._queue.add(key)
+            keys = dict.fromkeys(self.controller.extra_keys)  # queued at the end, or each slice would repeat its owners
             for kind in self._cache.kinds() if self.controller.all_kinds else self.controller.kinds:
-                for obj in self._cache.list(kind):
-                    self._enqueue(kind, None, obj)
+                for number, obj in enumerate(self._cache.list(kind), 1):
+                    keys.update(dict.fromkeys(self.controller.keys(self._cache, kind, None, obj)))
+                    if number % RESYNC_SLICE == 0:
+                        await asyncio.sleep(0)
+            for key in keys:
+                self._queue.add(key)
             self._wake.set()
             await asyncio.sleep(self._timing.resync)
 

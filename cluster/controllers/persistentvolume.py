@@ -26,9 +26,9 @@ from cluster.api.core.volume_views import (
     mismatch,
     modes_differ,
     reserved_for,
-    uses_claim,
     waits_for_consumer,
 )
+from cluster.controllers import indexes
 from cluster.controllers.controller import Context, Controller, View
 from cluster.controllers.plan import DONE, Emit, Object, Patch, Plan, PlanBuilder, Verify
 
@@ -93,11 +93,7 @@ def _unbound_claim(plan: PlanBuilder, view: View, claim: Object, ctx: Context) -
 
 
 def _wait_for_pod(plan: PlanBuilder, view: View, claim: Object) -> None:
-    pods = [
-        meta.name_of(pod)
-        for pod in view.list("Pod", meta.namespace_of(claim))
-        if not views.pod_node(pod) and uses_claim(pod, meta.name_of(claim))
-    ]
+    pods = [meta.name_of(pod) for pod in indexes.pods_with_claim(view, claim) if not views.pod_node(pod)]
     if pods:
         word = "pod" if len(pods) == 1 else "pods"
         text = f"waiting for {word} {','.join(pods)} to be scheduled"

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from cluster.api import meta
 from cluster.api.core.volume_views import ClaimUse, claims_of
+from cluster.controllers import indexes
 from cluster.controllers.controller import Context, Controller, View
 from cluster.controllers.plan import DONE, Create, Emit, Object, Plan, PlanBuilder
 
@@ -58,7 +59,7 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
 
 
 def _pods_that_want(view: View, claim: Object) -> list[Object]:
-    pods = view.list("Pod", meta.namespace_of(claim))
+    pods = indexes.pods_with_claim(view, claim)
     return [pod for pod in pods if any(use.claim == meta.name_of(claim) for use in _ephemeral(pod))]
 
 

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from cluster.api import meta, views
 from cluster.api.core.strategy import PV_PROTECTION, PVC_PROTECTION
 from cluster.api.core.volume_views import claims_of
+from cluster.controllers import indexes
 from cluster.controllers.controller import Context, Controller, View
 from cluster.controllers.persistentvolume import guarded_patch
 from cluster.controllers.plan import DONE, Object, Patch, Plan, Recount
@@ -25,7 +26,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         return DONE
     if not namespace:
         return DONE if _is_claimed(obj) else Plan((_without(obj, finalizer),))
-    if _users(view.list("Pod", namespace), obj):
+    if _users(indexes.pods_with_claim(view, obj), obj):
         return DONE
 
     def check(claim: Object, listed: Sequence[tuple[str, Object]]) -> Object:

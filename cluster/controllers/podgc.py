@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from cluster.api import meta, views
+from cluster.controllers import indexes
 from cluster.controllers.controller import Context, Controller, View
 from cluster.controllers.plan import DONE, Delete, Object, Patch, Plan, PlanBuilder, Verify
 
@@ -80,7 +81,7 @@ def _force_delete(pod: Object) -> Delete:
 
 def _finished(view: View, ctx: Context) -> Plan:
     """Deletes the oldest ones beyond the threshold; repeated every node_ttl_gc seconds."""
-    finished = [pod for pod in view.list("Pod") if views.pod_terminal(pod) and not meta.deleting(pod)]
+    finished = [pod for pod in indexes.finished_pods(view) if not meta.deleting(pod)]
     surplus = max(0, len(finished) - THRESHOLD)
     finished.sort(key=lambda pod: (pod["metadata"].get("creationTimestamp", ""), meta.key_of(pod)))
     return Plan(tuple(_force_delete(pod) for pod in finished[:surplus]), ctx.timing.node_ttl_gc)
@@ -90,9 +91,7 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
     if kind == "Node":
         obj = new or old or {}
         if old is None or new is None or views.taints(old) != views.taints(new):
-            for pod in view.list("Pod"):
-                if views.pod_node(pod) == meta.name_of(obj):
-                    yield meta.key_of(pod)
+            yield from map(meta.key_of, indexes.on_node(view, "Pod", meta.name_of(obj)))
     elif new is not None:
         if old is None or views.pod_node(old) != views.pod_node(new) or meta.deleting(old) != meta.deleting(new):
             yield meta.key_of(new)

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 
 from cluster.api import meta, views
 from cluster.api.policy import disruption
+from cluster.controllers import indexes
 from cluster.controllers.controller import Context, Controller, View, fields_changed
 from cluster.controllers.plan import DONE, Delete, Emit, Object, Patch, Plan, PlanBuilder
 
@@ -152,7 +153,7 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
     if not fields_changed(old, new, "spec.taints", "status.conditions"):
         return []
     name = meta.name_of(new)
-    return [meta.key_of(pod) for pod in view.list("Pod") if views.pod_node(pod) == name]
+    return [meta.key_of(pod) for pod in indexes.on_node(view, "Pod", name)]
 
 
 def _unknown(node: Object | None) -> bool:

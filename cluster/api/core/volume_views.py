@@ -163,7 +163,7 @@ def attachable_name(volume: Object) -> str:
 
 
 def volumes_attached(node: Object) -> set[str]:
-    return {entry["name"] for entry in (node.get("status") or {}).get("volumesAttached") or ()}
+    return {str(entry.get("name")) for entry in (node.get("status") or {}).get("volumesAttached") or ()}
 
 
 def volumes_in_use(node: Object) -> set[str]:
