@@ -61,6 +61,7 @@ def counters(deployment: Object, sets: Sequence[Object], new: Object | None) -> 
         "readyReplicas": added("readyReplicas", sets),
         "availableReplicas": available,
         "unavailableReplicas": max(0, total_replicas(sets) - available),
+        "terminatingReplicas": added("terminatingReplicas", sets),
         "collisionCount": int((deployment.get("status") or {}).get("collisionCount") or 0),
     }
     return {name: n for name, n in counts.items() if n}

@@ -29,12 +29,12 @@ def reconcile(view: View, key: str, ctx: Context, kind: str = "ReplicaSet") -> P
     failure = None if meta.deleting(rs) else _failure(rs, active, ctx.failure)
     if failure is not None:
         # The last plan failed: write this to the status first, because this plan may fail at the same action.
-        _write_status(plan, rs, active, ctx, failure)
+        _write_status(plan, rs, claimed.owned, ctx, failure)
         plan.add(Emit(rs, "Warning", failure[0], failure[1]))
     if not meta.deleting(rs):
         _scale(plan, view, rs, active, ctx)
     if failure is None:
-        _write_status(plan, rs, active, ctx, None)
+        _write_status(plan, rs, claimed.owned, ctx, None)
     _requeue_when_available(plan, rs, active, ctx.now)
     return plan.build()
 
@@ -140,9 +140,9 @@ def _failure(rs: Object, active: list[Object], failure: Failure | None) -> tuple
 
 
 def _write_status(
-    plan: PlanBuilder, rs: Object, active: list[Object], ctx: Context, failure: tuple[str, str] | None
+    plan: PlanBuilder, rs: Object, pods: list[Object], ctx: Context, failure: tuple[str, str] | None
 ) -> None:
-    old = rs.get("status") or {}
+    old, active = rs.get("status") or {}, [pod for pod in pods if views.is_pod_active(pod)]
     labels = (rs["spec"]["template"].get("metadata") or {}).get("labels") or {}
     min_ready = rs["spec"].get("minReadySeconds") or 0
     counts = {
@@ -152,6 +152,8 @@ def _write_status(
         "availableReplicas": sum(1 for pod in active if views.pod_available(pod, min_ready, ctx.now)),
         "observedGeneration": meta.generation_of(rs),
     }
+    if rs["kind"] == "ReplicaSet":
+        counts["terminatingReplicas"] = sum(1 for pod in pods if meta.deleting(pod) and not views.pod_terminal(pod))
     status: dict[str, Any] = {name: n for name, n in counts.items() if n or name == "replicas"}
     conditions = [c for c in old.get("conditions") or [] if c.get("type") != "ReplicaFailure" or failure]
     if failure:

@@ -22,7 +22,7 @@ from nodes.kubelet.status_manager import RESIZE_CONDITIONS
 PENDING, IN_PROGRESS = RESIZE_CONDITIONS
 
 
-def needs_restart(container: Object, old: Object, new: Object) -> bool:
+def needs_restart(container: views.Object, old: views.Object, new: views.Object) -> bool:
     """Whether a resource differs whose resizePolicy is RestartContainer."""
     return any(
         (old.get(which) or {}).get(policy["resourceName"]) != (new.get(which) or {}).get(policy["resourceName"])
@@ -95,7 +95,7 @@ class PodResizer:
                 self._updating.add(name)
                 self._context.spawn(self._update(name, facts.attempt, resources))
 
-    async def _update(self, name: str, attempt: int, resources: Object) -> None:
+    async def _update(self, name: str, attempt: int, resources: views.Object) -> None:
         context, worker = self._context, self._worker
         try:
             await context.runtime.update(key_of(worker.pod, name, attempt), quantity.resources(resources.get("limits")))

@@ -178,6 +178,19 @@ def test_a_relabelled_pod_is_released_and_adopted_again() -> None:
     on_real_store(scenario)
 
 
+def test_a_deployment_counts_its_terminating_pods() -> None:
+    async def scenario(real: Real) -> None:
+        scene, town = await running(real, "n0")
+        await scene.client.scale("Deployment", "web", "default", 1)
+        for dead, count in ((["n0"], 2), ([], None)):
+            scene.dead = dead
+            await asyncio.sleep(2)
+            assert (await scene.items("Deployment"))[0]["status"].get("terminatingReplicas") == count
+        town.cancel()
+
+    on_real_store(scenario)
+
+
 async def tainted(scene: Scene, effect: str) -> list[str]:
     return [
         meta.name_of(node)

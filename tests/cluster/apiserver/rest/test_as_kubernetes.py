@@ -156,7 +156,7 @@ CASES = {
         (f"PATCH {CORE}/services/1a", {"spec": {"externalIPs": ["127.0.0.9"]}}, 200, "externalIPs is deprecated"),
         (f"PATCH {CORE}/services/1a", {"spec": {"externalIPs": ["::ffff:127.0.0.9"]}}, 422, "IPv4-mapped"),
         ("POST /api/v1/nodes", new(spec={"podCIDR": "127.0.0.9/24"}), 422, "beyond the prefix"),
-        (f"POST {PODS}", pod("a", containers=[container(restartPolicy="Never")]), 201, "restartPolicy: has no effect"),
+        (f"POST {PODS}", pod("a", schedulingGroup={"podGroupName": "g"}), 201, "schedulingGroup: has no effect"),
         ("POST /api/v1/nodes", {"metadata": {"name": "n", "labels": {"topology.kubernetes.io/zone": "z"}}}, 201, ""),
         ("GET /apis/networking.k8s.io/v1/ipaddresses", None, 200, '"name":"kubernetes"'),
         (f"POST {PODS}/a/binding", {"target": {"name": "n"}}, 201, ""),
