@@ -94,7 +94,12 @@ def _recreate(state: _SyncState) -> None:
 
 
 def _old_pods_run(state: _SyncState) -> bool:
-    return any(not views.pod_terminal(pod) for rs in state.old for pod in state.view.owned_by(meta.uid_of(rs), "Pod"))
+    """One that has ended in its grace period counts until its kubelet has cleaned up after it."""
+    return any(
+        not views.pod_terminal(pod) or pod["metadata"].get("deletionGracePeriodSeconds")
+        for rs in state.old
+        for pod in state.view.owned_by(meta.uid_of(rs), "Pod")
+    )
 
 
 def _named(state: _SyncState, name: str) -> Object:
