@@ -1,7 +1,7 @@
 """Large objects are worked on beside the loop, and small ones on it."""
 
 import asyncio
-import threading
+import threading  # noqa: TID251 (the thread of the HTTPS server is what is tested)
 
 import pytest
 
