@@ -8,6 +8,7 @@ from typing import Any
 
 from cluster.api import meta, views
 from cluster.api.selectors import from_labels
+from cluster.controllers import indexes
 from cluster.controllers.controller import Context, Controller, View, fields_changed
 from cluster.controllers.plan import DONE, Create, Delete, Object, Plan, Update
 
@@ -28,8 +29,8 @@ def serving_pods(view: View, service: Object) -> list[Object]:
     selector = from_labels(service["spec"].get("selector"))
     return [
         pod
-        for pod in view.list("Pod", meta.namespace_of(service))
-        if views.pod_ip(pod) and not views.pod_terminal(pod) and selector.matches(meta.labels_of(pod))
+        for pod in indexes.selected(view, "Pod", meta.namespace_of(service), selector)
+        if views.pod_ip(pod) and not views.pod_terminal(pod)
     ]
 
 
@@ -138,7 +139,7 @@ def services_of(view: View, old: Object | None, new: Object | None) -> Iterator[
         "status.conditions",
     ):
         return
-    for service in view.list("Service", meta.namespace_of(new or old or {})):
+    for service in indexes.may_select(view, "Service", old, new):
         if has_selector(service):
             selector = from_labels(service["spec"]["selector"])
             if any(obj is not None and selector.matches(meta.labels_of(obj)) for obj in (old, new)):

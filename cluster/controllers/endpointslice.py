@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster.api import meta, views
+from cluster.controllers import indexes
 from cluster.controllers.controller import Context, Controller, View
 from cluster.controllers.endpoints import (
     HEADLESS,
@@ -178,9 +179,13 @@ def _removal(each: Object) -> Delete:
     return Delete("EndpointSlice", meta.namespace_of(each), meta.name_of(each), uid=meta.uid_of(each))
 
 
+def _automatic(service: Object) -> tuple[bool]:
+    return (is_automatic(service),)
+
+
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterator[str]:
     if kind == "Node" and capacity(old) != capacity(new):
-        yield from (meta.key_of(service) for service in view.list("Service") if is_automatic(service))
+        yield from map(meta.key_of, view.by_index("Service", _automatic, True))
     if kind == "Pod":
         yield from services_of(view, old, new)
     elif kind == "Service":
@@ -191,9 +196,8 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
                 yield f"{meta.namespace_of(each)}/{meta.labels_of(each).get(SERVICE_NAME, '')}"
     elif kind == "Node" and new is not None and (old is None or views.node_zone(old) != views.node_zone(new)):
         if views.node_zone(new):
-            for pod in view.list("Pod"):
-                if views.pod_node(pod) == meta.name_of(new):
-                    yield from services_of(view, None, pod)
+            for pod in indexes.on_node(view, "Pod", meta.name_of(new)):
+                yield from services_of(view, None, pod)
 
 
 CONTROLLER = Controller(

@@ -207,10 +207,11 @@ class LeaderSession:
             return
         key = meta.key_of(new)
         newly_bound = bool(views.pod_node(new)) and self._snapshot.placed(key) is None
+        resized = old is not None and views.reserved_requests(old) != views.reserved_requests(new)
         self._snapshot.set_pod(new)
         if views.pod_node(new):
             self._forget_waiting(key)
-            if views.pod_terminal(new):
+            if views.pod_terminal(new) or resized:
                 self.cluster_changed()
             elif newly_bound:
                 self._pod_placed()

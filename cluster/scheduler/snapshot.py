@@ -70,7 +70,7 @@ class PodInfo:
     @classmethod
     def of(cls, pod: Object) -> PodInfo:
         spec = pod.get("spec") or {}
-        requests = views.pod_requests(pod)
+        requests = views.reserved_requests(pod)
         owner = meta.controller_of(pod)
         affinity = spec.get("affinity") or {}
         node_affinity = affinity.get("nodeAffinity")

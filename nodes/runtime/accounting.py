@@ -28,6 +28,10 @@ def used_by(sessions: Collection[int]) -> dict[int, ResourceUsage]:
     return {session: ResourceUsage(cpu[session], memory[session]) for session in sessions}
 
 
+def processes_of(session: int) -> list[int]:
+    return [pid for pid in _pids() if _stat(pid)[3:4] == [str(session)]]
+
+
 def own() -> ResourceUsage:
     """Of this process."""
     times = os.times()

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import resource
 import signal as signals
 from collections.abc import AsyncIterator, Mapping
 from contextlib import aclosing, suppress
@@ -169,6 +170,20 @@ class ProcessRuntime:
         with suppress(TimeoutError, RuntimeFailure):
             async with asyncio.timeout(LISTENS_WITHIN), aclosing(chunks):
                 await anext(chunks, b"")
+
+    async def update(self, key: ContainerKey, limits: Mapping[str, int]) -> None:
+        data = _limits(limits).get("RLIMIT_DATA")
+        answer = await self._client.call({"op": "list", "machine": self._machine})
+        found = [entry for entry in answer["containers"] if entry["id"] == key.id and not entry.get("exit")]
+        if data is None or not found:
+            return
+        for pid in await asyncio.to_thread(accounting.processes_of, int(found[0]["pid"])):
+            try:
+                resource.prlimit(pid, resource.RLIMIT_DATA, (data[0], data[1]))
+            except ProcessLookupError:
+                continue
+            except (OSError, ValueError, OverflowError) as error:
+                raise RuntimeFailure("Error", f"cannot set the memory limit of {key.name}: {error}") from error
 
     async def signal(self, key: ContainerKey, name: Literal["TERM", "KILL"]) -> None:
         container = self._containers.get(key)
@@ -400,7 +415,7 @@ def _limits(limits: Mapping[str, int]) -> dict[str, list[int]]:
     rlimits = {"RLIMIT_CORE": [0, 0], "RLIMIT_NOFILE": [1024, 1024]}
     if limits.get("memory"):
         most = limits["memory"] + HEADROOM
-        rlimits["RLIMIT_DATA"] = [most, most]
+        rlimits["RLIMIT_DATA"] = [most, resource.getrlimit(resource.RLIMIT_DATA)[1]]  # only root can raise a hard limit
     return rlimits
 
 

@@ -134,6 +134,9 @@ class SimulatedRuntime:
                 self._schedule_end(known)
         return self._container(known)
 
+    async def update(self, key: ContainerKey, limits: Mapping[str, int]) -> None:
+        """Simulated containers have no limits."""
+
     async def signal(self, key: ContainerKey, name: Literal["TERM", "KILL"]) -> None:
         record = self._records.get(key)
         if record is None or record.ended is not None:

@@ -14,6 +14,9 @@ class SimulatedVolumes:
     def set_up(self, pod: str, volume: Volume) -> None:
         return None
 
+    def read(self, pod: str, volume: Volume, path: str, limit: int) -> bytes | None:
+        return None
+
     async def used(self, pod: str, volume: Volume) -> int:
         return 0
 

@@ -70,6 +70,17 @@ class VolumeFolders:
         except OSError as error:
             raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename or place}") from error
 
+    def read(self, pod: str, volume: Volume, path: str, limit: int) -> bytes | None:
+        place = self.place(pod, volume).resolve()
+        file = Path(os.path.realpath(path_inside(place, path)))
+        try:
+            if not file.is_relative_to(place) or not file.is_file():
+                return None
+            with file.open("rb") as opened:
+                return opened.read(limit)
+        except OSError as error:
+            raise RuntimeFailure("CreateContainerConfigError", f"{error.strerror}: {file}") from error
+
     async def used(self, pod: str, volume: Volume) -> int:
         return await asyncio.to_thread(_size, self.place(pod, volume))
 

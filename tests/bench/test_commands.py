@@ -15,7 +15,7 @@ from cluster.cli.bench import NAMES
 from cluster.cli.main import main
 
 SMALL = {
-    bench.api: {"PODS": 20, "WATCHERS": 5, "CONNECTIONS": 4},
+    bench.api: {"PODS": 20, "WATCHERS": 5, "CONNECTIONS": 4, "KEYS": 5000, "SCHEMA_FIELDS": (200,)},
     bench.check: {"MANY": 400, "FEW": 100, "READ": 200},
     bench.memory: {"KEYS": 200, "MEMBER_OPTIONS": {"snapshot_entries": 100, "retain_entries": 10}},
     bench.workloads: {"SET_PODS": 4, "JOB_PODS": 6, "JOB_PARALLELISM": 3, "CRON_JOBS": 2},

@@ -113,6 +113,14 @@ _ALL = (
         settle=1.0,
     ),
     Scenario(
+        "takeovers",
+        "ReplicaSets are scaled; the leading controller manager crashes, and its successor's cache of pods is old.",
+        {**CONTROL, "masters": 2},
+        (owners.sets, faults.controllers_crash_between_writes, faults.controllers_lag_on_pods),
+        (ManualCheckRequest("replicas-not-exceeded"),),
+        settle=1.0,
+    ),
+    Scenario(
         "rollouts",
         "A Deployment is rolled out again and again, without faults.",
         SMALL,

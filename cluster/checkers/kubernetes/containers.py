@@ -267,7 +267,7 @@ def check_restart_policy(run: Run, _: Options) -> Finding:
         if pod is None or any(c["name"] == after.name for c in views.init_containers(pod)):
             continue
         violations.looked_at += 1
-        policy = pod["spec"].get("restartPolicy") or "Always"
+        policy = views.restart_policy(pod, after.name, before.code)
         if policy == "Never" or (policy == "OnFailure" and before.code == 0):
             violations.add_violation(
                 f"{describe_object(pod)} has restartPolicy {policy}, but container {after.name} was restarted at "

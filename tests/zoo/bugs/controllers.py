@@ -161,6 +161,23 @@ def no_expectations(patch: Patch) -> None:
 
 
 @planted(
+    "takes-over-at-once",
+    "a new leader waits until its cache has the writes of the one before",
+    "Kubernetes: KEP-5647, stale controller mitigation",
+    scenario="takeovers",
+    check="replicas-not-exceeded",
+)
+def takes_over_at_once(patch: Patch) -> None:
+    _without_takeover_guard(patch)
+
+
+def _without_takeover_guard(patch: Patch) -> None:
+    from cluster.controllers.manager import Runner
+
+    patch.setattr(Runner, "take_over", Runner.lead)
+
+
+@planted(
     "window-forgotten",
     "an autoscaler shrinks a workload to the highest number that it has wanted within the window",
     "Kubernetes: Horizontal Pod Autoscaling, stabilization window",
@@ -199,6 +216,7 @@ def maximum_ignored(patch: Patch) -> None:
     check="daemonset-coverage",
 )
 def daemon_names_random(patch: Patch) -> None:
+    _without_takeover_guard(patch)  # either safeguard is enough after a failover
     right = daemonset_pods.pod_for
     rng = Random(0)
 
