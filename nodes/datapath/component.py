@@ -1,6 +1,7 @@
 """The process of the data path, and its requests on run/network.sock (frames of `control_protocol.py`).
 
     program {node, mode, revision, whole, set, removed, objects}    from a proxy (nodes/proxy/programmer.py)
+    balancers {balancers}                                           from the cloud (nodes/cloud/balancers.py)
     pods {pods: [origin]}   poweroff {machine}   unreached {why}    from the interceptor
     open {protocol, from: ip, to: [ip, port], port?} -> {port, handshake} to connect to at that ip, or {errno}
     trace {protocol, from, to} -> see trace.py                      status {} -> {connections, unreached, ...}
@@ -25,7 +26,7 @@ from cluster.world.proc.network import seccomp
 from cluster.world.proc.supervisor.control_protocol import FrameProtocol, Message, encode_frame, error_body
 from nodes.datapath.datagrams import Datagrams
 from nodes.datapath.relay import Readers
-from nodes.datapath.routing import End, Route, Router
+from nodes.datapath.routing import End, LoadBalancer, Route, Router
 from nodes.datapath.shaping import TrafficFaults
 from nodes.datapath.streams import Streams
 from nodes.datapath.trace import describe, trace
@@ -73,6 +74,7 @@ class DataPath:
         self._unpublished: dict[ServiceAddress, str] = {}
         self._verbs: dict[str, Callable[[Message], Message | None]] = {
             "program": self._program,
+            "balancers": self._balancers,
             "pods": self._pods,
             "poweroff": self._poweroff,
             "unreached": lambda message: self._note_unreached(message["why"]),
@@ -147,6 +149,16 @@ class DataPath:
             node.policies.set(kind, name, value)
         self._publish([*removed, *rules])
         self._streams.routes_changed()
+
+    def _balancers(self, message: Message) -> Message:
+        self._router.balancers = {
+            ServiceAddress(each["ip"], port, protocol): LoadBalancer(
+                node_port, tuple(each["nodes"].values()), each["sticky"], tuple(each["sources"])
+            )
+            for each in message["balancers"]
+            for protocol, port, node_port in each["ports"]
+        }
+        return {}
 
     def _poweroff(self, message: Message) -> None:
         node = self._router.nodes.pop(message["machine"], None)

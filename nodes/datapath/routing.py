@@ -5,8 +5,10 @@ Each node decides by what its own proxy has last programmed.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from ipaddress import ip_address, ip_network
 from random import Random
+from zlib import crc32
 
 from cluster.api.network_policy import Decision, Direction, Peer, PolicySet
 from cluster.world.faults import OUTSIDE, POD
@@ -51,6 +53,8 @@ class Route:
     node: NodeState | None = None
     rule: ForwardingRule | None = None
     endpoint: Endpoint | None = None
+    balancer: str = ""
+    """What a load balancer chose before that, in words."""
 
     def count_open(self, change: int) -> None:
         if self.node is not None and self.rule is not None and self.endpoint is not None:
@@ -66,6 +70,19 @@ class NoRoute:
     hops: tuple[End, ...] = ()
 
 
+@dataclass(frozen=True, slots=True)
+class LoadBalancer:
+    """One port of a balancer of the cloud. `nodes`: addresses of the healthy ones. `sources`: ranges; none: all."""
+
+    node_port: int
+    nodes: tuple[str, ...]
+    sticky: bool = False
+    sources: tuple[str, ...] = ()
+
+    def admits(self, ip: str) -> bool:
+        return not self.sources or any(ip_address(ip) in ip_network(each.strip(), False) for each in self.sources)
+
+
 class Router:
     """`enforces`: whether policies apply; they cannot where pods are not recognised as clients."""
 
@@ -74,6 +91,7 @@ class Router:
         self.machines: dict[str, End] = {}
         self.pods: dict[str, End] = {}
         """Both by address."""
+        self.balancers: dict[ServiceAddress, LoadBalancer] = {}
         self._rng = rng
         self._enforces = enforces
         self._outside = NodeState(OUTSIDE, EndpointBalancer("random", rng))
@@ -91,6 +109,11 @@ class Router:
 
     def route(self, source: End, to: ServiceAddress, now: float, *, peek: bool = False) -> Route | NoRoute:
         """`peek`: the choice of an endpoint has no effect on later ones."""
+        if balancer := self.balancers.get(to):
+            if not balancer.admits(source.ip):
+                return NoRoute(f"{source.ip} is not in the loadBalancerSourceRanges of {to.ip}", False)
+            if source.machine not in self.nodes:  # a node's own rule takes the short way
+                return self._through(balancer, source, to, now, peek)
         target = self.end(to.ip)
         if target.machine == OUTSIDE:
             return self._to_cluster_ip(source, to, now, peek)
@@ -101,6 +124,16 @@ class Router:
         if source.machine == target.machine:
             return self._to_endpoint((source,), source, entry, rule.for_any_node(), now, peek)
         return self._to_endpoint((source, target), source if rule.local else target, entry, rule, now, peek)
+
+    def _through(
+        self, balancer: LoadBalancer, source: End, to: ServiceAddress, now: float, peek: bool
+    ) -> Route | NoRoute:
+        if not (nodes := [ip for ip in balancer.nodes if ip in self.machines]):
+            return NoRoute(f"the load balancer {to.ip} has no healthy node", True)
+        ip = nodes[crc32(source.ip.encode()) % len(nodes)] if balancer.sticky else self._rng.choice(nodes)
+        route = self.route(source, ServiceAddress(ip, balancer.node_port, to.protocol), now, peek=peek)
+        choice = f"{to.ip}:{to.port} -> {ip}:{balancer.node_port} (1 of {len(nodes)} healthy)"
+        return replace(route, balancer=choice) if isinstance(route, Route) else route
 
     def is_current(self, route: Route) -> bool:
         """Whether its endpoint is still one of its Service, and its addresses are still those of the same pods."""

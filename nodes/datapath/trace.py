@@ -6,6 +6,7 @@ from dataclasses import asdict, dataclass, field
 from itertools import pairwise
 from typing import Any
 
+from cluster.addresses import CLOUD
 from cluster.api.network_policy import Direction
 from cluster.world.faults import Corrupt, Delay, Loss, Partition, Reset, Rule, to_data
 from nodes.datapath.routing import End, NoRoute, Route, Router
@@ -15,7 +16,7 @@ from nodes.proxy.table import ServiceAddress
 
 @dataclass(slots=True)
 class Hop:
-    """`step`: service, egress, link, ingress or server. `seconds`: since the start, by the mean of each delay."""
+    """`step`: balancer, service, egress, link, ingress or server. `seconds`: since the start, by mean delays."""
 
     step: str
     place: str
@@ -42,6 +43,7 @@ def describe(
         server = route.hops[-1]
         service, egress = _service(route), _policy(router, route, "Egress")
         hops = [
+            *([Hop("balancer", CLOUD, route.balancer)] if route.balancer else ()),
             *([*service, *egress, *links] if len(links) == 1 else [*egress, links[0], *service, links[1]]),
             *_policy(router, route, "Ingress"),
             Hop("server", server.name, f"{server.ip}:{route.port}, sees the client as {route.seen_as.ip}"),

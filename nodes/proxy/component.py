@@ -17,10 +17,11 @@ from cluster.api import meta, network_policy, views
 from cluster.client.client import Client
 from cluster.client.informer import InformerSet
 from cluster.config import Timing
-from cluster.errors import UsageError
-from cluster.rpc import Rpc
+from cluster.errors import StatusError, UsageError
+from cluster.rpc import Request, Rpc
 from cluster.world.host import Host
 from nodes.proxy.balance import MODES, EndpointBalancer
+from nodes.proxy.health import HealthServers
 from nodes.proxy.table import Changes, ServiceTable
 
 if TYPE_CHECKING:
@@ -54,8 +55,9 @@ class Config:
 
 async def run(host: Host, config: Config) -> None:
     """Runs for ever."""
+    rpc = Rpc(host, keepalive=config.timing.watch_keepalive)
     client = Client(
-        Rpc(host, keepalive=config.timing.watch_keepalive),
+        rpc,
         config.apiservers,
         timeout=config.timing.request_timeout,
         user="system:kube-proxy",
@@ -66,6 +68,9 @@ async def run(host: Host, config: Config) -> None:
     proxy = Proxy(host, config)
     informers.cache.on_change("Service", proxy.service_changed)
     informers.cache.on_change("EndpointSlice", proxy.slice_changed)
+    rpc.serve("proxy.health", partial(proxy.health, informers))
+    if config.forward:
+        informers.cache.on_change("Service", HealthServers(host, config.node_ip, proxy.table).service_changed)
     try:
         async with asyncio.TaskGroup() as group:
             group.create_task(informers.run())
@@ -91,6 +96,12 @@ class Proxy:
         self._scheduled = False
         self._policies = network_policy.PolicySet()
         self._programmer: Programmer | None = None
+
+    async def health(self, informers: InformerSet, request: Request) -> list[str]:
+        """The cloud's health check: which of these Services have a ready pod on this node."""
+        if not informers.has_synced:
+            raise StatusError("ServiceUnavailable", "the proxy has no rules yet")
+        return [service for service in request.body if self.table.local_endpoints(service)]
 
     async def program(self, informers: InformerSet) -> None:
         """Keep this node's part of the data path up to date, for ever."""

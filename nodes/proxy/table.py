@@ -104,6 +104,8 @@ class ServiceTable:
         self._keys: dict[str, tuple[ServiceAddress, ...]] = {}
         """By Service, the keys of its rules."""
         self._ready: dict[str, list[str]] = {}
+        self._waiting: set[str] = set()
+        """Services with an external address that another one has."""
 
     def service(self, old: Object | None, new: Object | None) -> Changes:
         """A Service was added, changed or deleted (`new` is None)."""
@@ -115,7 +117,7 @@ class ServiceTable:
             self._services.pop(name, None)
         else:
             self._services[name] = new
-        return self._update([name])
+        return self._update([name, *sorted(self._waiting - {name})])
 
     def slice(self, old: Object | None, new: Object | None) -> Changes:
         """An EndpointSlice was added, changed or deleted."""
@@ -140,6 +142,14 @@ class ServiceTable:
         before, self._zone = self._zone, zone
         return self._update(list(self._services) if before != zone else [])
 
+    def usable(self, name: str, port: views.ServicePort) -> tuple[Endpoint, ...]:
+        """The endpoints of a Service's port on all nodes."""
+        return _usable(self._endpoints(name, (port.name, port.protocol)))
+
+    def local_endpoints(self, name: str) -> int:
+        """For health checks of load balancers: the ready pods of a Service on this node."""
+        return len({s.endpoint.ip for s in self._endpoints(name, None) if s.ready and s.endpoint.node == self._node})
+
     def _note_revision(self, obj: Object) -> None:
         version = str(obj["metadata"].get("resourceVersion", ""))
         if version.isdecimal():
@@ -154,10 +164,12 @@ class ServiceTable:
                     del self.rules[key]
                     changes.removed.append(key)
             kept = []
+            self._waiting.discard(name)
             for key, rule in wanted.items():
                 holder = self.rules.get(key)
                 if holder is not None and holder.service != name:
-                    continue  # another Service has this address already (the apiserver does not allow that)
+                    self._waiting.add(name)
+                    continue
                 kept.append(key)
                 if holder != rule:
                     self.rules[key] = changes.set[key] = rule
@@ -186,7 +198,14 @@ class ServiceTable:
         for port in views.service_ports(service):
             states = self._endpoints(name, (port.name, port.protocol))
             every = _usable(states)
-            for external, ip, number in ((False, cluster_ip, port.port), (True, self._node_ip, port.node_port)):
+            addresses = [(False, cluster_ip, port.port), (True, self._node_ip, port.node_port)]
+            for ip in _external_addresses(service):
+                if ip == self._node_ip:
+                    addresses.append((True, ip, port.port))
+                else:  # only this node's own clients meet the rule, and no traffic policy holds for them
+                    key = ServiceAddress(ip, port.port, port.protocol)
+                    rules.append(ForwardingRule(key, name, port.name, every, affinity, scheduler=scheduler))
+            for external, ip, number in addresses:
                 if not number:
                     continue
                 local = spec.get("externalTrafficPolicy" if external else "internalTrafficPolicy") == "Local"
@@ -215,6 +234,13 @@ class ServiceTable:
                 for entry in obj.get("endpoints") or ():
                     states.extend(_states(entry, number))
         return states
+
+
+def _external_addresses(service: Object) -> list[str]:
+    spec, status = service["spec"], service.get("status") or {}
+    points = (status.get("loadBalancer") or {}).get("ingress") if spec.get("type") == "LoadBalancer" else ()
+    found = [*(spec.get("externalIPs") or ()), *(p.get("ip") or "" for p in points or () if p.get("ipMode") != "Proxy")]
+    return [ip for ip in found if ip.startswith("127.")]
 
 
 def _usable(states: list[_State]) -> tuple[Endpoint, ...]:

@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from nodes.datapath.routing import End, Router
+from nodes.datapath.routing import End, LoadBalancer, Router
 from nodes.datapath.trace import trace
 from nodes.proxy.table import SCHEDULER, ForwardingRule, ServiceAddress, ServiceTable
 from tests.nodes.datapath.test_shaping import network
@@ -91,3 +91,33 @@ def test_a_trace_names_the_next_endpoint_and_does_not_use_it_up():
     for pod in PODS:
         way = trace(router, network(), End("127.7.16.9", "worker-0"), WEB, 0.0)
         assert way["server"][0] == route(router).endpoint.ip == pod["addresses"][0]
+
+
+def test_a_balancer_stands_between_the_outside_and_healthy_nodes_only():
+    web = service(type="LoadBalancer", externalTrafficPolicy="Local")
+    web["spec"]["ports"][0]["nodePort"] = 30080
+    router = router_of({**web, "status": {"loadBalancer": {"ingress": [{"ip": "127.7.14.1"}]}}})
+    router.machines["127.7.1.2"] = End("127.7.1.2", "worker-1")
+    public, outside, pod = (
+        ServiceAddress("127.7.14.1", 80, "TCP"),
+        router.end("127.0.0.1"),
+        End("127.7.18.1", "worker-2"),
+    )
+    router.balancers[public] = LoadBalancer(30080, ("127.7.1.2",))
+    found = router.route(outside, public, 0)
+    assert ([hop.ip for hop in found.hops], found.seen_as) == (["127.0.0.1", "127.7.1.2", "127.7.17.1"], outside)
+    router.balancers[public] = LoadBalancer(30080, ())
+    assert router.route(outside, public, 0).refused
+    assert {router.route(pod, public, 0).endpoint.node for _ in range(30)} == {"worker-0", "worker-1"}
+    router.balancers[public] = LoadBalancer(30080, ("127.7.1.2",), sources=("127.7.0.0/16",))
+    assert not router.route(outside, public, 0).refused
+    assert router.route(pod, public, 0).endpoint
+
+
+def test_an_external_address_passes_to_the_next_service_that_wants_it():
+    table, shared = ServiceTable("worker-0", "127.7.1.1"), ServiceAddress("127.7.13.1", 80, "TCP")
+    first, second = (service(f"s{n}", f"127.7.240.{n}", externalIPs=[shared.ip, "192.0.2.1"]) for n in (1, 2))
+    for each in (first, second):
+        table.service(None, each)
+    assert (table.rules[shared].service, len(table.rules)) == ("default/s1", 3)
+    assert table.service(first, None).set[shared].service == "default/s2"
