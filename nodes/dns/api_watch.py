@@ -25,12 +25,14 @@ LARGEST_EVENT = 4 * 1024 * 1024
 
 
 class ApiWatch:
-    """`path`: such as /api/v1/services. `changed(old, new)` is called as by an informer."""
+    """`path`: such as /api/v1/services. `changed(old, new)` is called as by an informer. `fields`: a selector.
+    `agent`: the program's name. A kind that is not served has no objects."""
 
-    def __init__(self, path: str, changed: Callback) -> None:
+    def __init__(self, path: str, changed: Callback, fields: str = "", agent: str = "kube-dns") -> None:
         self.synced = asyncio.Event()
-        port = local_port(int(os.environ["KUBERNETES_SERVICE_PORT"]))
-        self._url = f"https://{os.environ['KUBERNETES_SERVICE_HOST']}:{port}{path}"
+        self._url = api_url(path)
+        self._params = {"fieldSelector": fields} if fields else {}
+        self._agent = agent
         self._changed = changed
         self._objects: dict[str, Object] = {}
         self._revision = ""
@@ -40,7 +42,7 @@ class ApiWatch:
         delays, reported = BACKOFF.delays(Random()), ""
         while True:
             try:
-                async with _session() as session:
+                async with api_session(self._agent) as session:
                     if not self._revision:
                         await self._list(session)
                     await self._watch(session)
@@ -48,23 +50,28 @@ class ApiWatch:
             except (aiohttp.ClientError, OSError, ValueError) as error:
                 if isinstance(error, aiohttp.ClientResponseError):
                     self._revision = ""
+                    if error.status == 404:
+                        self._replace([])
                 if type(error).__name__ != reported:
                     reported = type(error).__name__
                     print(f"cannot watch {self._url}: {reported}: {error}")
             await asyncio.sleep(next(delays))
 
     async def _list(self, session: aiohttp.ClientSession) -> None:
-        async with session.get(self._url) as response:
+        async with session.get(self._url, params=self._params) as response:
             listed = await response.json()
-        found = {key_of(each): each for each in listed["items"]}
+        self._revision = listed["metadata"]["resourceVersion"]
+        self._replace(listed["items"])
+
+    def _replace(self, items: list[Object]) -> None:
+        found = {key_of(each): each for each in items}
         for key in {*self._objects, *found}:
             self._set(key, found.get(key))
-        self._revision = listed["metadata"]["resourceVersion"]
         self.synced.set()
 
     async def _watch(self, session: aiohttp.ClientSession) -> None:
         query = f"watch=true&allowWatchBookmarks=true&timeoutSeconds={WATCH_SECONDS}&resourceVersion={self._revision}"
-        async with session.get(f"{self._url}?{query}") as response:
+        async with session.get(f"{self._url}?{query}", params=self._params) as response:
             async for line in response.content:
                 event = json.loads(line)
                 if event["type"] == "ERROR":
@@ -82,11 +89,16 @@ class ApiWatch:
             self._changed(old, new)
 
 
-def _session() -> aiohttp.ClientSession:
+def api_url(path: str) -> str:
+    port = local_port(int(os.environ["KUBERNETES_SERVICE_PORT"]))
+    return f"https://{os.environ['KUBERNETES_SERVICE_HOST']}:{port}{path}"
+
+
+def api_session(agent: str) -> aiohttp.ClientSession:
     """The files are read each time, because the kubelet renews them."""
     account = Path.home() / ACCOUNT
     return aiohttp.ClientSession(
-        headers={"Authorization": f"Bearer {(account / 'token').read_text()}", "User-Agent": "kube-dns"},
+        headers={"Authorization": f"Bearer {(account / 'token').read_text()}", "User-Agent": agent},
         connector=aiohttp.TCPConnector(ssl=ssl.create_default_context(cafile=account / "ca.crt")),
         timeout=TIMEOUT,
         raise_for_status=True,

@@ -15,6 +15,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from nodes.kubelet.runtime import STDOUT, LogQuery
+from nodes.runtime.dns_hint import DnsHint
 from nodes.runtime.logfile import read_log
 from nodes.runtime.programs.shim import HEAD, SOCKET
 
@@ -23,9 +24,12 @@ POLL_INTERVAL = 0.02
 
 
 class Attachment:
-    def __init__(self, folder: Path, log: Path, live: Callable[[], bool], *, whole: bool = False) -> None:
+    def __init__(
+        self, folder: Path, log: Path, live: Callable[[], bool], *, whole: bool = False, hint: DnsHint | None = None
+    ) -> None:
         """`folder`: of the shim's socket. `whole`: with the output from before."""
         self._tail = None if whole else 0
+        self._hint = hint or DnsHint({})
         self._folder = folder
         self._log = log
         self._live = live
@@ -49,7 +53,7 @@ class Attachment:
 
     async def output(self) -> AsyncIterator[tuple[int, bytes]]:
         async for chunk in read_log(self._log, LogQuery(self._tail, True), self._live, POLL_INTERVAL):
-            yield STDOUT, chunk
+            yield STDOUT, self._hint.add_to(chunk)
 
     async def write(self, data: bytes) -> None:
         await self._send(b"d", data)

@@ -40,6 +40,7 @@ from nodes.kubelet.runtime import (
 from nodes.runtime import accounting
 from nodes.runtime.attachment import Attachment
 from nodes.runtime.container_files import ContainerFiles
+from nodes.runtime.dns_hint import HINT, DnsHint
 from nodes.runtime.image_pull import ImageSource, NodeImages, unpack
 from nodes.runtime.images import BUILTINS, built_program, program
 from nodes.runtime.logfile import read_log
@@ -55,6 +56,7 @@ SHIM = "nodes.runtime.programs.shim:main"
 """The first process of a container with input."""
 RESOLVER = {"LOCALDOMAIN": "CAPSTAN_DNS_SEARCH", "RES_OPTIONS": "CAPSTAN_DNS_OPTIONS"}
 """glibc's variables that take the place of resolv.conf."""
+LAST_WORDS = 1024
 LISTENS_WITHIN = 1.0
 GONE_WITHIN = 5.0
 """Seconds for a killed container to be reaped."""
@@ -125,6 +127,7 @@ class ProcessRuntime:
             )
         env = self._environment(spec)
         kept = {"image": spec.image, "ip": spec.ip, "env": env, "typed": spec.stdin or spec.tty}
+        kept["tty"] = spec.tty
         kept["once"] = spec.stdin and spec.stdin_once
         kept["id"] = id = built.id if built else image_id(spec.image)
         kept["work"] = spec.working_dir if built else ""
@@ -190,7 +193,7 @@ class ProcessRuntime:
             raise RuntimeFailure("CannotStart", text) from None
 
     async def attach(self, key: ContainerKey) -> Attachment:
-        self._inside(key)
+        env, _ = self._inside(key)
 
         def live() -> bool:
             container = self._containers.get(key)
@@ -198,7 +201,8 @@ class ProcessRuntime:
 
         program = self._files.read_program(key)
         whole = bool(program.get("once")) and self._files.first_attached(key)
-        attachment = Attachment(self._files.of(key), self._files.log(key), live, whole=whole)
+        hint = DnsHint(env) if program.get("tty") else None  # other output may be data
+        attachment = Attachment(self._files.of(key), self._files.log(key), live, whole=whole, hint=hint)
         if program.get("typed"):
             await attachment.open()
         return attachment
@@ -327,7 +331,17 @@ class ProcessRuntime:
         kept = self._files.read_program(key)
         image = str(kept.get("image", ""))
         container = Container(key, "running", entry["started"], image, kept.get("id", ""), str(kept.get("ip", "")))
-        return _ended(container, entry["exit"]) if entry.get("exit") else container
+        return self._explained(_ended(container, entry["exit"])) if entry.get("exit") else container
+
+    def _explained(self, container: Container) -> Container:
+        """With a message if it has failed, and its last words are about a name that it did not find."""
+        if container.exit_code:
+            with suppress(OSError), self._files.log(container.key).open("rb") as log:
+                log.seek(max(0, os.fstat(log.fileno()).st_size - LAST_WORDS))
+                words = log.read(LAST_WORDS)
+                if DnsHint(self._files.read_program(container.key).get("env") or {}).add_to(words) != words:
+                    return replace(container, message=HINT)
+        return container
 
     def _event(self, message: Message) -> None:
         if message.get("event") != "exited":
@@ -343,7 +357,7 @@ class ProcessRuntime:
             before = Container(key, "running", message["at"], image, kept.get("id", ""), str(kept.get("ip", "")))
         if before.state == "exited":
             return
-        self._containers[key] = _ended(before, message)
+        self._containers[key] = self._explained(_ended(before, message))
         waiting = self._ends.pop(key, None)
         if waiting is not None:
             waiting.set()

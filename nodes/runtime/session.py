@@ -16,6 +16,7 @@ from pathlib import Path
 
 from cluster.world.proc.network.interceptor import join_network
 from nodes.kubelet.runtime import STDERR, STDOUT
+from nodes.runtime.dns_hint import DnsHint
 
 CHUNK = 64 * 1024
 _TAKE_TERMINAL = """
@@ -34,10 +35,11 @@ differ in what they run between fork and exec."""
 
 
 class ProcessSession:
-    def __init__(self, process: asyncio.subprocess.Process, terminal: int = -1) -> None:
+    def __init__(self, process: asyncio.subprocess.Process, terminal: int = -1, hint: DnsHint | None = None) -> None:
         """`terminal`: the other end of the command's terminal, or -1."""
         self._process = process
         self._terminal = terminal
+        self._hint = hint or DnsHint({})
 
     @classmethod
     async def open(
@@ -57,7 +59,7 @@ class ProcessSession:
             start_new_session=True,
             preexec_fn=lambda: join_network(env),
         )
-        return cls(process)
+        return cls(process, hint=DnsHint(env))
 
     @classmethod
     async def _on_terminal(cls, argv: Sequence[str], env: Mapping[str, str], folder: Path) -> ProcessSession:
@@ -78,12 +80,12 @@ class ProcessSession:
         finally:
             os.close(theirs)
         os.set_blocking(ours, False)
-        return cls(process, ours)
+        return cls(process, ours, DnsHint(env))
 
     async def output(self) -> AsyncIterator[tuple[int, bytes]]:
         if self._terminal >= 0:
             while data := await self._read_terminal():
-                yield STDOUT, data
+                yield STDOUT, self._hint.add_to(data)
             return
         found: asyncio.Queue[tuple[int, bytes]] = asyncio.Queue(maxsize=16)
         readers = [
@@ -96,7 +98,7 @@ class ProcessSession:
             while open_:
                 channel, data = await found.get()
                 if data:
-                    yield channel, data
+                    yield channel, self._hint.add_to(data) if channel == STDERR else data
                 else:
                     open_ -= 1
         finally:

@@ -1,6 +1,7 @@
 """The program of the images whoami and hpa-example: a page that shows which pod answers, and load for autoscalers.
 
 /burn?ms=N   uses N ms of CPU time first; as hpa-example every page uses 50
+/work?ms=N   waits for the pod's one worker, which takes N ms: requests queue, and cost no CPU
 /metrics     http_requests_total, http_requests_per_second, http_requests_in_flight
 /healthz     costs nothing, and like /metrics is not counted
 """
@@ -11,6 +12,7 @@ import os
 import threading
 import time
 from collections import deque
+from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import parse_qs, urlsplit
 
 from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, Counter, Gauge, generate_latest
@@ -20,6 +22,7 @@ from nodes.runtime.programs.listen_address import pod_ip
 from nodes.runtime.programs.serving import serve
 
 BURN_MS, MAX_BURN_MS = 50, 10_000
+WORKER = ThreadPoolExecutor(1)
 RATE_WINDOW = 5.0
 TEXT = "text/plain; charset=utf-8"
 
@@ -53,7 +56,7 @@ class Handler(nginx.Handler):
 
     def do_GET(self) -> None:
         url = urlsplit(self.path)
-        ms = parse_qs(url.query).get("ms", [str(BURN_MS)])[0] if url.path == "/burn" else str(self.page_ms)
+        ms = parse_qs(url.query).get("ms", [str(BURN_MS)])[0] if url.path in ("/burn", "/work") else str(self.page_ms)
         if url.path == "/metrics":
             self._answer(200, generate_latest(self.metrics.registry), CONTENT_TYPE_LATEST)
         elif url.path == "/healthz":
@@ -63,7 +66,7 @@ class Handler(nginx.Handler):
         else:
             self.metrics.count()
             with self.metrics.in_flight.track_inprogress():
-                _burn(int(ms) / 1000)
+                (_work if url.path == "/work" else _burn)(int(ms) / 1000)
             self._answer(200, self._page().encode(), TEXT)
 
     def _page(self) -> str:
@@ -74,8 +77,13 @@ class Handler(nginx.Handler):
             "address": pod_ip(),
             "client": self.address_string(),
             "path": self.path,
+            **{name.lower(): value for name, value in self.headers.items() if name.lower().startswith("x-")},
         }
         return "".join(f"{name}: {value}\n" for name, value in facts.items())
+
+
+def _work(seconds: float) -> None:
+    WORKER.submit(time.sleep, seconds).result()
 
 
 def _burn(seconds: float) -> None:

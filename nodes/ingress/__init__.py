@@ -1,0 +1,1 @@
+"""The program of the pods of kube-ingress: an HTTP proxy that follows Ingresses, Gateways and HTTPRoutes."""
