@@ -155,6 +155,7 @@ class Timing:
 PROFILES: Mapping[str, Timing] = {"kubernetes": Timing(), "fast": Timing().scaled(20)}
 
 ENGINES = ("raft", "eventual", "etcd", "raftos")
+ADDONS = ("dns", "ingress", "cloud")
 
 
 @dataclass(frozen=True, slots=True)
@@ -212,6 +213,14 @@ class ClusterSpec:
     """`up` installs kube-dns, and pods ask it. With the runtime `process` only."""
     dns_upstream: str = ""
     """Servers for other names than the cluster's: IP[:PORT],... or the path of a resolv.conf."""
+    ingress: bool = False
+    """`up` installs the controller for Ingresses and Gateways. With the runtime `process` only."""
+    cloud: bool = False
+    """There is a pretend cloud, and a cloud-controller-manager on each master."""
+    replace: Mapping[str, str] = field(default_factory=dict)
+    """By component or host: the user's "FOLDER/module:function" that runs in its place."""
+    without: tuple[str, ...] = ()
+    """Components that are not started."""
 
     def __post_init__(self) -> None:
         checks = (
@@ -233,6 +242,10 @@ class ClusterSpec:
         for holds, name, right in checks:
             if not holds:
                 raise UsageError(f"{name}={getattr(self, name)!r} is not possible", place="cluster", remedy=right)
+
+    @property
+    def addons(self) -> tuple[str, ...]:
+        return tuple(name for name in ADDONS if getattr(self, name))
 
     @property
     def members(self) -> int:

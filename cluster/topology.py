@@ -9,7 +9,17 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from cluster.addresses import BALANCER, dns_ip, machine_ip, pod_cidr, service_cidr, split_machine
+from cluster.addresses import (
+    BALANCER,
+    CLOUD,
+    CLOUD_HOST,
+    dns_ip,
+    load_balancer_cidr,
+    machine_ip,
+    pod_cidr,
+    service_cidr,
+    split_machine,
+)
 from cluster.config import ClusterSpec
 from cluster.world.host import Address
 from cluster.world.interface import Spec
@@ -23,6 +33,8 @@ PORTS = {
     "kubelet": 7005,
     "proxy": 7006,
     "balancer": 7007,
+    "cloud": 7008,
+    "cloud-controller-manager": 7009,
 }
 """Bus port of each component, on its machine's address."""
 
@@ -50,7 +62,9 @@ MODULES = (
 """Imported once by the fork server, so that each process starts with them."""
 ENGINE_MODULES = {"etcd": ("store.engines.etcd.client",), "raftos": ("store.engines.raftos.member",)}
 """Also imported when the cluster has that engine, which may need packages that are not always installed."""
-
+REPLACEMENT = "cluster.world.replacement:run"
+UNINITIALIZED = {"key": "node.cloudprovider.kubernetes.io/uninitialized", "value": "true", "effect": "NoSchedule"}
+"""The taint with which a kubelet registers its node in a cloud."""
 
 MEMBER_TARGETS = {name: engine.target for name, engine in ENGINES.items()}
 """What each member of the store runs, by engine. "": nothing, its members are not hosts of the cluster."""
@@ -128,14 +142,25 @@ def apiservers(spec: ClusterSpec, first: int = 0) -> tuple[Address, ...]:
 
 def placements(spec: ClusterSpec, folders: ClusterPaths | None = None) -> list[Placement]:
     """Every host of the cluster, in the order in which to start them."""
-    result = [Placement(name, machine, store_spec(spec)) for name, machine in store_machines(spec).items()]
+    result = [Placement(name, machine, store_spec(spec, name)) for name, machine in store_machines(spec).items()]
     for i in range(spec.masters):
         result += master_hosts(spec, i, folders)
     for i in range(spec.workers):
         result += worker_hosts(spec, f"worker-{i}", folders)
-    result += balancer_hosts(spec, folders)
+    result += balancer_hosts(spec, folders) + cloud_hosts(spec, folders)
     order = list(PORTS)
     return sorted(result, key=lambda p: order.index(p.component))
+
+
+def _as_chosen(spec: ClusterSpec, hosts: list[Placement]) -> list[Placement]:
+    """After --replace and --without."""
+    kept = (host for host in hosts if host.component not in spec.without)
+    return [Placement(host.name, host.machine, _replaced(spec, host.component, host.name, host.spec)) for host in kept]
+
+
+def _replaced(spec: ClusterSpec, component: str, name: Address, ours: Spec) -> Spec:
+    target = spec.replace.get(name) or spec.replace.get(component)
+    return Spec(REPLACEMENT, {"target": target, "original": ours.target, "config": ours.config}) if target else ours
 
 
 API_PORT = 6443
@@ -163,7 +188,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
         server |= {
             "encryption": {"file": f"{pki}/encryption.yaml"},
             "access": {"signing_key": f"{pki}/sa.key", "token_file": f"{pki}/tokens.csv"},
-            "disable_admission": (),
+            "disable_admission": ("NoCloudHint",) if spec.cloud else (),
             "advertise": machine_ip(spec.subnet, BALANCER),
             "audit": None if folders.audit is None else dict(folders.audit),
             "https": {
@@ -179,11 +204,23 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
             "ca_key": f"{pki}/ca.key",
             "signing_key": f"{pki}/sa.key",
         }
-    return [
+    hosts = [
         Placement(f"apiserver-{i}", machine, Spec("cluster.apiserver.component:run", server)),
         Placement(f"controller-manager-{i}", machine, Spec("cluster.controllers.manager:run", manager)),
         Placement(f"scheduler-{i}", machine, Spec("cluster.scheduler.component:run", common)),
     ]
+    if spec.cloud:
+        cloud = Spec("cluster.controllers.cloud.manager:run", common)
+        hosts.append(Placement(f"cloud-controller-manager-{i}", machine, cloud))
+    return _as_chosen(spec, hosts)
+
+
+def cloud_hosts(spec: ClusterSpec, folders: ClusterPaths | None) -> list[Placement]:
+    if not spec.cloud:
+        return []
+    socket = folders.container_socket if folders is not None and spec.runtime == "process" else ""
+    config = {"addresses": load_balancer_cidr(spec.subnet), "timing": asdict(spec.timing), "container_socket": socket}
+    return _as_chosen(spec, [Placement(CLOUD_HOST, CLOUD, Spec("nodes.cloud.component:run", config))])
 
 
 def balancer_hosts(spec: ClusterSpec, folders: ClusterPaths | None) -> list[Placement]:
@@ -193,7 +230,7 @@ def balancer_hosts(spec: ClusterSpec, folders: ClusterPaths | None) -> list[Plac
     servers = [{"machine": m, "address": machine_ip(spec.subnet, m), "port": API_PORT} for m in masters(spec)]
     here = {"address": machine_ip(spec.subnet, BALANCER), "port": API_PORT}
     config = {**here, "servers": servers, "ca": f"{folders.pki}/ca.crt"}
-    return [Placement("balancer-0", BALANCER, Spec("cluster.balancer.component:run", config))]
+    return _as_chosen(spec, [Placement("balancer-0", BALANCER, Spec("cluster.balancer.component:run", config))])
 
 
 def nearest(spec: ClusterSpec, i: int) -> Address:
@@ -206,9 +243,9 @@ def nearest(spec: ClusterSpec, i: int) -> Address:
     return next(here, store[i % len(store)])
 
 
-def store_spec(spec: ClusterSpec) -> Spec:
+def store_spec(spec: ClusterSpec, name: Address = "") -> Spec:
     """The component that each member of the store runs."""
-    return Spec(MEMBER_TARGETS[spec.engine], store_config(spec))
+    return _replaced(spec, "store", name, Spec(MEMBER_TARGETS[spec.engine], store_config(spec)))
 
 
 def store_config(spec: ClusterSpec) -> dict[str, Any]:
@@ -234,6 +271,8 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
         "images": {"registry": folders.registry if folders else "", "strict": spec.strict_images},
         "cluster_dns": dns_ip(spec.subnet) if real and spec.dns else "",
     }
+    if spec.cloud:
+        kubelet["taints"] = (UNINITIALIZED,)
     if real and folders is not None:
         kubelet |= {"root": f"{folders.containers}/{machine}", "container_socket": folders.container_socket}
     proxy = {
@@ -244,7 +283,8 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
         "forward": real,
         "container_socket": kubelet.get("container_socket", ""),
     }
-    return [
+    hosts = [
         Placement(f"kubelet-{i}", machine, Spec("nodes.kubelet.component:run", kubelet)),
         Placement(f"proxy-{i}", machine, Spec("nodes.proxy.component:run", proxy)),
     ]
+    return _as_chosen(spec, hosts)

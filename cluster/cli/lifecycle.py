@@ -22,10 +22,11 @@ from cluster.cli import audit_policy as cli_audit_policy
 from cluster.cli import output as out
 from cluster.cli import startup
 from cluster.cli.certs import DAYS, KUBECONFIG, LIFETIME, PKI, make_identities
-from cluster.cli.dns_addon import install_dns, upstream_servers
+from cluster.cli.dns_addon import install_dns, install_or_warn, upstream_servers
 from cluster.cli.doctor import running
 from cluster.cli.doctor.folder import check_audit_policy, check_spec
 from cluster.cli.image import local_registry
+from cluster.cli.replacements import DISPENSABLE, NONE, check_replacements, parse_replace
 from cluster.cli.session import CLIENT_MACHINE, SPEC, Session, command, folder, has_run, load_spec, save_spec, suggest
 from cluster.cli.store import options
 from cluster.cli.store.etcd_options import check_reachable, etcd_of, etcd_options, flags_of
@@ -119,6 +120,14 @@ def folders(where: Path, world: ProcWorld) -> ClusterPaths:
     return ClusterPaths(*containers, str(where / PKI), cli_audit_policy.load_policy(where), str(local_registry().root))
 
 
+def scenario_folders(where: Path, world: ProcWorld, spec: ClusterSpec) -> ClusterPaths:
+    """The cluster of a run serves HTTPS only if the pods of an add-on need it."""
+    if not (spec.dns or spec.ingress):
+        return replace(folders(where, world), pki="")
+    make_identities(where, spec)
+    return folders(where, world)
+
+
 async def wait_ready(session: Session, want: list[str], limit: float = BOOT_LIMIT) -> None:
     """Return when these nodes are Ready. UsageError, with where to look, if that takes more than `limit` seconds."""
     try:
@@ -182,6 +191,10 @@ async def _wait_booted(session: Session, hosts: list[str], stamp: float) -> None
 @click.option("--strict-images/--no-strict-images", help="Fail to pull what `image ls` does not show.")
 @click.option("--dns/--no-dns", help="Install kube-dns, and let pods ask it.")
 @click.option("--dns-upstream", default="", help="For names outside of the cluster: IP[:PORT] or /etc/resolv.conf.")
+@click.option("--ingress/--no-ingress", help="Install a controller for Ingresses and the Gateway API.")
+@click.option("--cloud/--no-cloud", help="Run a pretend cloud, which gives LoadBalancer Services an address.")
+@click.option("--replace", multiple=True, help="Run your own component: scheduler=MODULE:FUNCTION; `none` ends it.")
+@click.option("--without", multiple=True, type=click.Choice((*DISPENSABLE, NONE)), help="Do not start a component.")
 @click.option("--zones", default="", help="Zones, comma-separated: the workers are in them in turn.")
 @click.option("--subnet", type=int, default=0, help="Use the addresses 127.SUBNET.x.y.  [default: a free subnet]")
 @click.option(
@@ -239,6 +252,10 @@ async def up_command(
             await _wait_booted(session, [p.name for p in placed], stamp)
         if spec.dns and spec.runtime == "process":
             await install_dns(await session.client(), spec)
+        if spec.ingress:
+            from cluster.addons import ingress
+
+            await install_or_warn(await session.client(), ingress.NAME, ingress.objects(spec))
     ready = time.monotonic()
     report = {
         "cluster": cluster,
@@ -255,6 +272,10 @@ async def up_command(
             f"in {started - began:.2f} s" + (f", all nodes Ready in {ready - began:.2f} s" if wait else "")
         )
         print(f"kubectl: export KUBECONFIG={where.relative_to(Path.cwd()) / KUBECONFIG}")
+        for name, target in spec.replace.items():
+            print(f"{name} is {target}")
+        if spec.without:
+            print(f"without {', '.join(spec.without)}")
     return 0
 
 
@@ -271,6 +292,7 @@ def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> di
         return {**flags, "profile": engine(flags["engine"]).profile}
     old = load_spec(where)
     before = {**asdict(old), "zones": ",".join(old.zones), **flags_of(old.etcd)}
+    before["replace"] = [f"{name}={target}" for name, target in old.replace.items()]
     for name, option in FIXED.items():
         if name in given and flags[name] != before[name]:
             remedy = "`down --wipe` first, or another --name"
@@ -305,8 +327,15 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         bus_curve=flags.get("bus_curve", True),
         stores=flags.get("stores", {}),
         store_options=flags.get("store_options", {}),
+        ingress=flags.get("ingress", False),
+        cloud=flags.get("cloud", False),
+        replace=parse_replace(flags.get("replace", ())),
+        without=tuple(name for name in flags.get("without", ()) if name != NONE),
     )
+    if spec.ingress and spec.runtime != "process":
+        raise UsageError("simulated pods serve no requests", place="--ingress", remedy="--runtime process")
     options.check_options(spec)
+    check_replacements(spec)
     return spec
 
 

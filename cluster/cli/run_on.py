@@ -13,6 +13,7 @@ from contextlib import suppress
 
 import click
 
+from cluster.addresses import CLUSTER_DOMAIN, dns_ip
 from cluster.cli.session import folder, load_spec
 from cluster.errors import UsageError
 from cluster.program import program
@@ -23,13 +24,18 @@ from cluster.world.proc.supervisor.control_protocol import call_blocking
 from cluster.world.proc.supervisor.os_process import adopt_orphans, descendants, die_with
 
 POWER_CHECK_SECONDS = 0.25
+RESOLVER = {
+    "LOCALDOMAIN": f"default.svc.{CLUSTER_DOMAIN} svc.{CLUSTER_DOMAIN} {CLUSTER_DOMAIN}",
+    "RES_OPTIONS": "ndots:5",
+}
 
 
 @click.command("run-on", context_settings={"ignore_unknown_options": True})
 @click.argument("machine")
 @click.argument("argv", nargs=-1, required=True, type=click.UNPROCESSED, metavar="-- COMMAND...")
 @click.option("--name", "cluster", default="dev", show_default=True, help="Name of the cluster.")
-def run_on_command(machine: str, argv: tuple[str, ...], cluster: str) -> int:
+@click.option("--cluster-dns", is_flag=True, help="Ask kube-dns for names, like a pod of the namespace default.")
+def run_on_command(machine: str, argv: tuple[str, ...], cluster: str, cluster_dns: bool = False) -> int:
     """Run COMMAND on a MACHINE of the cluster: its network faults hold for the command's connections to the API, to
     Services and to pods, and the command is killed when the machine goes off.
 
@@ -38,7 +44,11 @@ def run_on_command(machine: str, argv: tuple[str, ...], cluster: str) -> int:
     run-on worker-0 -- kopf run operator.py
 
     KUBECONFIG is the cluster's, and the exit status the command's."""
-    load_spec(folder(cluster))
+    spec = load_spec(folder(cluster))
+    if cluster_dns and not spec.dns:
+        remedy = f"`{program()} down`, then `{program()} up --dns`"
+        raise UsageError("this cluster has no kube-dns", place="--cluster-dns", remedy=remedy, status=1)
+    nameserver, resolver = (dns_ip(spec.subnet), RESOLVER) if cluster_dns else ("", {})
     layout = Layout.of(folder(cluster))
     addresses = _machines_that_are_on(layout)
     if machine not in addresses:
@@ -49,9 +59,9 @@ def run_on_command(machine: str, argv: tuple[str, ...], cluster: str) -> int:
         remedy = f"`{program()} up --runtime process`, with a worker"
         raise UsageError("this cluster has no data path", remedy=remedy, status=1)
     adopt_orphans()
-    child, listener = _start(argv, {**os.environ, "KUBECONFIG": str(layout.root / "kubeconfig")})
+    child, listener = _start(argv, {**os.environ, **resolver, "KUBECONFIG": str(layout.root / "kubeconfig")})
     try:
-        _serve(layout, Origin(addresses[machine], machine), child, listener)
+        _serve(layout, Origin(addresses[machine], machine, nameserver=nameserver), child, listener)
     finally:
         for pid in descendants(os.getpid()):  # without this process they could not connect any more
             with suppress(ProcessLookupError):

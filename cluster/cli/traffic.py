@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import asyncio
 import sys
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
+from contextlib import suppress
 from typing import Any
 
 import click
 
 from cluster.addresses import PORT_SHIFT
-from cluster.api import meta, network_policy, views
+from cluster.api import addon_hints, meta, network_policy, views
 from cluster.api.network_policy import Peer, PolicySet
 from cluster.cli import output as out
 from cluster.cli.session import Session, command
-from cluster.errors import UsageError
+from cluster.errors import StatusError, UsageError
 from cluster.program import program
 from cluster.units import format_duration, format_share, format_size
 from cluster.world.faults import OUTSIDE
@@ -45,6 +46,19 @@ def explain_low_ports(session: Session) -> None:
         print(f"note: {where}, {shift}", file=sys.stderr)
 
 
+async def explain_missing_addons(session: Session, kinds: Collection[str], namespace: str) -> None:
+    """After a table of these kinds."""
+    client, notes = await session.client(), set[str]()
+    with suppress(StatusError):
+        if "Service" in kinds and not session.spec.cloud:
+            notes.update(map(addon_hints.without_cloud, (await client.list("Service", namespace))["items"]))
+        if "Ingress" in kinds:
+            classes, ingresses = await client.list("IngressClass"), await client.list("Ingress", namespace)
+            notes.update(addon_hints.without_class(each, classes["items"]) for each in ingresses["items"])
+    for note in sorted(notes - {""}):
+        print(f"note: {note}", file=sys.stderr)
+
+
 @click.command("trace")
 @click.argument("source", metavar="FROM")
 @click.argument("target", metavar="TO[:PORT]")
@@ -61,14 +75,15 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
     trace worker-0 pod/shop/db-0:5432
     trace outside worker-1:30080
 
-    An end is pod/[NAMESPACE/]NAME or a machine; FROM may be `outside`, TO may be svc/[NAMESPACE/]NAME."""
+    An end is pod/[NAMESPACE/]NAME or a machine; FROM may be `outside`, TO may be svc/[NAMESPACE/]NAME, which
+    from outside is its load balancer if it has one."""
     name, colon, given = target.partition(":")
     protocol = "UDP" if udp else "TCP"
     if KINDS.get(source.partition("/")[0]) == "Service":
         raise UsageError("a Service opens no connections", place="FROM", remedy="pod/NAME, a machine, or outside")
     async with Session(cluster) as session:
         from_ip = "127.0.0.1" if source == OUTSIDE else (await _resolve(session, source, namespace, protocol))[0]
-        ip, ports = await _resolve(session, name, namespace, protocol)
+        ip, ports = await _resolve(session, name, namespace, protocol, outside=source == OUTSIDE)
         port = int(given) if given.isdecimal() else ports.get(given, 0) if colon else next(iter(ports.values()), 0)
         if not 0 < port < 65536:
             raise UsageError(f"which {protocol} port?", place=target, remedy=f"such as {name}:80")
@@ -94,7 +109,9 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
     return int(way["outcome"] != "open")
 
 
-async def _resolve(session: Session, word: str, namespace: str, protocol: str) -> tuple[str, dict[str, int]]:
+async def _resolve(
+    session: Session, word: str, namespace: str, protocol: str, outside: bool = False
+) -> tuple[str, dict[str, int]]:
     """The address of an end, and its ports by name."""
     kind, _, rest = word.partition("/")
     if kind not in KINDS or not rest.rpartition("/")[2]:
@@ -110,6 +127,8 @@ async def _resolve(session: Session, word: str, namespace: str, protocol: str) -
         ip, ports, remedy = views.pod_ip(obj), _pod_ports(obj, protocol), "wait until it runs"
     else:
         ip, remedy = obj["spec"].get("clusterIP"), "it is only a name: trace to a pod"
+        if outside and (points := ((obj.get("status") or {}).get("loadBalancer") or {}).get("ingress")):
+            ip = points[0].get("ip") or ip
         ports = {port.name: port.port for port in views.service_ports(obj) if port.protocol == protocol}
     if not ip or ip == "None":
         raise UsageError("it has no address", place=word, remedy=remedy, status=1)

@@ -1,0 +1,45 @@
+"""The options --replace and --without of `up`."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Sequence
+from dataclasses import replace
+
+from cluster.config import ClusterSpec
+from cluster.errors import UsageError
+from cluster.topology import REPLACEMENT, ClusterPaths, placements
+
+NONE = "none"
+DISPENSABLE = ("scheduler", "controller-manager", "cloud-controller-manager", "proxy")
+"""Without the others no node gets Ready."""
+_REPLACE = re.compile(r"([\w-]+)=(.*/)?(\w[\w.-]*?)(?:\.py)?(?::(\w+))?")
+
+
+def parse_replace(words: Sequence[str]) -> dict[str, str]:
+    """As `ClusterSpec.replace` has them."""
+    found = {}
+    for word in words:
+        if match := _REPLACE.fullmatch(word):
+            name, folder, module, function = match.groups()
+            found[name] = f"{os.path.abspath(folder or '.')}/{module}:{function or 'run'}"
+        elif word != NONE:
+            raise UsageError(f"what is {word!r}?", place="--replace", remedy="such as scheduler=mine:run")
+    return found
+
+
+def check_replacements(spec: ClusterSpec) -> None:
+    """Imports the user's modules, so that a mistake shows before anything is started."""
+    if not spec.replace:
+        return
+    from cluster.world import replacement
+
+    hosts = placements(spec, ClusterPaths(pki="pki"))
+    for name in spec.replace:
+        if not any(name in (host.name, host.component) for host in hosts):
+            remedy = f"one of {', '.join(dict.fromkeys(host.component for host in hosts))}, or one host of these"
+            raise UsageError(f"this cluster has no {name}", place="--replace", remedy=remedy)
+    for host in placements(replace(spec, runtime="simulated"), ClusterPaths(pki="pki")):  # no folders exist yet
+        if host.spec.target == REPLACEMENT:
+            replacement.load(replacement.Config(**host.spec.config))
