@@ -7,7 +7,8 @@ scenario's objects, and restores it after the run.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from cluster._moved import renamed_arguments
 from cluster.api.meta import condition, name_of
@@ -23,6 +24,7 @@ from cluster.experiments.workloads.register import PREFIX
 from cluster.rpc import Rpc
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import Scenario, Step
+from cluster.scenario.semantics import POD_ADDONS
 from cluster.topology import ClusterPaths, Placement, apiservers, placements
 from cluster.world.interface import Spec, World
 from store.client.client import prefix_end
@@ -43,6 +45,8 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
         remedy = f"--world {scenario.worlds[0]}"
         text = f"this scenario runs in {' and '.join(scenario.worlds)} only"
         raise UsageError(text, place=scenario.place, remedy=remedy)
+    if world != "proc" and (addon := next((name for name in scenario.shape.addons if name in POD_ADDONS), "")):
+        raise UsageError(f"the add-on {addon} needs real processes", place=scenario.place, remedy="--world proc")
     engine(scenario.shape.engine)
     if joined is not None:
         _check_fits(scenario, joined)
@@ -56,6 +60,7 @@ def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
     missing = [f"{count} {name}" for name, count in wanted.items() if getattr(spec, name) < count]
     if shape.engine != spec.engine:
         missing.append(f"engine {shape.engine}")
+    missing += [f"`up --{name}`" for name in shape.addons if name not in spec.addons]
     if missing:
         text = f"this scenario needs {' and '.join(missing)}, which the cluster does not have"
         remedy = "choose another cluster with --on, or leave out --on to run it in a new one"
@@ -128,6 +133,28 @@ async def wait_ready(context: RunContext, observer: Observer) -> None:
         if loop.time() >= end:
             raise TimeoutError(f"not Ready within {READY_TIMEOUT:g} s: {', '.join(missing)}")
         await observer.wait_change(end - loop.time())
+
+
+async def start_addons(context: RunContext, observer: Observer) -> None:
+    """Install those that run as pods, unless the cluster was up before, and wait for the pods."""
+    for name in (name for name in POD_ADDONS if name in context.scenario.shape.addons):
+        from cluster.addons import ingress, install, kube_dns
+
+        objects = kube_dns.objects(context.spec) if name == "dns" else ingress.objects(context.spec)
+        try:
+            async with asyncio.timeout(READY_TIMEOUT):
+                if context.environment.spec is None:
+                    await install.install(await context.client(), objects)
+                while not _is_ready(observer.object("Deployment", name_of(objects[-1]), "kube-system")):
+                    await observer.wait_change(1.0)
+        except TimeoutError:
+            raise TimeoutError(f"the pods of the add-on {name} did not get ready") from None
+
+
+def _is_ready(deployment: Mapping[str, Any] | None) -> bool:
+    return (
+        deployment is not None and deployment.get("status", {}).get("readyReplicas") == deployment["spec"]["replicas"]
+    )
 
 
 def _not_ready(context: RunContext, observer: Observer) -> list[str]:

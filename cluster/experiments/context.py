@@ -77,6 +77,9 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
             timing=PROFILES[shape.profile],
             zones=shape.zones,
             subnet=environment.subnet,
+            dns="dns" in shape.addons,
+            ingress="ingress" in shape.addons,
+            cloud="cloud" in shape.addons,
         )
     except UsageError as error:
         raise UsageError(error.args[0], place=scenario.place, remedy=error.remedy) from None

@@ -26,7 +26,14 @@ SLACK = 0.01
 """Seconds that may pass between a signal, its effect and its record in the journal."""
 UNDELIVERED = ("host is down", "queue is full")
 """Reasons of a dropped message that mean that its receiver was not running."""
-COUNTED = {"disk": "sync", "loseUnsynced": "sync", "api": "request", "reset": "connection", "halfOpen": "connection"}
+COUNTED = {
+    "disk": "sync",
+    "loseUnsynced": "sync",
+    "api": "request",
+    "cloud": "request",
+    "reset": "connection",
+    "halfOpen": "connection",
+}
 """What the rules of an action count, if not messages."""
 MAX_NAMED = 6
 """Things that an effect names; the links have all."""

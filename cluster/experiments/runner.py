@@ -91,6 +91,7 @@ class Runner:
         await cluster_setup.wait_ready(self.context, self._observer)
         if self.context.environment.spec is not None:
             await cluster_setup.delete_workload_data(self.context)
+        await cluster_setup.start_addons(self.context, self._observer)
         await cluster_setup.apply_objects(self.context)
 
     async def _wait_steady(self) -> None:

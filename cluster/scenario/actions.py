@@ -335,6 +335,17 @@ ACTIONS: Mapping[str, ActionSpec] = {
         },
         reversible=True,
     ),
+    "cloud": ActionSpec(
+        "Let the cloud be `slow`, `refuse`, or `lie`: that instances and routes are gone, that balancers are made.",
+        "api",
+        {
+            "way": FieldSpec("word", "kind of failure", required=True, choices=("slow", "refuse", "lie"), short=True),
+            "probability": FieldSpec("share", "probability for each request", 1.0),
+            "by": FieldSpec("duration", "slow: delay of each answer", 5.0),
+            "kinds": FieldSpec("words", "only requests about these: instance, routes, balancer", ()),
+        },
+        reversible=True,
+    ),
     # ── objects ──
     "apply": ActionSpec(
         "Create or change objects.",

@@ -103,6 +103,7 @@ class ClusterShape:
     objects: tuple[Mapping[str, Any], ...] = ()
     options: Mapping[str, Any] = field(default_factory=dict)
     journal: Literal["messages", "events"] = "messages"
+    addons: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

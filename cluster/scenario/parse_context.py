@@ -5,13 +5,16 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 from cluster.documents.reader import read_text
 from cluster.errors import UsageError
 from cluster.scenario import yaml_source
 from cluster.scenario.model import CheckSpec, Condition, Step, Target, Workload
 from cluster.scenario.yaml_source import Problems, YamlPart
+
+if TYPE_CHECKING:
+    from cluster.api.kind import Kind
 
 SHIPPED = (Path(__file__).parents[1] / "scenarios").resolve()
 """The folder of the shipped scenarios: in a checkout a link to `scenarios/`, in an installed package a copy of it."""
@@ -64,6 +67,7 @@ class ParseContext:
     """Ids of steps with a field that could not be read."""
     workloads: list[tuple[Workload, YamlPart]] = field(default_factory=list)
     checks: list[tuple[CheckSpec, YamlPart]] = field(default_factory=list)
+    gateway_objects: list[YamlPart] = field(default_factory=list)
 
     def objects(self, part: YamlPart) -> tuple[Mapping[str, Any], ...]:
         """API objects: a path of a manifest, an object, or a list of such. What is wrong becomes a problem."""
@@ -71,8 +75,12 @@ class ParseContext:
             return tuple(found for item in part.items() for found in self.objects(item))
         try:
             if part.is_mapping:
-                return (_object(part),)
-            return _expand_lists(yaml_source.compose_manifest(*self._manifest(part)))
+                objects: tuple[Mapping[str, Any], ...] = (_object(part),)
+            else:
+                objects = _expand_lists(yaml_source.compose_manifest(*self._manifest(part)))
+            if any(map(gateway_kind, objects)):
+                self.gateway_objects.append(part)
+            return objects
         except UsageError as error:
             if error.place and error.place != part.place:
                 self.problems.add(part, f"{error.place}: {error.args[0]}", error.remedy)
@@ -109,6 +117,15 @@ def _expand_lists(parts: Sequence[YamlPart]) -> tuple[Mapping[str, Any], ...]:
     return tuple(found)
 
 
+def gateway_kind(obj: Mapping[str, Any]) -> Kind | None:
+    """The only custom resources that scenarios know."""
+    if not str(obj.get("apiVersion")).startswith("gateway."):
+        return None
+    from cluster.api.networking.gateway import find_kind
+
+    return find_kind(obj["apiVersion"], obj.get("kind"))
+
+
 def _object(part: YamlPart) -> Mapping[str, Any]:
     from cluster.api.kinds import kind_for_object  # the API's tables are felt, and many scenarios have no objects
 
@@ -116,7 +133,8 @@ def _object(part: YamlPart) -> Mapping[str, Any]:
     if not isinstance(obj, dict):
         raise UsageError(f"{part.describe_type()} where an API object is meant", place=part.place)
     try:
-        kind_for_object(obj)
+        if not gateway_kind(obj):
+            kind_for_object(obj)
     except UsageError as error:
         raise UsageError(str(error.args[0]), place=part.place, remedy=error.remedy) from None
     metadata = obj.get("metadata")

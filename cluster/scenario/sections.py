@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
-from cluster.config import ENGINES, PROFILES
+from cluster.config import ADDONS, ENGINES, PROFILES
 from cluster.scenario.actions import FieldSpec
 from cluster.scenario.model import WORLDS, ClusterShape, SteadyState, Workload, WorldName
 
@@ -57,6 +57,7 @@ CLUSTER: Mapping[str, FieldSpec] = {
         ClusterShape().journal,
         choices=("messages", "events"),
     ),
+    "addons": FieldSpec("words", "as the options of `up`; dns and ingress need real processes", (), choices=ADDONS),
 }
 
 WORKLOAD: Mapping[str, FieldSpec] = {
@@ -199,6 +200,8 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
             "service": FieldSpec("text", "name of the Service", "nginx"),
             "namespace": FieldSpec("text", "namespace of the Service", "default"),
             "path": FieldSpec("text", "requested path", "/"),
+            "host": FieldSpec("text", "ask the Ingress controller for this host, instead of the Service", ""),
+            "resolve": FieldSpec("flag", "ask kube-dns for the Service's address before each request", False),
         },
         cluster=True,
         worlds=("proc",),

@@ -19,6 +19,8 @@ from cluster.scenario.yaml_source import YamlPart, suggest
 
 OBJECTS = ("api", "apply", "delete", "scale", "patch", "setImage", "cordon", "drain", "join", "leave")
 """Actions that need apiservers or workers."""
+POD_ADDONS = ("dns", "ingress")
+"""Programs in pods, which the simulator does not run."""
 
 
 def validate_scenario(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
@@ -26,6 +28,9 @@ def validate_scenario(scenario: Scenario, part: YamlPart, reading: ParseContext)
     given = part.fields()
     validate_timeline(scenario, reading)
     _workloads(scenario, reading)
+    if "ingress" not in scenario.shape.addons:
+        for where in reading.gateway_objects:
+            reading.problems.add(where, "the Gateway API needs an add-on", "cluster.addons: [ingress]")
     names = [workload.name or workload.type for workload in scenario.workloads]
     for condition, where in reading.conditions:
         if condition.subject == "operations" and where.path.startswith("steadyState"):
@@ -54,6 +59,7 @@ def possible_worlds(scenario: Scenario) -> tuple[WorldName, ...]:
     """Those of its worlds in which all its workloads and actions can run."""
     needs = [WORKLOADS[workload.type].worlds for workload in scenario.workloads]
     needs += [ACTIONS[step.action].worlds for step in walk_steps(scenario.timeline)]
+    needs += [("proc",) for name in scenario.shape.addons if name in POD_ADDONS]
     return tuple(world for world in scenario.worlds if all(world in worlds for worlds in needs))
 
 
@@ -157,6 +163,9 @@ def _workloads(scenario: Scenario, reading: ParseContext) -> None:
         if scenario.shape.only == "store" and WORKLOADS[workload.type].cluster:
             text = f"workload {workload.type} in a cluster of the store alone"
             reading.problems.add(part, text, "cluster.only: cluster")
+        for option, addon in (("host", "ingress"), ("resolve", "dns")):
+            if workload.options.get(option) and addon not in scenario.shape.addons:
+                reading.problems.add(part, f"the option {option} needs an add-on", f"cluster.addons: [{addon}]")
         worlds = WORKLOADS[workload.type].worlds
         if not set(scenario.worlds) & set(worlds):
             text = f"workload {workload.type} cannot be played in {', '.join(scenario.worlds)}"

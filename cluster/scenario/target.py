@@ -25,7 +25,8 @@ Needs = Literal["shape", "store", "leases", "pods", "nodes", "links", "groups"]
 """What is needed to resolve it: the cluster's shape alone; the status of the store's members (role, term);
 Leases; Pods; Nodes; which apiserver or member a host talks to; the other groups of the same partition."""
 
-COMPONENTS = ("store", "apiserver", "controller-manager", "scheduler", "kubelet", "proxy")
+CLOUD_MANAGER = "cloud-controller-manager"
+COMPONENTS = ("store", "apiserver", "controller-manager", "scheduler", "kubelet", "proxy", "cloud", CLOUD_MANAGER)
 ELECTED = ("scheduler", "controller-manager")
 LEASES = {"scheduler": "kube-scheduler", "controller-manager": "kube-controller-manager"}
 """Elected component to its Lease in kube-system."""

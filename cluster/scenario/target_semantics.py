@@ -48,6 +48,10 @@ class ClusterExtent:
             return self.members if kind == "store" else self.shape.masters
         if self.shape.only == "store":
             return 0
+        if kind.startswith("cloud") and "cloud" not in self.shape.addons:
+            return 0
+        if kind == "cloud":
+            return 1
         return self.workers if kind in ("worker", "kubelet", "proxy") else self.shape.masters
 
 
@@ -114,7 +118,7 @@ def _beyond_the_store(atom: TargetTerm) -> bool:
 
 
 def _name(name: str, extent: ClusterExtent) -> Problem | None:
-    match = _NUMBERED.fullmatch(name)
+    match = _NUMBERED.fullmatch("cloud-0" if name == "cloud" else name)
     if match is None:
         known = [n for kind in (*COMPONENTS, "master", "worker") for n in _all(kind, extent)[:50]]
         roles = [*(r for r, spec in ROLES.items() if not spec.argument), *(s.example for s in ROLES.values())]
@@ -206,6 +210,8 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
         yield from _only("apiserver", step.args.get("targets", ()), extent)
         if step.args.get("code") not in (429, 500, 503, 504):
             yield f"an apiserver does not answer {step.args.get('code')}", "code: 429, 500, 503 or 504"
+    if step.action == "cloud" and "cloud" not in extent.shape.addons:
+        yield "this cluster has no cloud", "cluster.addons: [cloud], or `up --cloud`"
     if step.action == "delete":
         yield from _amount(str(step.args.get("amount", "all")))
     if step.action == "delete" and bool(step.args.get("name")) == bool(step.args.get("labels")):

@@ -11,7 +11,13 @@ from cluster.scenario.sections import WORKLOADS
 from cluster.scenario.target import parse
 from cluster.world.sim import SimWorld
 
-ABOUT_CONNECTIONS = ("late-policy", "zones-cut-prefer-close")
+ABOUT_CONNECTIONS = (
+    "late-policy",
+    "zones-cut-prefer-close",
+    "names-of-yesterday",
+    "rollout-behind-ingress",
+    "retry-storm",
+)
 """Their twins run on real processes: the sim has no connections, so even the real faults would miss."""
 
 

@@ -13,6 +13,7 @@ from cluster.errors import StatusError, UsageError
 from cluster.experiments.nemesis.action import ActionContext, ActionResult, change
 from cluster.experiments.targets import select_amount
 from cluster.scenario.model import Target
+from cluster.scenario.parse_context import gateway_kind
 from cluster.scenario.target import parse_amount
 
 Object = Mapping[str, Any]
@@ -62,7 +63,7 @@ async def apply_all(client: Client, objects: Sequence[Object], place: str) -> li
 async def write_all(client: Client, objects: Sequence[Object], place: str) -> list[Write]:
     done = []
     for obj in objects:
-        kind = KINDS.get(str(obj.get("kind")))
+        kind = KINDS.get(str(obj.get("kind"))) or gateway_kind(obj)
         if kind is None:
             raise UsageError(f"unknown kind {obj.get('kind')!r}", place=place, remedy=f"one of {', '.join(KINDS)}")
         try:
@@ -76,8 +77,9 @@ async def write_all(client: Client, objects: Sequence[Object], place: str) -> li
 
 
 async def _patch(client: Client, kind: Kind, name: str, namespace: str, body: Object) -> Write:
-    before = await client.get(kind.kind, name, namespace)
-    return Write(kind, before, await client.patch(kind.kind, name, dict(body), namespace=namespace, type="strategic"))
+    before = await client.get(kind.key, name, namespace)
+    how: Any = "merge" if kind.custom else "strategic"
+    return Write(kind, before, await client.patch(kind.key, name, dict(body), namespace=namespace, type=how))
 
 
 async def apply(act: ActionContext) -> ActionResult:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from cluster.experiments.nemesis import api, clock, disk, machine, membership, network, objects, process
+from cluster.experiments.nemesis import api, clock, cloud, disk, machine, membership, network, objects, process
 from cluster.experiments.nemesis.action import ActionFunction
 
 ACTION_FUNCTIONS: Mapping[str, ActionFunction] = {
@@ -41,6 +41,7 @@ ACTION_FUNCTIONS: Mapping[str, ActionFunction] = {
     "replaceMember": membership.replace,
     "moveLeader": membership.move_leader,
     "api": api.api,
+    "cloud": cloud.cloud,
     "apply": objects.apply,
     "delete": objects.delete,
     "scale": objects.scale,

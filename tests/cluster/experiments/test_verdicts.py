@@ -61,6 +61,7 @@ MISSES = {
     "loseUnsynced": ("proxy-0", "no sync that it applies to came while it lasted"),
     "moveLeader": ("store-0", "store-0 led already"),
     "api": ("{way: error, users: none}", "no request that it applies to came while it lasted"),
+    "cloud": ("{way: lie, kinds: none}", "no request that it applies to came while it lasted"),
     "delete": ("{kind: Pod, labels: app=ngnix}", "namespace default has no pods with app=ngnix"),
     "apply": ("deployment-nginx.yaml", "deployment/nginx was like that already"),
     "scale": ("{object: deployment/nginx, replicas: 2}", "deployment/nginx was like that already"),
@@ -75,7 +76,11 @@ CANNOT_MISS = ("restart", "crashLoop", "join", "leave", "grow", "shrink", "repla
 @pytest.fixture(scope="module")
 def said():
     first = ("join: 1", "await: nodes ready = 3", "poweroff: worker-2")
-    run, _ = play(NGINX, *first, *(f"{{{action}: {args}, after: 50ms}}" for action, (args, _) in MISSES.items()))
+    run, _ = play(
+        NGINX.replace("objects:", "addons: [cloud], objects:"),
+        *first,
+        *(f"{{{action}: {args}, after: 50ms}}" for action, (args, _) in MISSES.items()),
+    )
     by_place = {m.place: (m.outcome != "unknown", m.text) for m in run.moments}
     by_place |= {s.place: (s.proof == "confirmed", s.effect) for s in run.strikes}
     return {action: by_place[f"s.yaml:{line}"] for line, action in enumerate(MISSES, 14)}

@@ -9,6 +9,7 @@ from typing import Any
 
 from hypothesis import strategies as st
 
+from cluster.config import ADDONS
 from cluster.scenario.actions import ACTIONS, FieldSpec
 from cluster.scenario.condition import parse as condition
 from cluster.scenario.condition_subjects import SUBJECTS
@@ -156,7 +157,7 @@ def scenarios(draw: st.DrawFn) -> Scenario:
         draw(st.sampled_from(["", "one line", "two\nlines", "a: b"])),
         draw(st.sampled_from([("sim", "proc"), ("proc",)])),
         draw(st.integers(0, 10**9)),
-        ClusterShape(masters=MASTERS, workers=WORKERS, zones=ZONES, objects=objects, options=options),
+        ClusterShape(masters=MASTERS, workers=WORKERS, zones=ZONES, objects=objects, options=options, addons=ADDONS),
         tuple(draw(st.lists(workloads(), max_size=2))),
         SteadyState(conditions, draw(SECONDS), draw(SECONDS)) if conditions else SteadyState(),
         tuple(draw(st.lists(steps(), max_size=6))),

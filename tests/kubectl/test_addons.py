@@ -1,0 +1,185 @@
+"""The lessons of docs/networking.md in a cluster with all add-ons, and a foreign watch under faults."""
+
+import json
+import queue
+import shutil
+import subprocess
+import sys
+import threading
+import time
+from datetime import UTC, datetime
+
+import pytest
+
+from cluster.addresses import dns_ip, machine_ip
+from cluster.cli.main import main
+from cluster.pki.ca import Subject, create_ca, issue_certificate
+from cluster.scenario.parse_context import MANIFESTS
+from cluster.world import faults
+from cluster.world.proc.layout import Layout
+from cluster.world.proc.network import seccomp
+from cluster.world.proc.supervisor.control_protocol import call_blocking
+from nodes.network.ports import local_port
+from tests.kubectl.kubectl import LAUNCH, cluster
+from tests.kubectl.row import row
+from tests.subnets import SUBNET
+
+pytestmark = [
+    pytest.mark.proc,
+    pytest.mark.skipif(bool(seccomp.unavailable()), reason=seccomp.unavailable()),
+    pytest.mark.skipif(not shutil.which("curl"), reason="no curl on PATH"),
+]
+# This sends nothing. It makes sure that no query will reach the machine's own server.
+NAME_SERVER = "import socket; s = socket.socket(2, 2); s.connect(('127.0.0.1', 53)); print(s.getpeername())"
+
+
+@pytest.fixture(scope="module")
+def kubectl(tmp_path_factory):
+    options = "--masters=1 --workers=2 --profile=kubernetes --dns --ingress --cloud"
+    with cluster(tmp_path_factory.mktemp("addons"), "dev", SUBNET, *options.split()) as one:
+        names = ("blue-and-green", "lesson-services", "lesson-ingress", "lesson-gateway")
+        one.check(row("apply " + " ".join(f"-f '{MANIFESTS / name}.yaml'" for name in names), hides="Warning"))
+        yield one
+
+
+def shows(text, attempt):
+    end = time.monotonic() + 90
+    while text not in (printed := attempt()):
+        assert time.monotonic() < end, printed
+        time.sleep(0.3)
+    return printed
+
+
+def curl(words, text):
+    command = ["curl", "-q", "--noproxy", "*", "-sim", "10", *words.split()]
+    return shows(text, lambda: subprocess.run(command, text=True, capture_output=True).stdout)
+
+
+class User:
+    def __init__(self, capfd):
+        self._capfd = capfd
+
+    def run(self, *words):
+        main(list(words))
+        return "".join(self._capfd.readouterr())
+
+    def get(self, what, text=""):
+        return json.loads(shows(text, lambda: self.run("get", *what.split(), "-o", "json")))
+
+    def address(self, what):
+        return self.get(what, f'"127.{SUBNET}.14.')["status"]["loadBalancer"]["ingress"][0]["ip"]
+
+    def in_pod(self, command, text):
+        shows(text, lambda: self.run("exec", "client", "--", "sh", "-c", command))
+
+
+@pytest.fixture
+def user(kubectl, monkeypatch, capfd):
+    monkeypatch.chdir(kubectl.folder)
+    one = User(capfd)
+    one.in_pod(f'python -ISc "{NAME_SERVER}"', dns_ip(SUBNET))
+    yield one
+    one.run("heal")
+
+
+def run_on(*words):
+    return [sys.executable, LAUNCH, "run-on", "--cluster-dns", "worker-1", "--", *words]
+
+
+def test_services_and_their_names(user):
+    for name, pod in {"blue": "blue", "members": "blue", "alias": "green", "public:8080": "blue"}.items():
+        user.in_pod(f"curl -sm 10 {name}", f"pod: {pod}")
+    user.in_pod("curl -sm 10 broken; echo status $?", "status 7")
+    script = f'{sys.executable} -ISc "{NAME_SERVER}" | grep -q {dns_ip(SUBNET)} && curl --noproxy "*" -sm 10 green'
+    shows("pod: green", lambda: subprocess.run(run_on("sh", "-c", script), text=True, capture_output=True).stdout)
+
+
+def test_a_load_balancer_with_the_policy_local_and_an_external_address(kubectl, user):
+    page = curl(f"{user.address('service public')}:8080", "client: 127.0.0.1")
+    port = user.get("service public")["spec"]["healthCheckNodePort"]
+    for node in ("worker-0", "worker-1"):
+        curl(f"{machine_ip(SUBNET, node)}:{port}/healthz", "200 OK" if node in page else "503 Service")
+    shows("(1 of 1 healthy)", lambda: user.run("trace", "outside", "svc/public"))
+    kubectl.check(
+        row(f"expose deployment green --name=own --port=8080 --target-port=80 --external-ip=127.{SUBNET}.13.1")
+    )
+    curl(f"127.{SUBNET}.13.1:8080", "pod: green")
+
+
+def test_an_ingress_and_a_gateway(user):
+    front = f"{user.address('ingress shop')}:{local_port(80)}"
+    curl(f"-H Host:shop.test {front}/new/x", "pod: green")
+    curl(f"-H Host:shop.test -H X-Canary:never {front}", "pod: blue")
+    curl(f"-H Host:other.test {front}", "404 Not Found: no Ingress")
+    curl(f"-H Host:app.test -H X-Version:green {front}", "pod: green")
+    curl(f"-H Host:app.test {front}/old/x?y", "Location: http://app.test/new/x?y")
+    user.get("gateway front", '"reason": "Programmed"')
+    user.get("httproute app", '"reason": "Accepted"')
+    user.get("events", "Scheduled for sync")
+
+
+def test_tls_by_name_also_from_new_pods_of_the_controller(kubectl, user):
+    now, ip, port = datetime.now(UTC), user.address("ingress shop"), local_port(443)
+    ca = create_ca("test", now, 1)
+    pair = issue_certificate(ca, Subject("safe"), now, 1, ("safe.test",))
+    for name, data in {"ca": ca.cert, "cert": pair.cert, "key": pair.key}.items():
+        (kubectl.folder / name).write_bytes(data)
+    assert "deleted" in user.run("delete", "pods", "-n", "kube-system", "-l", "k8s-app=kube-ingress")
+    kubectl.check(row("create secret tls safe --cert=cert --key=key"))
+    kubectl.check(row("create ingress safe --class=nginx --rule=safe.test/=blue:80,tls=safe --rule=b.test/=broken:80"))
+    curl(f"--cacert ca --resolve safe.test:{port}:{ip} https://safe.test:{port}", "x-forwarded-proto: https")
+    curl(f"-H Host:safe.test {ip}:{local_port(80)}", "Location: https://safe.test/")
+    curl(f"-k -H Host:b.test https://{ip}:{port}", "503 Service Unavailable: the Service default/broken has no ready")
+
+
+def test_policies_close_everything_but_three_ways(user):
+    blue = user.get("service blue")["spec"]["clusterIP"]
+    user.run("apply", "-f", str(MANIFESTS / "lesson-policies.yaml"))
+    shows("denied", lambda: user.run("trace", "pod/client", "svc/green"))
+    user.in_pod("curl -sm 5 blue", "pod: blue")
+    curl(f"-H Host:shop.test {user.address('ingress shop')}:{local_port(80)}/new", "pod: green")
+    user.run("delete", "networkpolicy", "allow-dns")
+    shows("denied", lambda: user.run("trace", "pod/client", "svc/kube-system/kube-dns", "--udp"))
+    user.in_pod("nslookup -timeout=0.3 blue", "no servers could be reached")
+    user.in_pod(f"curl -sm 5 {blue}", "pod: blue")
+    user.run("delete", "networkpolicy", "--all")
+
+
+def test_a_foreign_watch_is_late_frozen_loses_an_event_and_is_half_open(kubectl, user):
+    control, events = Layout.of(kubectl.config.parent).control, queue.Queue()
+
+    def create_under(rule, name):
+        (id,) = call_blocking(control, "fault", rules=[faults.to_data(rule)])["ids"]
+        user.run("create", "namespace", name)
+        shows("True", lambda: str(any(count[2] for count in call_blocking(control, "evidence").get(id, ()))))
+
+    def following(timeout=60):
+        return json.loads(events.get(timeout=timeout))["object"]["metadata"]["name"]
+
+    others = ",".join(f"metadata.name!={each['metadata']['name']}" for each in user.get("namespaces")["items"])
+    command = run_on(kubectl.path, "get", "--raw", f"/api/v1/namespaces?watch=true&fieldSelector={others}")
+    back = {"src": ("master-0",), "dst": ("worker-1",), "kinds": ("tcp.*",)}
+    with subprocess.Popen(command, stdout=subprocess.PIPE, env=kubectl._env()) as watch:
+        reader = threading.Thread(target=lambda: [events.put(line) for line in watch.stdout])
+        reader.start()
+        try:
+            user.run("create", "namespace", "first")
+            assert following() == "first"
+            began = time.monotonic()
+            create_under(faults.Delay(**back, seconds=1), "late")
+            assert (following(), time.monotonic() - began > 1) == ("late", True)
+            user.run("heal")
+            create_under(faults.ApiFault(way="missed", users=("kubernetes-admin",)), "lost")
+            user.run("heal")
+            create_under(faults.Partition(**back), "frozen")
+            with pytest.raises(queue.Empty):
+                following(0.5)
+            user.run("heal")
+            assert following() == "frozen"
+            create_under(faults.HalfOpen(("worker-1",), ("master-0",)), "never")
+            with pytest.raises(queue.Empty):
+                following(0.5)
+            assert watch.poll() is None
+        finally:
+            watch.terminate()
+            reader.join()
