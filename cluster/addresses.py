@@ -4,6 +4,7 @@ Second octet `subnet` (ClusterSpec.subnet) keeps clusters on one machine apart:
 
     127.S.0.(1+i)            master-i
     127.S.0.250              the balancer in front of the masters
+    127.S.0.251              the pretend cloud; 127.S.14.0/24: its load balancers
     127.S.1.(1+i)            worker-i; from i = 250 on the third octet goes up by one every 250
     127.S.(16+i).0/24        pods of worker-i; from i = 224 on the second octet goes up by one every 224
     127.S.240.0/20           Services
@@ -25,6 +26,8 @@ WORKER_OCTETS = 15
 """Third octets below those of pods."""
 BALANCER = "balancer"
 """The machine of the one address that stands for all masters."""
+CLOUD, CLOUD_HOST = "cloud", "cloud-0"
+"""The machine of the pretend cloud, and its one host."""
 POD_RANGES = 224
 """Third octets 16 to 239 of one second octet."""
 
@@ -43,6 +46,8 @@ def machine_ip(subnet: int, machine: str) -> str:
     """The address of "master-1", "worker-3" or "balancer". UsageError for another name, or a number too high."""
     if machine == BALANCER:
         return f"127.{subnet}.0.250"
+    if machine == CLOUD:
+        return f"127.{subnet}.0.251"
     role, index = split_machine(machine)
     most = MASTERS if role == "master" else WORKERS_PER_OCTET * WORKER_OCTETS
     if index >= most:
@@ -64,6 +69,10 @@ def pod_cidr(subnet: int, machine: str) -> str:
 def service_cidr(subnet: int) -> str:
     """The range of ClusterIPs."""
     return f"127.{subnet}.240.0/20"
+
+
+def load_balancer_cidr(subnet: int) -> str:
+    return f"127.{subnet}.14.0/24"
 
 
 def dns_ip(subnet: int) -> str:

@@ -190,7 +190,7 @@ async def _own_cluster(
     scenario: Scenario, seed: int, environment: RunEnvironment, place: Path, printer: RunPrinter
 ) -> Run:
     """In a cluster in the run's folder, which is stopped in any case."""
-    from cluster.cli.lifecycle import folders, free_subnet, proc_config
+    from cluster.cli.lifecycle import free_subnet, proc_config, scenario_folders
     from cluster.world.proc.launch import down, launch
 
     where = (place / "cluster").absolute()
@@ -206,8 +206,7 @@ async def _own_cluster(
     world = launch(where, config)
     try:
         await world.call("leash", end="down")
-        without_https = replace(folders(where, world), pki="")  # only the run itself uses its apiservers
-        there = replace(environment, folders=without_https, subnet=subnet)
+        there = replace(environment, folders=scenario_folders(where, world, spec), subnet=subnet)
         return await _guarded(Runner(world, scenario, seed, there, printer.line))
     finally:
         with contextlib.suppress(UsageError):

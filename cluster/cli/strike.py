@@ -58,6 +58,7 @@ async def _scenario(session: Session, text: str, lasting: str) -> Scenario:
         workers=max(spec.workers, *added, 0),
         zones=spec.zones,
         engine=spec.engine,
+        addons=spec.addons,
     )
     scenario = reader.entry(text, shape)
     if len(scenario.timeline) != 1:

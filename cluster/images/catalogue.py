@@ -49,6 +49,7 @@ CATALOGUE: Mapping[str, BuiltinImage] = {
         "postgres", 5432, "9", "18", "PostgreSQL's protocol, SQLite's SQL; /var/lib/postgresql/data"
     ),
     "kube-dns": BuiltinImage("kube_dns", 53, "1", "1", "the name server of the cluster"),
+    "kube-ingress": BuiltinImage("kube_ingress", 80, "1", "1", "the controller for Ingresses and Gateways"),
     "hello-world": BuiltinImage("hello", 0, "1", "1", "prints a greeting and ends"),
     "busybox": BuiltinImage("", 0, "1.24", "1.38", _SHELL),
     "alpine": BuiltinImage("", 0, "3.1", "3.24", _SHELL),

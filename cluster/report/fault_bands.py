@@ -27,7 +27,7 @@ FAMILIES: Mapping[str, tuple[str, ...]] = {
     "clock": ("clockJump", "clockDrift", "clockStrobe"),
     "disk": ("disk", "loseUnsynced"),
     "membership": ("grow", "shrink", "replaceMember", "moveLeader"),
-    "api": ("api",),
+    "api": ("api", "cloud"),
 }
 """Actions by family; each family has a colour (assets/page.css). All other actions are in the family "other"."""
 _FAMILY = {action: family for family, actions in FAMILIES.items() for action in actions}

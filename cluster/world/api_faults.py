@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from random import Random
 
-from cluster.world.faults import ApiFault
+from cluster.addresses import CLOUD
+from cluster.world.faults import ApiFault, CloudFault
 from cluster.world.host import NO_API_FAULT, ApiFaultEffect
 from cluster.world.ruleset import RuleSet
 
@@ -41,14 +42,16 @@ class ApiFaultInjector:
         `verb`: as the apiserver names it ("update-status"); `kind`: of the object."""
         if not self.rules.rules:
             return NO_API_FAULT
-        seconds, code = 0.0, 0
-        for rule in self._rules("slow", "overloaded", "error"):
+        seconds, code, lie = 0.0, 0, False
+        for rule in self._rules("slow", "overloaded", "error", "refuse", "lie"):
             if _matches(rule, user, verb, kind) and self._draw(rule, user, verb):
                 if rule.way == "slow":
                     seconds += rule.seconds
+                elif rule.way == "lie":
+                    lie = True
                 else:
                     code = code or (429 if rule.way == "overloaded" else rule.code)
-        return ApiFaultEffect(seconds, code, code in (500, 504) and self.rng.random() < 0.5)
+        return ApiFaultEffect(seconds, code, code in (500, 504) and self.rng.random() < 0.5, lie)
 
     def is_cache_frozen(self) -> bool:
         return bool(self.rules.rules) and bool(self._rules("stale"))
@@ -73,11 +76,14 @@ class ApiFaultInjector:
 
     def _rules(self, *ways: str) -> Sequence[ApiFault]:
         """Those that concern this host now."""
-        now = self.now()
+        now, own = self.now(), CloudFault if self.machine == CLOUD else ApiFault
         return [
             rule
             for rule in self.rules.rules
-            if isinstance(rule, ApiFault) and rule.way in ways and rule.concerns(self.host, self.machine, now)
+            if isinstance(rule, ApiFault)
+            and type(rule) is own
+            and rule.way in ways
+            and rule.concerns(self.host, self.machine, now)
         ]
 
 

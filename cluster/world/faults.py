@@ -374,11 +374,19 @@ class ApiFault(Rule):
         return (not self.src or host in self.src or machine in self.src) and not 0 < self.expires <= now
 
 
+@dataclass(frozen=True)
+class CloudFault(ApiFault):
+    """The same for the API of the pretend cloud. `kinds`: instance, routes, balancer."""
+
+    TYPE: ClassVar[str] = "cloud"
+    WAYS: ClassVar[tuple[str, ...]] = ("slow", "refuse", "lie")
+
+
 RULES: Mapping[str, type[Rule]] = {
     kind.TYPE: kind
     for kind in (
         *(Partition, Delay, Loss, Duplicate, Reorder, Corrupt, Bandwidth, DropNth),
-        *(Reset, HalfOpen, KillAfter, DiskFault, ApiFault),
+        *(Reset, HalfOpen, KillAfter, DiskFault, ApiFault, CloudFault),
     )
 }
 

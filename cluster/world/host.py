@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from random import Random
 from typing import Any, NamedTuple, Protocol
@@ -116,11 +116,12 @@ class Disk(Protocol):
 @dataclass(frozen=True, slots=True)
 class ApiFaultEffect:
     """What a fault does to one request: it takes `seconds` longer, and unless `code` is 0 it is answered with that
-    error; `done`: it is carried out all the same."""
+    error; `done`: it is carried out all the same. `lie`: the cloud's answer is untrue."""
 
     seconds: float = 0.0
     code: int = 0
     done: bool = False
+    lie: bool = False
 
 
 NO_API_FAULT = ApiFaultEffect()
@@ -170,6 +171,15 @@ class Links(Protocol):
         """Call back after faults were installed, healed or expired: connections across a partition must be cut."""
 
 
+def power_of(running: Sequence[bool]) -> str:
+    """Of a machine, by whether each of its hosts has a process."""
+    return "on" if any(running) else "off" if running else "gone"
+
+
+async def _always_on(machine: str) -> str:
+    return "on"
+
+
 @dataclass(frozen=True, slots=True)
 class Host:
     name: Address
@@ -185,6 +195,8 @@ class Host:
     note: Callable[[str, Mapping[str, Any]], None]
     """note(event, data): add an event to this host's journal: note("role", {"term": 3, "role": "leader"})."""
     faults: ApiFaults = NoApiFaults()
+    power: Callable[[str], Awaitable[str]] = _always_on
+    """For the cloud alone: whether a machine is "on", "off" or "gone", whatever the network does."""
 
 
 Component = Callable[[Host], Awaitable[None]]

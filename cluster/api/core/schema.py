@@ -166,8 +166,7 @@ ServiceSpec
                                                        is missing; "None" makes a headless Service, which clients use by
                                                        the addresses of its pods.
   clusterIPs?                    [string]              The same, one address for each IP family.
-  externalIPs                    [ip]                  Addresses of nodes at which the Service is reachable too. Has no
-                                                       effect in this cluster.
+  externalIPs                    [ip]                  Addresses of nodes at which the Service is reachable too.
   externalName                   dns-subdomain         The DNS name that a Service of type ExternalName stands for.
   externalTrafficPolicy?         Cluster|Local         Cluster sends requests from outside to any pod; Local only to
                                                        pods on the node that received them.
@@ -181,11 +180,10 @@ ServiceSpec
                                                        Whether the Service has addresses of one IP family or of two.
   allocateLoadBalancerNodePorts  bool                  False: a Service of type LoadBalancer gets no ports on the nodes.
   loadBalancerClass              qualified-name        Selects the load balancer implementation, if there are several.
-                                                       Has no effect in this cluster.
   loadBalancerIP                 string                Requests this address from the load balancer. Few implementations
-                                                       support it. Has no effect in this cluster.
+                                                       support it.
   loadBalancerSourceRanges       [cidr]                The clients that may connect through the load balancer; all if it
-                                                       is empty. Has no effect in this cluster.
+                                                       is empty.
   publishNotReadyAddresses       bool                  Include pods that are not ready, for example to let them find
                                                        each other while they start.
   sessionAffinity?               ClientIP|None = None  ClientIP sends all connections from one client to the same pod.

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 
 from cluster.apiserver.admission import (
+    addon_hints,
     defaultclasses,
     limitranger,
     namespacelifecycle,
@@ -31,6 +32,8 @@ PLUGINS: tuple[Plugin, ...] = (
     storageobjects.RESIZE,
     storageobjects.PROTECTION,
     defaultclasses.INGRESS,
+    addon_hints.BALANCER,
+    addon_hints.INGRESS,
 )
 
 _Table = Mapping[tuple[str, str, str], Sequence[Step]]

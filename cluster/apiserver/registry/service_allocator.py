@@ -23,6 +23,7 @@ from cluster.world.host import Host
 
 IPS, PORTS = "/registry/ranges/serviceips/", "/registry/ranges/servicenodeports/"
 _WITH_NODE_PORTS = ("NodePort", "LoadBalancer")
+HEALTH = "healthCheckNodePort"
 RANDOM_TRIES = 64
 """Random choices before a free one is searched for in order."""
 
@@ -56,6 +57,10 @@ def allocate(service: Object, taken: Collection[str], ranges: ServiceRanges, rng
     spec["clusterIP"], spec["clusterIPs"] = address, [address]
     if spec.get("ports"):
         spec["ports"] = _ports(service, spec, taken, ranges, rng)
+    if spec.get("type") == "LoadBalancer" and spec.get("externalTrafficPolicy") == "Local":
+        spec[HEALTH] = _health_port(service, spec, taken, ranges, rng)
+    else:
+        spec.pop(HEALTH, None)
     return {**service, "spec": spec}
 
 
@@ -66,6 +71,8 @@ def allocation_keys(service: Object | None) -> tuple[str, ...]:
     if spec.get("type") != "ExternalName" and spec.get("clusterIP") not in (None, "", "None"):
         found.add(IPS + spec["clusterIP"])
     found.update(f"{PORTS}{port['nodePort']}" for port in spec.get("ports") or () if port.get("nodePort"))
+    if spec.get(HEALTH):
+        found.add(f"{PORTS}{spec[HEALTH]}")
     return tuple(sorted(found))
 
 
@@ -79,9 +86,9 @@ def already_allocated(service: Object, lost: Iterable[str]) -> StatusError:
             errors.append(FieldError("spec.clusterIPs", "FieldValueInvalid", text))
         else:
             ports = [port.get("nodePort") for port in service["spec"].get("ports") or ()]
-            at = ports.index(int(value)) if int(value) in ports else 0
+            path = f"ports[{ports.index(int(value))}].nodePort" if int(value) in ports else HEALTH
             text = f"Invalid value: {value}: provided port is already allocated"
-            errors.append(FieldError(f"spec.ports[{at}].nodePort", "FieldValueInvalid", text))
+            errors.append(FieldError(f"spec.{path}", "FieldValueInvalid", text))
     return apiserver_errors.invalid(KINDS["Service"], name_of(service), errors)
 
 
@@ -130,6 +137,14 @@ def _ports(service: Object, spec: Object, taken: Collection[str], ranges: Servic
             raise _invalid(service, f"spec.ports[{at}].nodePort", text)
         result.append({**port, "nodePort": number})
     return result
+
+
+def _health_port(service: Object, spec: Object, taken: Collection[str], ranges: ServiceRanges, rng: Random) -> int:
+    used, (low, high) = {port.get("nodePort") for port in spec.get("ports") or ()}, ranges.node_ports
+    number: int = spec.get(HEALTH) or _free_port(service, used, taken, ranges, rng)
+    if number in used or not low <= number <= high:
+        raise _invalid(service, f"spec.{HEALTH}", f"Invalid value: {number}: must be a free port in {low}-{high}")
+    return number
 
 
 def _free_port(service: Object, used: set[int], taken: Collection[str], ranges: ServiceRanges, rng: Random) -> int:

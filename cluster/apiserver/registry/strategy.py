@@ -265,6 +265,8 @@ def _keep_allocated(new: Object, old: Object) -> Object:
     if spec.get("type") in ("NodePort", "LoadBalancer") and type(spec.get("ports")) is list:
         known = {(p.get("protocol", "TCP"), p["port"]): p["nodePort"] for p in had.get("ports", ()) if "nodePort" in p}
         spec["ports"] = [_with_node_port(port, known) for port in spec["ports"]]
+        if had.get("healthCheckNodePort") and not spec.get("healthCheckNodePort"):
+            spec["healthCheckNodePort"] = had["healthCheckNodePort"]
     return {**new, "spec": spec}
 
 

@@ -17,7 +17,7 @@ from cluster.cli import output as out
 from cluster.cli.kubectl.kinds import ResourceTarget, api_kind, resolve, split, with_type_meta
 from cluster.cli.kubectl.objects import namespace_options, print_error, scope
 from cluster.cli.session import Session, command
-from cluster.cli.traffic import explain_low_ports
+from cluster.cli.traffic import explain_low_ports, explain_missing_addons
 from cluster.client.client import Client, WatchOptions
 from cluster.errors import StatusError, UsageError
 
@@ -91,6 +91,8 @@ async def get_command(
             await _follow(client, wanted[0], view, seen)
         if view.headers and view.output in ("", "wide") and any(target.kind.kind == "Service" for target in wanted):
             explain_low_ports(session)
+        if view.headers and view.output in ("", "wide"):
+            await explain_missing_addons(session, {target.kind.key for target in wanted}, view.namespace)
         return missing.status
 
 

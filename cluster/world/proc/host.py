@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping
+from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 from random import Random
@@ -11,9 +12,10 @@ from typing import Any
 
 from cluster.world.api_faults import ApiFaultInjector
 from cluster.world.disk_faults import DiskFaultInjector
-from cluster.world.host import Host
+from cluster.world.host import Host, power_of
 from cluster.world.proc.disk.disk import ProcDisk
 from cluster.world.proc.journal import Journal
+from cluster.world.proc.supervisor.control_protocol import ControlClient
 from cluster.world.proc.text_log import EventHook
 from cluster.world.proc.transport.bus import BusOptions, ZmqBus
 from cluster.world.proc.transport.curve_auth import CurveAuth
@@ -97,6 +99,11 @@ def build_host(
     def note(event: str, data: Mapping[str, Any]) -> None:
         bus.note(event, dict(data))
 
+    async def power(machine: str) -> str:
+        with closing(await ControlClient.open(Path(settings["control"]))) as supervisor:
+            hosts = (await supervisor.call("hosts")).values()
+        return power_of([each["state"] not in ("dead", "exited") for each in hosts if each["machine"] == machine])
+
     host = Host(
         name=name,
         machine=settings["machine"],
@@ -107,6 +114,7 @@ def build_host(
         disk=disk,
         links=ProcLinks(network),
         note=note,
+        power=power,
         faults=ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}")),
     )
     return HostHandle(host, bus, disk, journal, network)

@@ -14,7 +14,7 @@ from cluster.wire import MAX_FRAME, pack, unpack
 from cluster.world.api_faults import ApiFaultInjector
 from cluster.world.disk_faults import DiskFaultInjector
 from cluster.world.faults import Link
-from cluster.world.host import Address, Envelope, Host, Receiver
+from cluster.world.host import Address, Envelope, Host, Receiver, power_of
 from cluster.world.journal import DELIVER, DROP, SEND, Digest, Record
 from cluster.world.ruleset import RuleSet
 from cluster.world.sim.disk import DiskState, SimDisk
@@ -349,6 +349,9 @@ def make_host(network: SimNetwork, host: SimHost, boot: Boot, rng: Random) -> Ho
     def note(event: str, data: Mapping[str, Any]) -> None:
         network.note(host, boot, event, data)
 
+    async def power(machine: str) -> str:
+        return power_of([each.boot is not None for each in network.hosts.values() if each.machine.name == machine])
+
     mine = (network.rules, host.name, host.machine.name, network.true_time)
     boot.disk = SimDisk(host.disk_state, DiskFaultInjector(*mine, host.disk_state.rng))
     return Host(
@@ -361,5 +364,6 @@ def make_host(network: SimNetwork, host: SimHost, boot: Boot, rng: Random) -> Ho
         disk=boot.disk,
         links=SimLinks(network, host, boot),
         note=note,
+        power=power,
         faults=ApiFaultInjector(*mine, Random(f"{network.seed}/faults/{host.name}/{boot.number}")),
     )

@@ -133,6 +133,7 @@ class Supervisor:
             "machine": record.machine,
             "boot": record.boot,
             "epoch": self.time.epoch,
+            "control": str(self.layout.control),
             "page": str(self.layout.page),
             "version": self.broadcaster.version,
             "lamport": self.event_log.lamport,
