@@ -1,0 +1,113 @@
+"""Keeps the gym's round in its cluster's folder, and begins the incident when it is due.
+
+Run as a program, it waits for that moment in the background. Should it be gone by then, the next command strikes.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import fcntl
+import json
+import os
+import subprocess
+import sys
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import asdict
+from pathlib import Path
+
+from cluster.cli.live_cluster import CommandContext
+from cluster.cli.session import Session
+from cluster.config import parse
+from cluster.durable import replace_file
+from cluster.errors import UsageError
+from cluster.gym.catalogue import catalogue
+from cluster.gym.round import Round
+from cluster.gym.strike import draw_places, strike
+from cluster.program import program
+from cluster.scenario.model import Scenario
+
+OPEN, CLOSED, LOCK = "gym.json", "gym-closed.json", "gym.lock"
+"""While OPEN exists, other commands and the live page hide faults. LOCK also marks a cluster as the gym's."""
+
+
+def gym_words(where: Path, words: str) -> str:
+    return f"{program()} gym {words}{'' if where.name == 'gym' else f' --name {where.name}'}"
+
+
+def context_of(session: Session, seed: int) -> CommandContext:
+    return CommandContext(session, Scenario("gym", "gym", "gym"), seed)
+
+
+def load(where: Path) -> Round:
+    for file in (where / OPEN, where / CLOSED):
+        try:
+            return parse(Round, json.loads(file.read_bytes()))
+        except FileNotFoundError:
+            continue
+        except (ValueError, UsageError) as error:
+            remedy = f"`{program()} down --wipe --name {where.name}`"
+            raise UsageError(f"damaged: {error}", place=str(file), remedy=remedy) from None
+    raise UsageError(f"there is no round in {where.name!r}", remedy=f"`{gym_words(where, 'start')}`")
+
+
+def save(where: Path, played: Round) -> None:
+    is_open = played.outcome == "open"
+    replace_file(where / (OPEN if is_open else CLOSED), json.dumps(asdict(played)).encode(), sync=False)
+    if not is_open:
+        (where / OPEN).unlink(missing_ok=True)
+
+
+@asynccontextmanager
+async def locked(where: Path) -> AsyncIterator[Round]:
+    """The round, for one command at a time. What that changes is saved, unless it fails."""
+    load(where)
+    with (where / LOCK).open("w") as lock:
+        await asyncio.to_thread(fcntl.flock, lock, fcntl.LOCK_EX)
+        played = load(where)
+        yield played
+        save(where, played)
+
+
+async def catch_up(session: Session) -> Round:
+    """Strike if it is time, and end a round whose fault was taken away wholesale."""
+    async with locked(session.folder) as played:
+        if played.outcome != "open":
+            return played
+        status = await session.world.status()
+        if status["started"] != played.boot:
+            played.ended = "the cluster was stopped and started again"
+        elif played.struck is not None:
+            played.saw_rules([rule["id"] for rule in status["rules"]])
+        elif session.world.time() >= played.due:
+            context, incident = context_of(session, played.seed), catalogue().incidents[played.name]
+            played.drawn = played.drawn or await draw_places(context, incident)
+            save(session.folder, played)  # a second attempt strikes the same places
+            played.struck = session.world.time()
+            played.rules = await strike(context, incident, played.drawn)
+        return played
+
+
+def strike_later(where: Path) -> None:
+    path = os.pathsep.join(filter(None, (str(Path(__file__).parents[2]), os.environ.get("PYTHONPATH"))))
+    process = subprocess.Popen(
+        [sys.executable, "-P", "-m", __name__, where.name],
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+        env={**os.environ, "PYTHONPATH": path},
+        start_new_session=True,
+    )
+    process.returncode = 0  # it outlives this process: no warning when the object is deleted
+
+
+async def _wait_and_strike(name: str) -> None:
+    async with Session(name) as session:
+        while (played := load(session.folder)).outcome == "open" and (left := played.due - session.world.time()) > 0:
+            await asyncio.sleep(min(left, 0.5))
+            await session.world.call("ping")  # raises once the cluster is down
+        await catch_up(session)
+
+
+if __name__ == "__main__":
+    asyncio.run(_wait_and_strike(sys.argv[1]))
