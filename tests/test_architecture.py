@@ -133,6 +133,8 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster.world.sim",
         *TALK,
     ),
+    "cluster.gym": ("store.client", "cluster.documents", "cluster.experiments", "cluster.topology", *REACH),
+    "cluster.failures": ("cluster.experiments", "cluster.report", "cluster.topology", *REACH),
     "cluster.cli": ("store", "cluster", "bench"),
     "store": TALK,
     "nodes.kubelet": ("nodes.network", "nodes.runtime", *REACH),

@@ -12,7 +12,7 @@ import click
 
 from cluster.cli import output as out
 from cluster.cli.live_cluster import LiveCluster, PermanentAction
-from cluster.cli.session import Session, command
+from cluster.cli.session import Session, command, hides_faults
 from cluster.cli.startup import wait_started
 from cluster.cli.traffic import warn_of_unreached
 from cluster.errors import UsageError
@@ -293,6 +293,8 @@ async def faults_command(output: str, cluster: str) -> None:
 
     CONNECTIONS: of the TCP and UDP connections that it met, how many it hit."""
     async with Session(cluster) as session:
+        if hides_faults(session.folder):
+            raise UsageError("faults are hidden during a round of the gym", remedy="`gym give-up` ends it", status=1)
         status = await session.world.status()
         evidence = await session.world.call("evidence")
         rules = status["rules"]

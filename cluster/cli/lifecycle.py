@@ -26,7 +26,18 @@ from cluster.cli.dns_addon import install_dns, upstream_servers
 from cluster.cli.doctor import running
 from cluster.cli.doctor.folder import check_audit_policy, check_spec
 from cluster.cli.image import local_registry
-from cluster.cli.session import CLIENT_MACHINE, SPEC, Session, command, folder, has_run, load_spec, save_spec, suggest
+from cluster.cli.session import (
+    CLIENT_MACHINE,
+    SPEC,
+    Session,
+    command,
+    folder,
+    has_run,
+    hides_faults,
+    load_spec,
+    save_spec,
+    suggest,
+)
 from cluster.cli.store import options
 from cluster.cli.store.etcd_options import check_reachable, etcd_of, etcd_options, flags_of
 from cluster.config import ENGINES, PROFILES, ClusterSpec
@@ -372,6 +383,8 @@ async def status_command(cluster: str, output: str) -> int:
         )
         status["problems"] = [str(found) for found in (*running.check_failures(session.folder, status), *unreadable)]
         status["hosts"] = list(status["hosts"].values())
+    if hidden := hides_faults(session.folder):
+        status["rules"] = []
     if output == "json":
         print(out.to_json(status))
         return 0
@@ -380,7 +393,7 @@ async def status_command(cluster: str, output: str) -> int:
         for h in sorted(status["hosts"], key=lambda h: (h["machine"], h["name"]))
     ]
     print(out.render_table(["MACHINE", "HOST", "PID", "BOOT", "STATE", "RSS"], rows))
-    print(f"\nstore leader: {status['leader'] or 'none'}; faults in force: {len(status['rules'])}")
+    print(f"\nstore leader: {status['leader'] or 'none'}; faults in force: {'?' if hidden else len(status['rules'])}")
     for problem in status["problems"]:
         print(problem)
     for host in status["hosts"]:

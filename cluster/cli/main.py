@@ -77,6 +77,8 @@ SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
         "report": ("report", "Write the HTML page of a run, or of two runs side by side."),
         "check": ("check", "Check a history or a recorded run; convert histories."),
         "cap": ("cap", "Partition a store, and see what each engine gives up: consistency or availability."),
+        "gym": ("gym", "Find and mend an incident whose cause is hidden."),
+        "failures": ("failures", "Compute what stops after each single and double loss, and what comes back."),
         "zoo": ("zoo", "Test the checks themselves: do they find planted bugs?"),
         "bench": ("bench", "Run benchmarks: boot, failover, links, sim, ..."),
     },
@@ -128,7 +130,7 @@ def cli() -> None:
     Most commands take --name for a cluster other than `dev`."""
 
 
-JUDGING = frozenset({"run", "replay", "check", "cap"})
+JUDGING = frozenset({"run", "replay", "check", "cap", "gym"})
 """Commands whose exit status 1 is a verdict (violated, or a run that differs): for them an error is 2."""
 
 

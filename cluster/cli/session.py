@@ -50,6 +50,11 @@ def folder(name: str) -> Path:
     return Path.cwd() / STATE / name
 
 
+def hides_faults(where: Path) -> bool:
+    """While a round of the gym is open."""
+    return (where / "gym.json").exists()
+
+
 def has_run(path: Path) -> bool:
     """Whether the folder is of a cluster that was started or restored before."""
     return (path / "boots" / "apiserver-0").exists() or any(path.glob("data/store-*/*"))

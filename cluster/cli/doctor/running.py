@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster.cli.doctor.finding import Finding, some
-from cluster.cli.session import Session, suggest
+from cluster.cli.session import Session, hides_faults, suggest
 from cluster.errors import StatusError
 from cluster.topology import apiservers, members
 from cluster.world.proc.supervisor.os_process import is_stopped
@@ -51,6 +51,9 @@ def check_failures(where: Path, status: Status) -> Iterator[Finding]:
 
 def check_faults(where: Path, status: Status) -> Iterator[Finding]:
     """What commands have caused."""
+    if hides_faults(where):
+        yield Finding("warning", "faults", "hidden during a round of the gym", suggest(where, "gym check"))
+        return
     for state, done, verb in (("dead", "killed", "restart"), ("stopped", "paused", "resume")):
         if names := [name for name, host in status["hosts"].items() if host["state"] == state]:
             yield Finding("warning", "faults", f"{done}: {some(names)}", suggest(where, f"{verb} {' '.join(names)}"))
