@@ -137,6 +137,8 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster.maelstrom": ("cluster.experiments", "cluster.scenario", "cluster.history", "cluster.checkers", *TALK),
     "cluster.testing": ("cluster",),
+    "cluster.gym": ("store.client", "cluster.documents", "cluster.experiments", "cluster.topology", *REACH),
+    "cluster.failures": ("cluster.experiments", "cluster.report", "cluster.topology", *REACH),
     "cluster.cli": ("store", "cluster", "bench"),
     "store": TALK,
     "nodes.kubelet": ("nodes.network", "nodes.runtime", *REACH),
