@@ -25,6 +25,7 @@ SCRIPTS = (
     "spacetime.js",
     "details.js",
     "state.js",
+    "map.js",
     "network.js",
     "player.js",
     "main.js",
@@ -55,7 +56,7 @@ def script(*names: str) -> Markup:
 
 @cache
 def style() -> Markup:
-    return Markup(plotter()[1] + "\n" + asset("page.css"))
+    return Markup("\n".join((plotter()[1], *map(asset, ("theme.css", "page.css", "map.css")))))
 
 
 @cache
