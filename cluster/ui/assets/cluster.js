@@ -1,0 +1,89 @@
+// The first view: the map, the store, what each side of a cut can do, the faults in force, and the events.
+
+import { act, all, mayChange, model, now, shown, travel } from "./model.js";
+import { Card, Filter, Memo, Strike, Table, clock, empty, html, matches, name, sign } from "./parts.js";
+import { LiveMap } from "./topology.js";
+
+const OUTCOMES = { answered: "ok", stale: "unknown", refused: "fail", "no answer": "fail" };
+const MOST_EVENTS = 60;
+
+function Store() {
+  const members = all("member/");
+  const newest = Math.max(0, ...members.map(([, member]) => member.commit));
+  const movable = shown().cluster?.engine === "raft";
+  return html`<${Card} id="store" title="Members of the store">
+    <${Table} label="Members of the store" columns=${["Member", "Role", "Term", "Log", "Commit", "Behind", "Lead"]}>
+      ${members.map(([id, { role, term, last, commit }]) => html`<tr key=${id}>
+        <th scope="row" class="nowrap">${id}</th><td><span class="tag tag-${role}">${role}</span></td>
+        <td>${term}</td><td>${last}</td><td>${commit}</td><td class=${newest - commit > 9 ? "count-fail" : ""}>${newest - commit}</td>
+        <td>${movable && role === "follower" && html`<${Strike} class="quiet" entry=${{ moveLeader: id }} aria-label="Move here: ${id}">Move here<//>`}</td>
+      </tr>`)}
+    <//>
+  <//>`;
+}
+
+const Side = ({ side, alone }) => html`<div class="side tone-${side.tone}">
+  <h3>${sign(side.tone)} ${side.title}</h3>
+  ${!alone && html`<p class="names">${name((side.machines.length ? side.machines : side.members).join(", "))}</p>`}
+  <p>${side.text}</p>
+  ${Object.keys(side.ledger).length > 0 && html`<table class="ledger">
+    <thead><tr><th scope="col">Clients</th>${Object.keys(OUTCOMES).map((outcome) => html`<th scope="col">${outcome}</th>`)}</tr></thead>
+    <tbody>${Object.entries(side.ledger).map(([row, counts]) => html`<tr><th scope="row">${row}</th>
+      ${Object.values(OUTCOMES).map((tone, n) => html`<td class=${counts[n] ? `count-${tone}` : ""}>${counts[n]}</td>`)}</tr>`)}
+    </tbody></table>`}
+</div>`;
+
+function Sides() {
+  const { sides = [], clients } = shown();
+  const tools = !model.past && html`
+    <button class="quiet" id="clients" disabled=${!mayChange()} onClick=${() => act("clients", { on: !clients })}>${clients ? "Stop" : "Start"} clients</button>`;
+  return html`<${Card} id="sides" title=${sides.length > 1 ? "What each side can do" : "What clients get"} tools=${tools}>
+    ${sides.map((side) => html`<${Side} side=${side} alone=${sides.length === 1} />`)}
+    ${!model.past?.run && empty(clients ? "A local read asks no majority, so it may be stale."
+      : "Clients write and read one key, from each master. They start with your first fault.")}
+  <//>`;
+}
+
+function LastCut() {
+  const { sides = [], lastCut } = shown();
+  if (!lastCut || sides.length > 1) return null;
+  const back = () => travel(Math.max(lastCut.since, lastCut.until - 0.1));
+  return html`<${Card} id="last-cut" title="The last cut, until ${clock(lastCut.until)}" tools=${html`<button class="quiet" onClick=${back}>Go back to it</button>`}>
+    <div class="tiles">${lastCut.sides.map((side) => html`<${Side} side=${side} />`)}</div>
+  <//>`;
+}
+
+function Faults() {
+  const faults = all("fault/");
+  if (shown().cluster?.gym) return html`<${Card} id="faults" title="Gym">${empty("Faults are not shown: finding them is the exercise.")}<//>`;
+  return faults.length > 0 && html`<${Card} id="faults" title="Faults in force"><ul class="list">
+    ${faults.map(([id, { text, hit, until, origin }]) => html`<li key=${id}>
+      <div><b>${text}</b><p class="muted">${[hit, until && `${Math.max(0, Math.ceil(until - now()))} s left`, origin && `by ${origin}`].filter(Boolean).join(" · ")}</p></div>
+      ${!model.past && html`<button disabled=${!mayChange()} aria-label="Heal ${text}" onClick=${() => act("heal", { id })}>Heal</button>`}
+    </li>`)}
+  </ul><//>`;
+}
+
+const eventRow = (event) => html`<li>
+  <button class="quiet time" title="Go to this moment" onClick=${() => travel(event.time + 0.11)}>${clock(event.time)}</button>
+  <div>${event.type !== "normal" && html`<span class="tag tag-${event.type}">${event.type}</span> `}<bdi>${event.text}</bdi>
+    <p class="muted">${name([event.about, event.origin && `by ${event.origin}`].filter(Boolean).join(" · "))}</p></div>
+</li>`;
+
+export function Events() {
+  const events = all("event/").map(([, event]) => event).filter((e) => matches("events", `${e.type} ${e.text} ${e.about} ${e.origin}`));
+  events.sort((a, b) => b.time - a.time || b.number - a.number);
+  return html`<${Card} id="events" title="Events" tools=${html`<${Filter} what="events" />`}>
+    <ul class="list events">${events.slice(0, MOST_EVENTS).map((event) => html`<${Memo} key=${event.number} of=${[event]} show=${() => eventRow(event)} />`)}</ul>
+    ${!events.length && empty("No event to show.")}
+  <//>`;
+}
+
+export const Cluster = () => html`<div class="columns overview">
+  <div class="stack">
+    <${Card} id="network" title="Machines and links"
+      tools=${html`<span class="muted">Numbers: messages a second. Gold: elected.${mayChange() ? " Click a machine or a link." : ""}</span>`}><${LiveMap} /><//>
+    <${Store} /><${LastCut} />
+  </div>
+  <div class="stack"><${Sides} /><${Faults} /><${Events} /></div>
+</div>`;

@@ -1,0 +1,102 @@
+// What can be done with the link, machine or object that was chosen.
+
+import { Component } from "./preact.min.js";
+import { mayChange, mayStrike, model, shown, strike, update } from "./model.js";
+import { Asked, Lasting, Strike, Text, clock, empty, html, name, showLog, sign } from "./parts.js";
+import { Processes, link, machines } from "./topology.js";
+import { scaling } from "./workloads.js";
+
+const Choice = ({ title, children, ...rest }) => html`<${Strike} class="choice" ...${rest}><b>${title}</b><small>${children}</small><//>`;
+
+// A form whose fields become what `strike` takes.
+const Form = ({ make, label, children }) => html`
+  <form class="row" onSubmit=${async (event) => {
+    event.preventDefault();
+    strike(await make(new FormData(event.target)));
+  }}>${children}<button disabled=${!mayStrike()}>${label}</button></form>`;
+
+const lasting = (fault) => ({ entry: { ...fault, for: model.lasting } });
+
+function LinkActions({ a, b }) {
+  const { state, rate, lost } = link(a, b);
+  const ends = { from: a, to: b, both: true };
+  return html`<div class="card-head"><p>State: ${state}. Each second ${rate} messages arrive, ${lost} are lost.</p><${Lasting} /></div>
+    <div class="choices">
+      <${Choice} id="cut" title="Cut" fault=${{ partition: [a, b] }}>No message crosses.<//>
+      ${[[a, b], [b, a]].map((between) => html`
+        <${Choice} title="Cut one way" fault=${{ partition: { between, oneWay: true } }}>${between[1]} gets nothing from ${between[0]}.<//>`)}
+    </div>
+    <${Form} label="Make it slow" make=${(form) => lasting({ delay: { ...ends, by: `${form.get("by")}ms` } })}>
+      <label><input name="by" type="number" min="1" max="60000" defaultValue="200" required /> ms of delay</label><//>
+    <${Form} label="Make it lossy" make=${(form) => lasting({ loss: { ...ends, probability: `${form.get("share")}%` } })}>
+      <label><input name="share" type="number" min="1" max="100" defaultValue="30" required /> % of messages lost</label><//>`;
+}
+
+function MachineActions({ machine: id }) {
+  const machine = machines().find((one) => one.name === id);
+  if (!machine) return empty("The cluster has no machine of this name.");
+  const others = machines().filter((one) => one.name !== id && one.name !== "balancer");
+  const member = machine.role && machine.processes[0].name;
+  return html`<${Lasting} />
+    <div class="choices">
+      <${Choice} id="isolate" title="Cut off" fault=${{ isolate: id }}>It runs on, but reaches no other machine.<//>
+      ${machine.off ? html`<${Choice} title="Power on" entry=${{ poweron: id }}>It boots with its disks.<//>`
+        : html`<${Choice} id="poweroff" title="Power off" fault=${{ poweroff: id }}>Its processes and containers end at once.<//>`}
+      ${machine.pods && html`<${Choice} id="drain" title="Drain" fault=${{ drain: id }}>Its pods move to other nodes.<//>`}
+      ${member && html`<${Choice} title="Slow disk" fault=${{ disk: { targets: member, way: "slow", by: "200ms" } }}>Each sync of ${member} takes 200 ms.<//>`}
+    </div>
+    <${Processes} machine=${machine} />
+    <details><summary>Cut it off together with others</summary>
+      <${Form} label="Cut these off" make=${(form) => lasting({ isolate: [id, ...form.getAll("with")] })}>
+        ${others.map((one) => html`<label><input type="checkbox" name="with" defaultValue=${one.name} />${one.name}</label>`)}<//>
+    </details>`;
+}
+
+function ObjectActions({ object: id }) {
+  const object = shown()[`object/${id}`];
+  if (!object) return empty("It does not exist any more.");
+  return html`<div class="row"><p>${sign(object.tone)} ${object.status}</p>
+      <${Strike} id="delete" entry=${{ delete: { kind: object.kind, name: object.name, namespace: object.namespace } }}>Delete<//>
+      ${object.containers && !model.past?.run && html`<button onClick=${showLog(id)}>Log</button>`}</div>
+    ${"replicas" in object && html`<${Form} label="Scale" make=${(form) => ({ entry: scaling(object, Number(form.get("replicas"))) })}>
+      <label><input name="replicas" type="number" min="0" defaultValue=${object.replicas} required /> replicas</label><//>`}
+    ${!model.past && html`<${Asked} key=${id} operation="manifest" body=${{ id }} show=${({ text }) => html`<${Text} label="YAML" text=${text} />`} />`}`;
+}
+
+let manifest = ""; // kept, so that one that was refused can be corrected
+
+function Apply() {
+  const make = async (form) => {
+    const file = form.get("file");
+    manifest = form.get("text");
+    return { name: file.name, text: file.name ? await file.text() : manifest };
+  };
+  return html`<${Form} label="Apply" make=${make}>
+    <label class="whole">A file of YAML or JSON, up to 1 MB <input type="file" name="file" /></label>
+    <label class="whole">or its text <textarea name="text" rows="10" spellcheck=${false} defaultValue=${manifest}></textarea></label>
+    ${empty("A container's command runs with your own rights.")}<//>`;
+}
+
+function caution() {
+  if (!mayChange()) return "This page is read-only.";
+  if (!model.past) return "";
+  return mayStrike() ? `This begins another future at ${clock(model.past.time)}.` : "The past of real processes cannot be changed: go back to now.";
+}
+
+export class Dialog extends Component {
+  componentDidUpdate() {
+    if (!model.chosen) this.base.close();
+    else if (!this.base.open) this.base.showModal();
+  }
+
+  render() {
+    const { chosen } = model;
+    const close = () => update({ chosen: null });
+    const [title, Body] = chosen?.a ? [`${chosen.a} and ${chosen.b}`, LinkActions] : chosen?.machine ? [chosen.machine, MachineActions]
+      : chosen?.object ? [chosen.object, ObjectActions] : ["Apply a file", Apply];
+    return html`<dialog aria-label=${title} onCancel=${close} onMouseDown=${(event) => event.target === this.base && close()}>${chosen && html`
+      <div class="stack"><div class="row tight"><h2>${name(title)}</h2><button class="quiet" onClick=${close}>Close</button></div>
+        ${caution() && html`<p class="side tone-unknown">${caution()}</p>`}<${Body} ...${chosen} /></div>`}
+    </dialog>`;
+  }
+}

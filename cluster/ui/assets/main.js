@@ -1,0 +1,103 @@
+// The frame of the page: views, the headline, "Heal all", the last click's command, and the slider.
+
+import { render } from "./preact.min.js";
+import { Cluster } from "./cluster.js";
+import { Dialog } from "./dialog.js";
+import { Logs } from "./logs.js";
+import { act, all, begin, mayChange, mayStrike, model, now, shown, shownRun, travel, update } from "./model.js";
+import { Overview } from "./overview.js";
+import { Command, Lasting, Strike, clock, html, name, sign } from "./parts.js";
+import { Draft, Runs, reportLink, runs, stopButton } from "./scenarios.js";
+import { Slider } from "./slider.js";
+import { Tables } from "./topology.js";
+import { Workloads } from "./workloads.js";
+
+const VIEWS = {
+  cluster: ["Cluster", Cluster],
+  workloads: ["Workloads", Workloads],
+  tables: ["Links and processes", Tables],
+  logs: ["Logs", Logs],
+  draft: ["Your scenario", Draft],
+  runs: ["Runs", Runs],
+  overview: ["All clusters", Overview],
+};
+const OF_A_MOMENT = ["cluster", "workloads", "tables"];
+
+function Header() {
+  const { page, draft } = model.live;
+  const faults = all("fault/", model.live).length;
+  const clicks = draft?.clicks.length;
+  return html`<header>
+    <h1><img src="/assets/icon.svg" alt="" width="26" height="26" />Capstan <span class="muted">${name(page?.cluster)}</span></h1>
+    <nav aria-label="Views">${Object.entries(VIEWS).map(([view, [title]]) => html`
+      <button id="view-${view}" aria-current=${view === model.view ? "page" : null} onClick=${() => update({ view })}>
+        ${title}${view === "draft" && clicks > 0 && html` <span class="tag">${clicks}</span>`}</button>`)}</nav>
+    ${page?.readOnly ? html`<span class="tag">read-only</span>` : html`
+      <button id="heal-all" class=${faults ? "heal" : ""} disabled=${!mayChange()} onClick=${() => act("heal")}>Heal all${faults ? ` (${faults})` : ""}</button>`}
+  </header>`;
+}
+
+// A line below the headline, and the buttons for what comes next.
+function advice() {
+  const { headline, cluster, silence } = shown();
+  const faults = all("fault/").map(([, fault]) => fault);
+  const leader = shown()[`member/${headline?.leader}`]?.machine;
+  const clicks = !model.past && model.live.draft?.clicks.length > 0;
+  const cut = leader && !faults.length && mayStrike() && html`
+    <${Lasting} /><${Strike} id="cut-leader" class=${clicks ? "" : "primary"} fault=${{ isolate: leader }}>Cut the leader off<//>`;
+  if (model.awaited) return ["The other future is being simulated…"];
+  if (model.past?.run && mayStrike()) {
+    return ["Strike at any moment, and the run goes on differently from there.", faults.length ? html`<${Strike} entry=${{ heal: null }}>Heal at this moment<//>` : cut];
+  }
+  if (model.past) return [`This is how it was at ${clock(now())}.`];
+  const here = runs().find((run) => run.outcome === "running" && run.on === cluster?.name);
+  if (here) return [`${here.title}: ${here.lines.at(-1) || ""}`, stopButton(here)];
+  if (!headline || cluster.gym || !mayChange()) return [silence];
+  const keep = clicks && html`<button id="keep" class="primary" onClick=${() => update({ view: "draft" })}>Keep as a scenario</button>`;
+  const text = faults.length || clicks ? `Your faults heal when their time is up, or ${model.live.page.grace} s after you close this page.`
+    : "These are real processes. Break something, and see what they do.";
+  return [silence || text, html`${cut}${keep}`];
+}
+
+function Headline() {
+  const { headline, problem } = shown();
+  const { tone, text } = model.lost || problem ? { tone: "down", text: model.lost || problem } : headline || { tone: "down", text: "Connecting…" };
+  const [line, buttons] = model.lost ? [] : advice();
+  return html`<div class="headline tone-${tone}"><div><p id="headline">${sign(tone)} ${text}</p><p>${line}</p></div><div class="row">${buttons}</div></div>`;
+}
+
+function Futures() {
+  const run = shownRun();
+  if (!run) return null;
+  const second = run.parent ? run : runs().find((other) => other.parent === run.id && other.recorded);
+  const button = (id, text) => html`<button aria-pressed=${id === run.id} onClick=${() => travel(now(), id)}>${text}: ${model.live[`run/${id}`]?.outcome}</button>`;
+  return html`<div class="card-head" id="futures"><p><span class="tag tag-step">replay</span> ${run.title}</p>
+    ${second ? html`<span class="muted">The same until ${clock(second.sameUntil)}</span>
+      ${button(second.parent, "First future")}${button(second.id, "Other future")}${reportLink(second, "comparison", "Compare")}` : reportLink(run, "report", "Report")}
+  </div>`;
+}
+
+function Page() {
+  const { notice, view, lost, spoken } = model;
+  const ofAMoment = OF_A_MOMENT.includes(view);
+  return html`<${Header} />
+    <main class="stack">
+      ${(ofAMoment || lost) && html`<${Futures} /><${Headline} />`}
+      ${!lost && (!ofAMoment || shown().headline) && html`<${VIEWS[view][1]} />`}
+      <p class="spoken" role="status">${spoken}</p>
+    </main>
+    <footer>
+      <div role="status">${notice && html`<div id="notice" class="tone-${notice.tone}">
+        <p>${sign(notice.tone)} ${notice.text}</p><${Command} text=${notice.command} />
+        <button class="quiet" onClick=${() => update({ notice: null })}>Dismiss</button></div>`}</div>
+      <${Slider} />
+    </footer>
+    <${Dialog} />`;
+}
+
+const draw = () => render(html`<${Page} />`, document.getElementById("page"));
+
+// Screen readers get the headline at most once a second.
+setInterval(() => shown().headline?.text !== model.spoken && update({ spoken: shown().headline?.text }), 1000);
+addEventListener("hashchange", () => begin(draw));
+begin(draw);

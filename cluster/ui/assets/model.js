@@ -1,0 +1,153 @@
+// What the page knows, and its talk with the server (server.py). Keys and values of a state are those of picture.py.
+
+export const model = {
+  live: {},
+  past: null, // {time, state}, and of a run {run, span}: shown instead of the present
+  playing: false,
+  view: "cluster",
+  chosen: null, // what the dialog is about
+  lasting: "30s",
+  notice: null,
+  lost: "",
+  name: "my-scenario",
+  seed: "",
+  log: {},
+  filters: {},
+  awaited: "", // a branch that is shown as soon as it has run
+};
+
+let draw;
+let due = false;
+let socket;
+let token = sessionStorage.getItem("token") || "";
+
+export function update(changes) {
+  Object.assign(model, changes);
+  if (due) return;
+  due = true;
+  requestAnimationFrame(() => {
+    due = false;
+    draw();
+  });
+}
+
+export const shown = () => model.past?.state || model.live;
+export const span = () => model.past?.span || model.live.span || { since: 0, until: 0, marks: [] };
+export const now = () => model.past?.time ?? span().until;
+export const shownRun = () => model.live[`run/${model.past?.run}`];
+export const mayChange = () => !model.lost && model.live.page?.readOnly === false;
+export const mayStrike = () => mayChange() && (model.past ? shownRun()?.world === "sim" : !model.live.problem);
+
+export const byName = new Intl.Collator("en", { numeric: true }).compare;
+const sortedKeys = new WeakMap();
+
+// [rest of the key, value] of all keys with this prefix, by name.
+export function all(prefix, state = shown()) {
+  if (!sortedKeys.has(state)) sortedKeys.set(state, new Map());
+  const known = sortedKeys.get(state);
+  if (!known.has(prefix)) known.set(prefix, Object.keys(state).filter((key) => key.startsWith(prefix)).sort(byName));
+  return known.get(prefix).map((key) => [key.slice(prefix.length), state[key]]);
+}
+
+async function post(path, body) {
+  const headers = { "Content-Type": "application/json", "X-Capstan-Token": token };
+  const answer = await fetch(path, { method: "POST", headers, body: JSON.stringify(body) });
+  if (!answer.ok) throw new Error(await answer.text());
+  return answer.json();
+}
+
+export async function ask(operation, body) {
+  const { result, error } = await post(`/api/${operation}`, { cluster: model.live.page?.cluster, ...body });
+  if (error) throw new Error(error);
+  return result;
+}
+
+export async function act(operation, body) {
+  const waiting = { text: "working…", tone: "unknown" };
+  update({ chosen: null, notice: waiting });
+  try {
+    const result = await ask(operation, body);
+    if (model.notice === waiting) update({ notice: result && { ...result, tone: "ok" } });
+    return result;
+  } catch (error) {
+    update({ notice: { text: error.message, tone: "fail" } });
+    return null;
+  }
+}
+
+// `what`: {entry} of a timeline, or {name, text} of a manifest. In a simulated run it begins another future.
+export async function strike(what) {
+  const result = await act("strike", { ...what, run: model.past?.run, time: model.past?.time });
+  if (result?.run) update({ awaited: result.run, playing: false });
+}
+
+let wanted = null;
+let travelling = false;
+
+// One request at a time, for the moment that was wanted last: a slider asks faster than answers come.
+export async function travel(time, run = model.past?.run) {
+  wanted = { time, run };
+  if (run === model.past?.run) update({ past: { state: { ...model.live }, ...model.past, time } });
+  if (travelling) return;
+  travelling = true;
+  try {
+    for (let asked; wanted && asked !== wanted;) {
+      asked = wanted;
+      const answer = await ask("moment", asked);
+      if (wanted && wanted.run === asked.run) update({ past: { ...answer, ...wanted } });
+    }
+  } catch (error) {
+    update({ playing: false, notice: { text: error.message, tone: "fail" } });
+  }
+  travelling = false;
+}
+
+export function toPresent() {
+  wanted = null;
+  update({ past: null, playing: false, awaited: "" });
+}
+
+function receive(changes) {
+  const known = sortedKeys.get(model.live) || new Map();
+  for (const [key, value] of Object.entries(changes)) {
+    if (value === null || !(key in model.live)) for (const prefix of known.keys()) if (key.startsWith(prefix)) known.delete(prefix);
+    if (value === null) delete model.live[key];
+    else model.live[key] = value;
+  }
+  const branch = model.live[`run/${model.awaited}`];
+  if (branch && branch.outcome !== "running") {
+    model.awaited = "";
+    if (branch.recorded) travel(now(), branch.id).then(() => update({ playing: true }));
+    else model.notice = { text: branch.reason, tone: "fail" };
+  }
+  update();
+}
+
+export function connect(cluster) {
+  if (socket) {
+    socket.onclose = socket.onmessage = null;
+    socket.close();
+  }
+  sessionStorage.setItem("cluster", cluster);
+  toPresent();
+  update({ live: {}, lost: "", log: {}, notice: null });
+  socket = new WebSocket(`ws://${location.host}/stream`);
+  socket.onopen = () => socket.send(JSON.stringify({ token, cluster }));
+  socket.onmessage = ({ data }) => receive(JSON.parse(data));
+  socket.onclose = ({ code }) => {
+    sessionStorage.removeItem("cluster");
+    const refused = "Each address opens this page once. The terminal shows the next one.";
+    update({ lost: code === 1008 ? refused : "The connection has ended. Load the page again, or start the command ui again." });
+  };
+}
+
+export async function begin(drawPage) {
+  draw = drawPage;
+  const code = location.hash.slice(1);
+  history.replaceState(null, "", "/");
+  if (code) {
+    ({ token } = await post("/session", { token: code }).catch(() => ({ token })));
+    sessionStorage.setItem("token", token); // of this tab and this port only
+  }
+  connect(sessionStorage.getItem("cluster") || "");
+}

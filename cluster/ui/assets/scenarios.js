@@ -1,0 +1,86 @@
+// The scenario that clicks have made, the shipped ones, and their runs.
+
+import { act, mayChange, model, toPresent, travel, update } from "./model.js";
+import { Asked, Card, Command, Filter, Text, empty, html, matches, sign } from "./parts.js";
+
+const TONES = { holds: "ok", violated: "fail", failed: "fail", stopped: "down" };
+
+export const runs = () => Object.keys(model.live).filter((key) => key.startsWith("run/")).map((key) => model.live[key]).reverse();
+export const reportLink = (run, file, text) => html`<a class="button" href="/reports/${run.id}/${file}.html" target="_blank" rel="noopener">${text}</a>`;
+export const stopButton = (run) => html`<button class="stop" disabled=${!mayChange()} onClick=${() => act("stop", { id: run.id })}>Stop</button>`;
+
+function Start({ id = "", worlds = ["sim", "proc"] }) {
+  const start = (world, on) => async () => {
+    if (!(await act("run", { id, name: model.name, seed: model.seed === "" ? null : Number(model.seed), world, on }))) return;
+    toPresent();
+    update({ view: on ? "cluster" : "runs" });
+    scrollTo(0, 0);
+  };
+  const button = (world, on, text) => worlds.includes(world) && html`
+    <button class="run-${on ? "here" : world}" disabled=${!mayChange()} onClick=${start(world, on)}>${text}</button>`;
+  return html`<div class="row">
+    ${button("sim", false, "Run in the simulator")}${button("proc", false, "On new processes")}${button("proc", true, "On this cluster")}
+    <label>Seed <input type="number" min="0" placeholder="own" value=${model.seed} onInput=${(event) => update({ seed: event.target.value })} /></label>
+  </div>`;
+}
+
+function Checks({ checks, known }) {
+  const add = (event) => {
+    event.preventDefault();
+    act("checks", { checks: [...checks, new FormData(event.target).get("check")] });
+  };
+  return html`<ul class="list">${checks.map((check) => html`<li key=${check}><div><b>${check}</b>${empty(known[check])}</div>
+      <button class="quiet" disabled=${!mayChange()} aria-label="Remove ${check}" onClick=${() => act("checks", { checks: checks.filter((c) => c !== check) })}>Remove</button>
+    </li>`)}</ul>
+    <form class="row" onSubmit=${add}>
+      <select name="check" aria-label="Another check">${Object.keys(known).filter((c) => !checks.includes(c)).map((c) => html`<option key=${c} title=${known[c]}>${c}</option>`)}</select>
+      <button disabled=${!mayChange()}>Add check</button>
+    </form>`;
+}
+
+export function Draft() {
+  const { clicks = [], checks, text } = model.live.draft || {};
+  if (!clicks.length) return html`<${Card} title="What you did">${empty("Nothing yet. Each fault and each change that you click becomes an entry of a scenario, which you can save here and run again.")}<//>`;
+  const forget = (id, label, what) => html`<button class="quiet" disabled=${!mayChange()} aria-label="${label} ${what}" onClick=${() => act("forget", { id })}>${label}</button>`;
+  return html`<div class="columns even">
+    <div class="stack">
+      <${Card} id="draft" title="Keep it, and do it again">
+        <div class="row"><label>Name <input id="name" value=${model.name} onInput=${(event) => update({ name: event.target.value })} /></label>
+          <button id="save" class="primary" disabled=${!mayChange()} onClick=${() => act("save", { name: model.name })}>Save the file</button></div>
+        <${Start} />
+      <//>
+      <${Card} title="What you did" tools=${forget("", "Remove all", "entries")}><ol class="list">${clicks.map((click, n) => html`
+        <li><span class="tag">${n + 1}</span><div><b>${click.text}</b><${Command} text=${click.command} /></div>${forget(String(n), "Remove", click.text)}</li>`)}
+      </ol><//>
+      <${Card} id="checks" title="What must hold"><${Asked} operation="known-checks" show=${(known) => html`<${Checks} checks=${checks} known=${known} />`} /><//>
+    </div>
+    <${Card} title="The file">${empty("Masters are named by their roles: in the next run another one may lead.")}
+      <${Text} id="yaml" label="The scenario" text=${text.replace(/^name: .*/m, () => `name: ${model.name}`)} /><//>
+  </div>`;
+}
+
+async function replay(run) {
+  await travel(0, run.id);
+  if (model.past?.run !== run.id) return;
+  await travel(model.past.span.timeline[0] + 0.05);
+  update({ view: "cluster", notice: null });
+}
+
+const Run = ({ run }) => html`
+  <${Card} title=${run.title}>
+    <p class="outcome">${sign(TONES[run.outcome] || "unknown")} <b>${run.outcome}</b> ${run.reason}</p>
+    <div class="row">${run.outcome === "running" && stopButton(run)}
+      ${run.recorded && html`<button class="primary replay" onClick=${() => replay(run)}>Replay on the map</button>${reportLink(run, "report", "Report")}`}
+      ${run.recorded && run.parent && reportLink(run, "comparison", "Compare both futures")}</div>
+    <${Text} label="Steps" fromEnd=${run.outcome === "running"} text=${run.lines.join("\n")} /><${Command} text=${run.command} />
+  <//>`;
+
+const shipped = (scenarios) => html`<div>${scenarios.filter((s) => matches("scenarios", `${s.name} ${s.title} ${s.teaches}`)).map((s) => html`
+  <details key=${s.name} class="shipped"><summary>${s.title} <span class="muted">${s.name}</span></summary>
+    <p>${s.teaches}</p><${Start} id=${s.name} worlds=${s.worlds} /></details>`)}</div>`;
+
+export const Runs = () => html`<div class="columns even">
+  <div class="stack" id="runs">${runs().map((run) => html`<${Run} key=${run.id} run=${run} />`)}
+    ${!runs().length && html`<${Card} title="Runs">${empty("None yet. Start your scenario or a shipped one. In a simulated run you can go back to any moment, and go on differently from there.")}<//>`}</div>
+  <${Card} id="shipped" title="Shipped scenarios" tools=${html`<${Filter} what="scenarios" />`}><${Asked} operation="catalogue" show=${shipped} /><//>
+</div>`;

@@ -1,0 +1,131 @@
+// Machines, processes and links of the moment shown: as a map (map.js of the report), and as tables that can do the same.
+
+import { Component } from "./preact.min.js";
+import { all, byName, model, shown, update } from "./model.js";
+import { Card, Filter, Lasting, Strike, Table, choose, empty, html, matches, showLog, sign } from "./parts.js";
+
+const MOST_LINKS = 100;
+const CALM = matchMedia("(prefers-reduced-motion: reduce)");
+
+export function machines() {
+  const state = shown();
+  const holders = all("holder/").map(([, holder]) => holder);
+  const found = new Map();
+  for (const [name, host] of all("host/")) {
+    if (!found.has(host.machine)) found.set(host.machine, { name: host.machine, processes: [] });
+    const machine = found.get(host.machine);
+    const member = state[`member/${name}`];
+    machine.processes[member ? "unshift" : "push"]({ name, state: host.state, leads: holders.includes(name) });
+    if (member) Object.assign(machine, { role: member.role, term: member.term });
+  }
+  for (const machine of found.values()) {
+    const node = state[`object/Node//${machine.name}`];
+    const side = state.sides?.length > 1 && state.sides.find((one) => one.machines.includes(machine.name));
+    machine.off = machine.processes.every((process) => process.state === "down");
+    machine.tone = machine.off ? "down" : side?.tone;
+    machine.note = machine.off ? "off" : node?.status || (side?.tone === "fail" ? "cut off" : "");
+    if (node) machine.pods = [];
+  }
+  for (const [, pod] of all("object/Pod/")) found.get(pod.node)?.pods?.[pod.tone === "ok" ? "push" : "unshift"](pod.tone);
+  return [...found.values()].sort((a, b) => (a.name === "balancer") - (b.name === "balancer") || byName(a.name, b.name));
+}
+
+export function link(a, b) {
+  const { links = {}, traffic } = shown();
+  const [up, down, lost] = traffic?.links[[a, b].sort().join(" ")] || [0, 0, 0];
+  const [forth, back] = [links[`${a} ${b}`] || "", links[`${b} ${a}`] || ""];
+  const oneWay = [forth && `${forth} towards ${b}`, back && `${back} towards ${a}`].filter(Boolean).join(", ");
+  return { a, b, forth, back, lost, rate: up + down, rates: a < b ? [up, down] : [down, up], state: forth === back ? forth || "works" : oneWay };
+}
+
+const linksOf = (some) => some.flatMap((a, n) => some.slice(n + 1).map((b) => link(a.name, b.name)));
+
+export class LiveMap extends Component {
+  componentDidMount() {
+    this.map = new ClusterMap(this.base.firstChild, (chosen) => update({ chosen, playing: false }));
+    this.componentDidUpdate();
+  }
+
+  componentDidUpdate() {
+    const drawn = machines().filter((machine) => machine.name !== "balancer");
+    const needed = (one) => drawn.length <= 8 || one.rate || one.forth || one.back || one.b.startsWith("master");
+    const links = linksOf(drawn).filter(needed).map((one) => {
+      const effect = (one.forth || one.back) + (one.forth === one.back ? "" : " 1-way");
+      return { ...one, label: effect || (one.rate ? `${one.rate}/s` : "0"), title: `${one.a} and ${one.b}, ${one.state}` };
+    });
+    links.sort((one, other) => other.b.startsWith("master") - one.b.startsWith("master"));
+    this.map.show(drawn, links, this.dots(links));
+    this.move();
+  }
+
+  componentWillUnmount() {
+    clearTimeout(this.timer);
+    this.map.close();
+  }
+
+  // Messages move only while there is something to watch: a page that is left open costs next to nothing.
+  get moving() {
+    return !CALM.matches && !document.hidden && (model.past ? model.playing : this.pointed || all("fault/").length > 0);
+  }
+
+  move() {
+    this.timer ||= this.moving && setTimeout(() => {
+      this.timer = 0;
+      this.map.paint(this.dots(this.map.links));
+      this.move();
+    }, 30);
+  }
+
+  dots(links) {
+    if (!this.moving) return [];
+    return links.flatMap(({ a, b, forth, back, rates }, n) => [[a, b, forth], [b, a, back]].flatMap(([from, to, effect], way) => {
+      const length = effect === "cut" || !rates[way] ? 0 : rates[way] < 10 ? 1 : 2;
+      const phase = performance.now() / (effect === "slow" ? 7000 : 2000) + n * 0.37;
+      return Array.from({ length }, (_, i) => ({ from, to, share: (phase + i / length) % 1, colour: this.map.colour("accent") }));
+    }));
+  }
+
+  render() {
+    const point = (pointed) => () => {
+      this.pointed = pointed;
+      this.move();
+    };
+    return html`<div class="map" onPointerEnter=${point(true)} onPointerLeave=${point(false)}><canvas aria-hidden="true"></canvas></div>`;
+  }
+}
+
+export const Processes = ({ machine }) => html`
+  <${Table} label="Processes of ${machine.name}" columns=${["Process", "State", "Actions"]}>
+    ${machine.processes.map(({ name, state, leads }) => html`<tr key=${name}>
+      <th scope="row">${name}</th>
+      <td class="nowrap">${sign({ running: "ok", paused: "unknown", down: "fail" }[state])} ${state}${leads ? ", elected" : ""}</td>
+      <td><div class="row">
+        ${state === "down" ? html`<${Strike} entry=${{ restart: name }} aria-label="Start ${name}">Start<//>`
+          : html`<${Strike} fault=${{ kill: name }} aria-label="Kill ${name}">Kill<//>`}
+        ${state === "paused" ? html`<${Strike} entry=${{ resume: name }} aria-label="Resume ${name}">Resume<//>`
+          : html`<${Strike} fault=${{ pause: name }} disabled=${state === "down"} aria-label="Pause ${name}">Pause<//>`}
+        ${!model.past?.run && html`<button class="quiet" aria-label="Log of ${name}" onClick=${showLog(name)}>Log</button>`}
+      </div></td></tr>`)}
+  <//>`;
+
+export function Tables() {
+  const known = machines();
+  const links = linksOf(known.filter(({ name }) => name !== "balancer")).filter((one) => matches("links", `${one.a} ${one.b} ${one.state}`));
+  return html`<div class="columns even">
+    <${Card} id="links" title="Links" tools=${html`<${Lasting} /><${Filter} what="links" />`}>
+      <${Table} label="Links" columns=${["Between", "State", "Messages/s", "Actions"]}>
+        ${links.slice(0, MOST_LINKS).map(({ a, b, state, rate, lost }) => html`<tr key=${a + b}>
+          <th scope="row"><span class="nowrap">${a},</span> <span class="nowrap">${b}</span></th>
+          <td>${sign(state === "works" ? "ok" : "fail")}${"\u00a0"}${state}</td><td>${rate}${lost ? `, ${lost} lost` : ""}</td>
+          <td><div class="row"><${Strike} fault=${{ partition: [a, b] }} aria-label="Cut ${a} from ${b}">Cut<//>
+            <button class="quiet" aria-label="More for ${a} and ${b}" onClick=${choose({ a, b })}>More</button></div></td></tr>`)}
+      <//>
+      ${links.length > MOST_LINKS && empty(`${links.length - MOST_LINKS} more: filter by a machine's name.`)}
+    <//>
+    <div class="stack">${known.map((machine) => html`
+      <${Card} key=${machine.name} title=${[machine.name, machine.note].filter(Boolean).join(": ")}
+        tools=${html`<button aria-label="Actions for ${machine.name}" onClick=${choose({ machine: machine.name })}>Actions</button>`}>
+        <${Processes} machine=${machine} />
+      <//>`)}</div>
+  </div>`;
+}

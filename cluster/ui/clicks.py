@@ -1,0 +1,108 @@
+"""A click is an entry of a timeline: how it is read, the command that does the same, and its form in a scenario."""
+
+from __future__ import annotations
+
+import json
+import math
+import shlex
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+import yaml
+
+from cluster.api.meta import labels_of
+from cluster.cli.session import STATE
+from cluster.documents.reader import parse_manifest, value_of
+from cluster.errors import UsageError
+from cluster.program import program
+from cluster.scenario import reader
+from cluster.scenario.actions import ACTIONS
+from cluster.scenario.model import ClusterShape, Step
+from cluster.scenario.target import LEASES
+from cluster.scenario.writer import step_to_dict
+from cluster.ui.objects import Object
+from cluster.ui.picture import Picture
+from cluster.units import format_duration
+
+OFFERED = (
+    *("partition", "isolate", "delay", "loss", "kill", "pause", "resume", "restart", "poweroff", "poweron"),
+    *("disk", "moveLeader", "drain", "scale", "delete", "apply", "heal"),
+)
+MAX_SECONDS = 3600.0
+
+
+def read_click(entry: Mapping[str, Any], shape: ClusterShape) -> Step:
+    """`entry`: {ACTION: its fields, "for": DURATION}. UsageError with all that is wrong."""
+    actions = [key for key in entry if key != "for"]
+    if len(actions) != 1 or actions[0] not in OFFERED:
+        raise UsageError("not an action of the page", place="entry", remedy=f"one of {', '.join(OFFERED)}")
+    step = reader.entry(json.dumps(entry, ensure_ascii=False), shape, actions[0]).timeline[0]
+    if ACTIONS[step.action].reversible and not 0 < step.lasting <= MAX_SECONDS:
+        raise UsageError(f"how long does {step.action} last?", place="for", remedy="up to 1h")
+    return step
+
+
+def apply_entry(manifest: str, file: str) -> dict[str, Any]:
+    found = [value_of(node, file) for node in parse_manifest(manifest, file).documents]
+    if not found or not all(isinstance(obj, dict) for obj in found):
+        raise UsageError("not a manifest", place=file, remedy="objects with apiVersion, kind and metadata")
+    lists = (obj["items"] if isinstance(obj.get("items"), list) else [obj] for obj in found)
+    return {"apply": [obj for items in lists for obj in items]}
+
+
+def command_line(cluster: str, *words: str) -> str:
+    return shlex.join((program(), *words, *(() if cluster == "dev" else ("--name", cluster))))
+
+
+def kubectl_line(cluster: str, *words: str) -> str:
+    """With the kubeconfig: in the shell that it is pasted into, kubectl may be set to a cluster that matters."""
+    return shlex.join(("kubectl", *words, "--kubeconfig", f"{STATE}/{cluster}/kubeconfig"))
+
+
+def command_of(entry: Mapping[str, Any], step: Step, cluster: str, file: str = "") -> str:
+    """`file`: from which the objects of an `apply` are."""
+    args = step.args
+    where = ("-n", args["namespace"]) if args.get("namespace", "default") != "default" else ()
+    if step.action == "scale":
+        return kubectl_line(cluster, "scale", args["object"], f"--replicas={args['replicas']}", *where)
+    if step.action == "delete" and args.get("name"):
+        return kubectl_line(cluster, "delete", args["kind"].lower(), args["name"], *where)
+    if file:
+        return kubectl_line(cluster, "apply", "-f", file)
+    text = yaml.safe_dump({step.action: entry[step.action]}, default_flow_style=True, sort_keys=False, width=math.inf)
+    lasting = ("--for", format_duration(step.lasting)) if step.lasting else ()
+    return command_line(cluster, "strike", text.strip()[1:-1], *lasting)
+
+
+def portable(step: Step, picture: Picture, pod: Object | None = None) -> dict[str, Any]:
+    """The entry for another run, in which other members lead and pods have other names. `pod`: one that it hits."""
+    entry = step_to_dict(replace(step, lasting=0.0))
+    labels = [f"{k}={v}" for k, v in labels_of(pod or {}).items() if not k.endswith(("-hash", "-uid", "-generation"))]
+    if step.action == "delete" and pod and labels and pod["metadata"].get("generateName"):
+        fields = {key: value for key, value in entry["delete"].items() if key != "name"}
+        return {"delete": fields | {"labels": ",".join(labels), "amount": "one"}}
+    if step.action == "drain" and labels:
+        return {"drain": f"one of nodes-of:{labels[0]}"}
+    if ACTIONS[step.action].group == "objects":
+        return entry
+    return {step.action: _renamed(entry[step.action], _roles(picture))}
+
+
+def _roles(picture: Picture) -> dict[str, str]:
+    roles = {picture.values.get(f"holder/{lease}") or "": f"leader:{what}" for what, lease in LEASES.items()}
+    leader, members = picture.values.get("headline", {}).get("leader"), picture.members()
+    followers = [name for name, member in members.items() if member["role"] == "follower"]
+    for number, name in enumerate([leader, *followers] if leader else ()):
+        role = ("leader:store", "follower:store", "followers:store except follower:store")[min(number, 2)]
+        amount = "one of " if number >= 2 and len(followers) > 2 else ""
+        roles |= {name: amount + role, members[name]["machine"]: f"{amount}machine of {role}"}
+    return {name: role for name, role in roles.items() if name}
+
+
+def _renamed(value: Any, names: Mapping[str, str]) -> Any:
+    if isinstance(value, dict):
+        return {key: _renamed(item, names) for key, item in value.items()}
+    if isinstance(value, list):
+        return [_renamed(item, names) for item in value]
+    return names.get(value, value)

@@ -1,0 +1,98 @@
+"""API objects as the page needs them: the few fields that it draws, and manifests that create them again."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from cluster.api.core.printers import pod_status
+from cluster.api.meta import condition, controller_of, deep_copy, deleting, name_of, namespace_of, owners_of
+
+Object = Mapping[str, Any]
+SCALED = ("Deployment", "StatefulSet", "ReplicaSet")
+DRAWN = ("Node", "Service", *SCALED, "DaemonSet", "CronJob", "Job", "Pod")
+KEPT = ("Namespace", "ConfigMap", *DRAWN[1:])
+"""What a scenario begins with, in this order. No Secrets: the file is handed on."""
+BUILT_IN = (("Namespace", "default"), ("Service", "kubernetes"), ("ConfigMap", "kube-root-ca.crt"))
+SYSTEM = ("kube-system", "kube-public", "kube-node-lease")
+
+
+def object_id(kind: str, obj: Object) -> str:
+    return f"{kind}/{namespace_of(obj)}/{name_of(obj)}"
+
+
+def summary(kind: str, obj: Object) -> dict[str, Any]:
+    spec, status, owner = obj.get("spec") or {}, obj.get("status") or {}, controller_of(obj)
+    found: dict[str, Any] = {"kind": kind, "namespace": namespace_of(obj), "name": name_of(obj), "tone": "ok"}
+    if owner:
+        found["owner"] = f"{owner['kind']}/{namespace_of(obj)}/{owner['name']}"
+    if kind == "Pod":
+        return found | _pod(obj, spec, status)
+    if kind == "Node":
+        ready = _holds(obj, "Ready")
+        text = ("Ready" if ready else "NotReady") + (", cordoned" if spec.get("unschedulable") else "")
+        return found | {"status": text, "tone": "ok" if ready else "fail"}
+    if kind == "Service":
+        return found | {"status": spec.get("clusterIP") or spec.get("type", "")}
+    if kind == "CronJob":
+        return found | {"status": spec.get("schedule", "")}
+    if kind == "Job":
+        have, want, word = status.get("succeeded") or 0, spec.get("completions") or 1, "complete"
+    elif kind == "DaemonSet":
+        have, want, word = status.get("numberReady") or 0, status.get("desiredNumberScheduled") or 0, "ready"
+    else:
+        have, want, word = status.get("readyReplicas") or 0, spec.get("replicas") or 0, "ready"
+        found["replicas"] = want
+    tone = "fail" if _holds(obj, "Failed") else "ok" if have >= want else "unknown"
+    return found | {"status": f"{have}/{want} {word}", "tone": tone}
+
+
+def _holds(obj: Object, type: str) -> bool:
+    return (condition(obj, type) or {}).get("status") == "True"
+
+
+def _pod(pod: Object, spec: Object, status: Object) -> dict[str, Any]:
+    text = pod_status(dict(pod))
+    if deleting(pod) or status.get("phase") == "Succeeded":
+        tone = "down"
+    elif _holds(pod, "Ready"):
+        tone = "ok"
+    else:
+        tone = "fail" if status.get("phase") == "Failed" or "Err" in text or "BackOff" in text else "unknown"
+        text = "Running, not ready" if text == "Running" else text
+    states = {s["name"]: s for key in ("initContainerStatuses", "containerStatuses") for s in status.get(key) or ()}
+    containers = []
+    for container in (*(spec.get("initContainers") or ()), *(spec.get("containers") or ())):
+        now = states.get(container["name"], {})
+        state = next(iter(now.get("state") or ()), "waiting")
+        containers.append([container["name"], container.get("image", ""), state, now.get("restartCount", 0)])
+    return {"status": text, "tone": tone, "node": spec.get("nodeName") or "", "containers": containers}
+
+
+def manifests(objects: Iterable[Object]) -> list[dict[str, Any]]:
+    """Those that users have made, without what this cluster has given them."""
+    return [
+        _manifest(obj)
+        for obj in objects
+        if not (owners_of(obj) or deleting(obj) or (obj["kind"], name_of(obj)) in BUILT_IN)
+        and (namespace_of(obj) or name_of(obj)) not in SYSTEM
+    ]
+
+
+def _manifest(obj: Object) -> dict[str, Any]:
+    found: dict[str, Any] = deep_copy({key: value for key, value in obj.items() if key != "status"})
+    found["metadata"] = {k: v for k, v in found["metadata"].items() if k in ("name", "namespace", "labels")}
+    spec = found.get("spec", {})
+    if obj["kind"] == "Service" and spec.get("clusterIP") != "None":
+        spec.pop("clusterIP", None)
+        spec.pop("clusterIPs", None)
+    elif obj["kind"] == "Job" and not spec.get("manualSelector"):
+        spec.pop("selector", None)
+        for meta in (found["metadata"], spec["template"].get("metadata", {})):
+            meta["labels"] = {k: v for k, v in meta.get("labels", {}).items() if not k.endswith("controller-uid")}
+    elif obj["kind"] == "Pod":
+        containers = (*spec["containers"], *spec.get("initContainers", ()))
+        for part, key in ((spec, "volumes"), *((container, "volumeMounts") for container in containers)):
+            if own := [item for item in part.pop(key, ()) if not item["name"].startswith("kube-api-access")]:
+                part[key] = own
+    return found

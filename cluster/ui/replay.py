@@ -1,0 +1,125 @@
+"""A recorded run as a history of pictures, so that the page shows it as it shows a cluster's past."""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Callable
+from functools import partial
+from itertools import permutations
+
+from cluster.history.record import Operation
+from cluster.history.run import InjectedFault, Run
+from cluster.topology import PORTS
+from cluster.ui import ledger
+from cluster.ui.history import History
+from cluster.ui.network import EFFECTS, Fault
+from cluster.ui.picture import Picture
+from cluster.world.faults import Rule
+from cluster.world.journal import Record
+
+RATE = 20
+"""Pictures for each second of the run."""
+UNANSWERED = 1.0
+"""Seconds after which an operation without an end is counted."""
+STATES = {"boot": "running", "resume": "running", "pause": "paused", "crash": "down", "exit": "down"}
+
+
+def history_of(run: Run) -> History:
+    replay, history = _Replay(run), History(math.inf)
+    picture = replay.picture
+    records = defaultdict(list)
+    for record in run.records:
+        records[math.ceil(record[0] * RATE)].append(record)
+    happenings = sorted(replay.happenings(), key=lambda pair: pair[0])[::-1]
+    for frame in range(math.ceil(run.meta.seconds * RATE) + 1):
+        now = frame / RATE
+        while happenings and happenings[-1][0] <= now:
+            happenings.pop()[1]()
+        for record in records.pop(frame, ()):
+            replay.record(record)
+        if frame % RATE == 0:
+            picture.count_traffic(1.0)
+        history.add(now, picture.take_changes())
+    return history
+
+
+class _Replay:
+    def __init__(self, run: Run) -> None:
+        self.run = run
+        self.picture = Picture(run.meta.engine)
+        self.picture.clients = run.meta.machines
+        self.picture.put("cluster", {"name": run.meta.scenario, "engine": run.meta.engine})
+        self._hosts = {h: m for h, m in run.meta.machines.items() if h.rpartition("-")[0] in PORTS}
+        self._requests: dict[int, ledger.Request] = {}
+        self._faults: dict[str, Fault] = {}
+
+    def happenings(self) -> list[tuple[float, Callable[[], None]]]:
+        run, picture = self.run, self.picture
+        found: list[tuple[float, Callable[[], None]]] = []
+        for e in run.events:
+            if e.observer == "observer":
+                found.append((e.time, partial(picture.api_object, e.time, e.kind, e.object, gone=e.type == "DELETED")))
+        for moment in run.moments:
+            text = moment.text + (f": {moment.outcome}" if moment.outcome else "")
+            found.append((moment.time, partial(picture.event, moment.time, "step", text)))
+        for strike in run.strikes:
+            if not strike.error:
+                found.append((strike.since, partial(self._toggle, strike.since, strike)))
+                if strike.until is not None:
+                    found.append((strike.until, partial(self._toggle, strike.until, strike)))
+        for number, operation in enumerate(run.operations):
+            if operation.kind in ("read", "write", "cas"):
+                found.append((operation.start, partial(self._begin, number, operation)))
+                end = operation.start + UNANSWERED if operation.outcome == "unknown" else operation.end
+                found.append((end, partial(self._end, number, operation)))
+        return found
+
+    def record(self, record: Record) -> None:
+        time, host, event, picture = record[0], record[2], record[4], self.picture
+        if event == "remove":
+            self._hosts.pop(host, None)
+            picture.remove_host(host)
+        elif host in self._hosts and (event in STATES or host not in picture.machine_of):
+            if host.startswith("store-") and host not in picture.machine_of:
+                picture.member(time, host, role="replica" if picture.engine == "eventual" else "follower")
+            picture.host(time, host, self._hosts[host], STATES.get(event, "running"))
+        picture.records(time, (record,))
+
+    def _toggle(self, now: float, strike: InjectedFault) -> None:
+        if not self._faults.pop(strike.id, None):
+            effect, hit = EFFECTS.get(strike.action, ""), f"in all: {strike.effect}" if strike.effect else ""
+            rules = self._rules(strike) if effect else ()
+            self._faults[strike.id] = Fault(strike.id, strike.name, effect, rules, hit, strike.until or 0.0)
+        self.picture.faults(now, list(self._faults.values()))
+
+    def _rules(self, strike: InjectedFault) -> tuple[Rule, ...]:
+        """A run keeps no rules, but the groups of a cut, and the links on which each fault met messages."""
+        args, groups = strike.args, strike.groups
+        if not groups or args.get("shape") in ("bridge", "majorities-ring"):
+            end = {h: (h if h in strike.targets else m,) for h, m in self.run.meta.machines.items()}
+            pairs = [(end[link.src], end[link.dst]) for link in strike.links if link.src in end and link.dst in end]
+            return tuple(Rule(src, dst, tuple(args.get("kinds", ()))) for src, dst in dict.fromkeys(pairs))
+        only_out, only_in = args.get("oneWay") or args.get("direction") == "out", args.get("direction") == "in"
+        return tuple(
+            Rule(src, dst, tuple(args.get("kinds", ())))
+            for src, dst in permutations(groups, 2)
+            if not (only_out and src != groups[0]) and not (only_in and dst != groups[0])
+        )
+
+    def _begin(self, number: int, operation: Operation) -> None:
+        read = ledger.LOCAL_READ if operation.mode == "serializable" else ledger.READ
+        row = read if operation.kind == "read" else ledger.WRITE
+        self._requests[number] = self.picture.ledger.begin(operation.start, operation.site, row, operation.key)
+
+    def _end(self, number: int, operation: Operation) -> None:
+        book, request = self.picture.ledger, self._requests.pop(number)
+        if operation.outcome != "ok":
+            book.count(request, ledger.failure(operation.error, definite=operation.outcome == "fail"))
+        elif operation.kind == "read":
+            book.read(request, None if operation.result is None else repr(operation.result), operation.revision)
+        elif operation.kind == "write" or operation.result:
+            value = operation.value if operation.kind == "write" else operation.value[1]
+            book.written(operation.end, request, repr(value), operation.revision)
+        else:
+            book.count(request, ledger.ANSWERED)

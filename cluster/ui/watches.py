@@ -1,0 +1,73 @@
+"""Watches the API objects that the page shows, through an apiserver that still reaches the store."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+
+from cluster.api.meta import parse_time
+from cluster.client.cache import Cache, Object
+from cluster.client.client import Client
+from cluster.client.informer import Informer
+from cluster.config import Timing
+from cluster.errors import StatusError
+from cluster.ui.objects import KEPT
+from cluster.ui.picture import Picture
+
+CHECK_SECONDS = 0.25
+SILENT = "No news from any apiserver: pods and nodes are shown as they were last seen."
+
+
+class Watches:
+    def __init__(self, client: Client, picture: Picture, timing: Timing, now: Callable[[], float]) -> None:
+        self.cache = Cache()
+        self._client = client
+        self._picture = picture
+        self._now = now
+        self._quiet = 1.5 + 2 * timing.leader_retry  # leaders renew their Leases all the time
+        self._last_change = now()
+        self._shown = max((e["time"] for key, e in picture.values.items() if key.startswith("event/")), default=0.0)
+        self._informers = {}
+        for kind in ("Node", "Lease", *KEPT, "Event"):
+            scope = ("kube-system" if kind == "Lease" else "", "", "")
+            self._informers[kind] = Informer(client, kind, scope=scope, cache=self.cache)
+            self.cache.on_change(kind, partial(self._changed, kind))
+
+    def _changed(self, kind: str, old: Object | None, new: Object | None) -> None:
+        time = self._last_change = self._now()
+        obj = new or old or {}
+        if kind == "Event" and not self._informers[kind].has_synced:
+            time = parse_time(obj["metadata"]["creationTimestamp"])
+            if time <= self._shown:
+                return
+        self._picture.api_object(time, kind, obj, gone=new is None)
+
+    async def run(self) -> None:
+        """An apiserver that is cut off keeps its watches open and silent."""
+        client = self._client
+        while True:
+            server, began = client.server, self._now()
+            async with asyncio.TaskGroup() as group:
+                tasks = [group.create_task(self._watch(informer)) for informer in self._informers.values()]
+                while server in self._promising() and self._now() - max(began, self._last_change) < self._quiet:
+                    await asyncio.sleep(CHECK_SECONDS)
+                    self._picture.put("silence", SILENT if self._now() - self._last_change > 2 * self._quiet else None)
+                for task in tasks:
+                    task.cancel()
+            client.servers.fail_over(server)
+            while client.server not in self._promising():
+                client.servers.fail_over(client.server)
+
+    async def _watch(self, informer: Informer) -> None:
+        while True:
+            with suppress(StatusError):  # a fault may let an apiserver answer anything
+                await informer.run()
+            await asyncio.sleep(self._quiet)
+
+    def _promising(self) -> list[str]:
+        values, names = self._picture.values, list(self._client.servers.names)
+        sides = (side for side in values.get("sides", ()) if side["tone"] != "fail")
+        good = [{"machine": machine, "state": "running"} for side in sides for machine in side["machines"]]
+        return [name for name in names if values.get(f"host/{name}") in good] or names
