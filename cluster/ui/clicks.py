@@ -11,7 +11,7 @@ from typing import Any
 
 import yaml
 
-from cluster.api.meta import labels_of
+from cluster.api.meta import controller_of, labels_of
 from cluster.cli.session import STATE
 from cluster.documents.reader import parse_manifest, value_of
 from cluster.errors import UsageError
@@ -37,7 +37,7 @@ def read_click(entry: Mapping[str, Any], shape: ClusterShape) -> Step:
     actions = [key for key in entry if key != "for"]
     if len(actions) != 1 or actions[0] not in OFFERED:
         raise UsageError("not an action of the page", place="entry", remedy=f"one of {', '.join(OFFERED)}")
-    step = reader.entry(json.dumps(entry, ensure_ascii=False), shape, actions[0]).timeline[0]
+    step = reader.entry(json.dumps(entry, ensure_ascii=False), shape).timeline[0]
     if ACTIONS[step.action].reversible and not 0 < step.lasting <= MAX_SECONDS:
         raise UsageError(f"how long does {step.action} last?", place="for", remedy="up to 1h")
     return step
@@ -79,13 +79,16 @@ def portable(step: Step, picture: Picture, pod: Object | None = None) -> dict[st
     """The entry for another run, in which other members lead and pods have other names. `pod`: one that it hits."""
     entry = step_to_dict(replace(step, lasting=0.0))
     labels = [f"{k}={v}" for k, v in labels_of(pod or {}).items() if not k.endswith(("-hash", "-uid", "-generation"))]
-    if step.action == "delete" and pod and labels and pod["metadata"].get("generateName"):
+    owner = controller_of(pod) if pod else None
+    if step.action == "delete" and labels and owner and owner["kind"] != "StatefulSet":
         fields = {key: value for key, value in entry["delete"].items() if key != "name"}
         return {"delete": fields | {"labels": ",".join(labels), "amount": "one"}}
     if step.action == "drain" and labels:
         return {"drain": f"one of nodes-of:{labels[0]}"}
     if ACTIONS[step.action].group == "objects":
         return entry
+    if step.action in ("partition", "delay", "loss") and "worker-" in str(entry):
+        return entry  # a worker chooses its master by number, whichever leads
     return {step.action: _renamed(entry[step.action], _roles(picture))}
 
 

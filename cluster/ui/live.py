@@ -42,6 +42,7 @@ class Live:
         self._shown_draft = b""
         self._connection: Connection | None = None
         self._task: asyncio.Task[None] | None = None
+        self._closing = False
         self._logs: dict[str, tuple[ComponentLog, deque[str]]] = {}
 
     def open(self) -> None:
@@ -50,9 +51,10 @@ class Live:
 
     async def close(self) -> None:
         if self._task is not None:
+            self._closing = True
             self._task.cancel()
             await asyncio.wait((self._task,))
-            self._task = None
+            self._task, self._closing = None, False
             self._blind("Nothing was recorded: no page was open.")
 
     async def _stay_connected(self) -> None:
@@ -73,7 +75,7 @@ class Live:
                 self._blind(str(error))
             finally:
                 self._connection = None
-            if self._task is not None and self._task.cancelling():  # an error has taken the cancellation's place
+            if self._closing:  # an error has taken the cancellation's place
                 return
             await asyncio.sleep(RETRY)
 

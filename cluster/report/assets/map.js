@@ -81,11 +81,11 @@ class ClusterMap {
     this.arranged = key;
     const narrow = width < 640;
     const [w, h] = (this.size = narrow ? [108, 112] : [184, 90]);
-    const most = narrow ? 6 : 8;
+    const most = width < 520 ? 6 : 8;
     const members = machines.filter((machine) => machine.role).slice(0, most);
     const ring = machines.length > most ? members : [...members, ...machines.filter((machine) => !machine.role).reverse()];
     const rest = machines.filter((machine) => !ring.includes(machine));
-    const ringHeight = ring.length < 3 ? h + 16 : ring.length < 4 ? 2.9 * h : ring.length > 6 ? 6.2 * h : 5.1 * h;
+    const ringHeight = ring.length < 3 ? h + 16 : ring.length < 4 ? 2.9 * h : ring.length > 6 || (narrow && ring.length > 5) ? 6.2 * h : 5.1 * h;
     const first = ring.length === 2 ? 0.5 : Math.floor(Math.max(0, members.length - 1) / 2);
     const angles = ring.map((_, n) => (2 * Math.PI * (n - first)) / ring.length);
     const spread = (values, size, whole) => {
@@ -105,6 +105,7 @@ class ClusterMap {
     this.frame.style.height = `${this.height}px`;
     this.frame.style.setProperty("--card-width", `${w}px`);
     this.frame.style.setProperty("--card-height", `${h}px`);
+    this.frame.classList.toggle("narrow", narrow);
     this.painted = "";
   }
 
@@ -145,8 +146,8 @@ class ClusterMap {
     const head = this.add(node, "span", "map-head");
     this.add(head, "b", "", machine.name);
     if (machine.note) this.add(head, "span", "map-note", machine.note);
-    const term = machine.term ? `, term ${machine.term}` : "";
-    if (machine.role) this.add(node, "span", "map-role", `${machine.role === "leader" ? "★ " : ""}${machine.role}${term}`);
+    const role = machine.role && this.add(node, "span", "map-role", `${machine.role === "leader" ? "★ " : ""}${machine.role}`);
+    if (machine.term) this.add(role, "span", "map-term", `, term ${machine.term}`);
     const processes = this.add(node, "span", "map-processes");
     for (const { name, state, leads } of machine.processes) {
       const component = name.replace(/-\d+$/, "");

@@ -20,7 +20,7 @@ const lasting = (fault) => ({ entry: { ...fault, for: model.lasting } });
 function LinkActions({ a, b }) {
   const { state, rate, lost } = link(a, b);
   const ends = { from: a, to: b, both: true };
-  return html`<div class="card-head"><p>State: ${state}. Each second ${rate} messages arrive, ${lost} are lost.</p><${Lasting} /></div>
+  return html`<div class="card-head"><p>State: ${state}. Each second ${rate} messages arrive${lost ? `, ${lost} are lost` : ""}.</p><${Lasting} /></div>
     <div class="choices">
       <${Choice} id="cut" title="Cut" fault=${{ partition: [a, b] }}>No message crosses.<//>
       ${[[a, b], [b, a]].map((between) => html`
@@ -35,7 +35,7 @@ function LinkActions({ a, b }) {
 function MachineActions({ machine: id }) {
   const machine = machines().find((one) => one.name === id);
   if (!machine) return empty("The cluster has no machine of this name.");
-  const others = machines().filter((one) => one.name !== id && one.name !== "balancer");
+  const others = machines().filter((one) => one.name !== id);
   const member = machine.role && machine.processes[0].name;
   return html`<${Lasting} />
     <div class="choices">

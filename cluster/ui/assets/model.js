@@ -107,10 +107,24 @@ export function toPresent() {
   update({ past: null, playing: false, awaited: "" });
 }
 
+function insertSorted(keys, key) {
+  let [low, high] = [0, keys.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (byName(keys[middle], key) < 0) low = middle + 1;
+    else high = middle;
+  }
+  keys.splice(low, 0, key);
+}
+
 function receive(changes) {
   const known = sortedKeys.get(model.live) || new Map();
   for (const [key, value] of Object.entries(changes)) {
-    if (value === null || !(key in model.live)) for (const prefix of known.keys()) if (key.startsWith(prefix)) known.delete(prefix);
+    for (const [prefix, keys] of known) {
+      if (!key.startsWith(prefix)) continue;
+      if (value === null) keys.splice(keys.indexOf(key), 1);
+      else if (!(key in model.live)) insertSorted(keys, key);
+    }
     if (value === null) delete model.live[key];
     else model.live[key] = value;
   }

@@ -5,13 +5,16 @@ import { all, byName, model, shown, update } from "./model.js";
 import { Card, Filter, Lasting, Strike, Table, choose, empty, html, matches, showLog, sign } from "./parts.js";
 
 const MOST_LINKS = 100;
+const FEW_MACHINES = 8;
 const CALM = matchMedia("(prefers-reduced-motion: reduce)");
 
+// Without the balancer, which no timeline can name. If it stops, that is among the faults.
 export function machines() {
   const state = shown();
   const holders = all("holder/").map(([, holder]) => holder);
   const found = new Map();
   for (const [name, host] of all("host/")) {
+    if (host.machine === "balancer") continue;
     if (!found.has(host.machine)) found.set(host.machine, { name: host.machine, processes: [] });
     const machine = found.get(host.machine);
     const member = state[`member/${name}`];
@@ -27,15 +30,16 @@ export function machines() {
     if (node) machine.pods = [];
   }
   for (const [, pod] of all("object/Pod/")) found.get(pod.node)?.pods?.[pod.tone === "ok" ? "push" : "unshift"](pod.tone);
-  return [...found.values()].sort((a, b) => (a.name === "balancer") - (b.name === "balancer") || byName(a.name, b.name));
+  return [...found.values()].sort((a, b) => byName(a.name, b.name));
 }
 
 export function link(a, b) {
-  const { links = {}, traffic } = shown();
+  const { links = {}, traffic, cluster } = shown();
   const [up, down, lost] = traffic?.links[[a, b].sort().join(" ")] || [0, 0, 0];
   const [forth, back] = [links[`${a} ${b}`] || "", links[`${b} ${a}`] || ""];
   const oneWay = [forth && `${forth} towards ${b}`, back && `${back} towards ${a}`].filter(Boolean).join(", ");
-  return { a, b, forth, back, lost, rate: up + down, rates: a < b ? [up, down] : [down, up], state: forth === back ? forth || "works" : oneWay };
+  const state = cluster?.gym ? "not shown" : forth === back ? forth || "works" : oneWay;
+  return { a, b, forth, back, lost, rate: up + down, rates: a < b ? [up, down] : [down, up], state };
 }
 
 const linksOf = (some) => some.flatMap((a, n) => some.slice(n + 1).map((b) => link(a.name, b.name)));
@@ -47,8 +51,8 @@ export class LiveMap extends Component {
   }
 
   componentDidUpdate() {
-    const drawn = machines().filter((machine) => machine.name !== "balancer");
-    const needed = (one) => drawn.length <= 8 || one.rate || one.forth || one.back || one.b.startsWith("master");
+    const drawn = machines();
+    const needed = (one) => drawn.length <= FEW_MACHINES || one.rate || one.forth || one.back || one.b.startsWith("master");
     const links = linksOf(drawn).filter(needed).map((one) => {
       const effect = (one.forth || one.back) + (one.forth === one.back ? "" : " 1-way");
       return { ...one, label: effect || (one.rate ? `${one.rate}/s` : "0"), title: `${one.a} and ${one.b}, ${one.state}` };
@@ -65,7 +69,8 @@ export class LiveMap extends Component {
 
   // Messages move only while there is something to watch: a page that is left open costs next to nothing.
   get moving() {
-    return !CALM.matches && !document.hidden && (model.past ? model.playing : this.pointed || all("fault/").length > 0);
+    if (CALM.matches || document.hidden || this.map.machines.length > FEW_MACHINES) return false;
+    return model.past ? model.playing : this.pointed || all("fault/").length > 0;
   }
 
   move() {
@@ -110,13 +115,13 @@ export const Processes = ({ machine }) => html`
 
 export function Tables() {
   const known = machines();
-  const links = linksOf(known.filter(({ name }) => name !== "balancer")).filter((one) => matches("links", `${one.a} ${one.b} ${one.state}`));
+  const links = linksOf(known).filter((one) => matches("links", `${one.a} ${one.b} ${one.state}`));
   return html`<div class="columns even">
     <${Card} id="links" title="Links" tools=${html`<${Lasting} /><${Filter} what="links" />`}>
       <${Table} label="Links" columns=${["Between", "State", "Messages/s", "Actions"]}>
         ${links.slice(0, MOST_LINKS).map(({ a, b, state, rate, lost }) => html`<tr key=${a + b}>
           <th scope="row"><span class="nowrap">${a},</span> <span class="nowrap">${b}</span></th>
-          <td>${sign(state === "works" ? "ok" : "fail")}${"\u00a0"}${state}</td><td>${rate}${lost ? `, ${lost} lost` : ""}</td>
+          <td>${sign({ works: "ok", "not shown": "down" }[state] || "fail")}${"\u00a0"}${state}</td><td>${rate}${lost ? `, ${lost} lost` : ""}</td>
           <td><div class="row"><${Strike} fault=${{ partition: [a, b] }} aria-label="Cut ${a} from ${b}">Cut<//>
             <button class="quiet" aria-label="More for ${a} and ${b}" onClick=${choose({ a, b })}>More</button></div></td></tr>`)}
       <//>
