@@ -30,10 +30,11 @@ FLAGS = (
     "--disable-component-update",
     "--disable-default-apps",
     "--disable-extensions",
+    "--disable-quic",
     "--disable-sync",
     "--disable-translate",
     "--mute-audio",
-    "--host-resolver-rules=MAP * ~NOTFOUND",
+    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
     "--remote-debugging-pipe",
 )
 BECOME = """
@@ -43,6 +44,12 @@ for end, number in zip(sys.argv[1:3], (3, 4)):
 os.execv(sys.argv[3], sys.argv[3:])
 """
 NAMES = ("chromium", "chromium-browser", "google-chrome")
+NATIVE_KEYS: dict[str, dict[str, Any]] = {
+    "Tab": {"windowsVirtualKeyCode": 9},
+    "Enter": {"windowsVirtualKeyCode": 13, "text": "\r"},
+    "Escape": {"windowsVirtualKeyCode": 27},
+}
+"""What the browser needs to act on a key itself."""
 REQUIRE = "CAPSTAN_REQUIRE_CHROMIUM"
 
 
@@ -79,6 +86,7 @@ class Browser:
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
         )
+        self.pid = self._process.pid
         for end in (down, up, *ends):
             os.close(end)
         try:
@@ -173,10 +181,10 @@ class Browser:
         scheme = "dark" if dark else "light"
         self.send("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
 
-    def open(self, path: Path, ready: str) -> float:
+    def open(self, path: Path | str, ready: str) -> float:
         """Go there, and wait until the expression `ready` is true; seconds that it took."""
         begun = time.monotonic()
-        self.send("Page.navigate", url=path.as_uri())
+        self.send("Page.navigate", url=path if isinstance(path, str) else path.as_uri())
         self.until(ready)
         return time.monotonic() - begun
 
@@ -237,7 +245,7 @@ class Browser:
 
     def key(self, key: str) -> None:
         for kind in ("keyDown", "keyUp"):
-            self.send("Input.dispatchKeyEvent", type=kind, key=key)
+            self.send("Input.dispatchKeyEvent", type=kind, key=key, **NATIVE_KEYS.get(key, {}))
         self.settle()
 
     def type(self, selector: str, text: str) -> None:

@@ -1,0 +1,328 @@
+"""The live page on a real cluster, in a headless Chromium; and its guards."""
+
+import asyncio
+import http.client
+import http.server
+import json
+import threading
+from contextlib import closing, contextmanager
+from importlib import resources
+from urllib.parse import urlsplit
+
+import aiohttp
+import pytest
+
+from cluster.scenario import files
+from cluster.ui.guards import TOKEN_HEADER
+from cluster.ui.operations import Operations
+from cluster.world.proc.layout import Layout
+from cluster.world.proc.supervisor.control_protocol import call_blocking
+from tests.proc.browser import Browser
+from tests.proc.test_cli import Shell
+from tests.subnets import SUBNET
+
+pytestmark = pytest.mark.proc
+
+PATIENCE = 120.0
+CUT = {"entry": {"partition": ["master-0", "master-1"], "for": "1h"}}
+PAUSE = {"entry": {"pause": "proxy-0", "for": "1h"}}
+MARKUP = "<img src=x onerror=alert(1)>\"'</div>\u202eשלום"
+LONG = ".".join(["w" * 63] * 4)[:253]
+AXE = "axe.run({resultTypes: ['violations']}).then((r) => r.violations.map((v) => [v.id, v.nodes[0].html]))"
+
+
+class Served:
+    """The command `ui`."""
+
+    def __init__(self, shell, process):
+        self.shell, self.process = shell, process
+        first = urlsplit(self.next_address())
+        self.host, self.used_code, self.token = first.netloc, first.fragment, ""
+        self.token = json.loads(self.request("/session", {"token": first.fragment})[1])["token"]
+
+    def next_address(self):
+        return self.process.stdout.readline().split()[-1]
+
+    def request(self, path, body=None, method="POST", **headers):
+        headers = {"Content-Type": "application/json", TOKEN_HEADER: self.token, **headers}
+        with closing(http.client.HTTPConnection(self.host, timeout=PATIENCE)) as connection:
+            connection.request(method, path, None if body is None else json.dumps(body), headers)
+            answer = connection.getresponse()
+            return answer.status, answer.read().decode(), answer.headers
+
+    def ask(self, operation, **body):
+        return json.loads(self.request(f"/api/{operation}", body)[1])
+
+    def do(self, operation, **body):
+        """Again if it fails: on a loaded machine the store may be electing."""
+        self.shell.until(lambda: self.ask("clusters") and "result" in self.ask(operation, **body), PATIENCE)
+
+    def control(self, op, **fields):
+        return call_blocking(Layout.of(self.shell.folder / ".capstan" / "cli").control, op, **fields)
+
+    def broken(self):
+        status = self.control("status")
+        stopped = [name for name, host in status["hosts"].items() if host["state"] != "running"]
+        return [(*rule["src"], *rule["dst"]) for rule in status["rules"]] + stopped
+
+    def wait_left(self):
+        self.shell.until(lambda: f"cli-{self.process.pid}" not in self.control("status")["seats"], PATIENCE)
+
+
+class Tab(Browser):
+    def sees(self, selector, text=""):
+        self.until(f"document.querySelector({json.dumps(selector)}).textContent.includes({json.dumps(text)})")
+
+    def press(self, selector):
+        """Found and clicked in one step: the page may change at any time."""
+        self.until(f"!document.querySelector({json.dumps(selector + ':enabled')}).click()")
+        self.settle()
+
+    def tab_to(self, selector):
+        for _ in range(40):
+            if self.ask(f"document.activeElement.matches({json.dumps(selector)})"):
+                return
+            self.key("Tab")
+        raise AssertionError(f"the key Tab does not reach {selector}")
+
+
+@contextmanager
+def serving(shell, *options):
+    with shell.start("ui", "--no-open", *options) as process:
+        try:
+            yield Served(shell, process)
+        finally:
+            process.terminate()
+            try:
+                errors = process.communicate(timeout=PATIENCE)[1]
+            finally:
+                process.kill()
+    assert (process.returncode, errors) == (0, "")
+
+
+@pytest.fixture(scope="module")
+def ui(tmp_path_factory):
+    shell = Shell(tmp_path_factory.mktemp("ui"))
+    try:
+        shell.run("up", "--workers", "1", "--subnet", str(SUBNET), "--profile", "kubernetes")
+        with serving(shell) as served:
+            yield served
+    finally:
+        shell.run("down", "--wipe")
+
+
+@pytest.fixture(scope="module")
+def browser(tmp_path_factory):
+    with Tab(tmp_path_factory.mktemp("profile"), PATIENCE) as found:
+        yield found
+
+
+@pytest.fixture
+def tab(browser, ui):
+    browser.size(1280, 900)
+    browser.send("Emulation.setEmulatedMedia", features=[{"name": "prefers-reduced-motion", "value": "reduce"}])
+    if browser.ask("location.href") != f"http://{ui.host}/":
+        browser.open(ui.next_address(), "document.querySelector('.map-machine')")
+    browser.press("#now")
+    browser.press("#view-cluster")
+    yield browser
+    ui.ask("heal")
+    ui.ask("forget")
+    assert browser.errors == []
+    assert [url for url in browser.requests if not url.startswith(f"http://{ui.host}/")] == []
+
+
+def test_cut_the_leader_off_and_leave_with_a_scenario(tab, ui):
+    tab.sees(".lasting")
+    tab.type(".lasting", "1h")
+    tab.press("#cut-leader")
+    tab.sees("#notice", "strike 'isolate: master-")
+    ((machine, *_),) = ui.broken()
+    tab.sees("#headline", f"{machine} is cut off. store-")
+    tab.sees(f".map-machine.is-leader.side-ok:not([data-name={machine}])")
+    tab.sees("#events .tag-election")
+    tab.sees("#sides .tone-ok .count-ok")
+    tab.sees("#sides .tone-fail .count-fail")
+    tab.sees("#sides .tone-fail .count-unknown")  # stale reads
+    tab.press("#heal-all")
+    tab.sees("#last-cut", "Minority: 1 of 3")
+    assert ui.broken() == []
+    tab.press("#clients")
+    tab.press("#last-cut button")
+    tab.sees(".map-link.is-fail", "cut")
+    tab.press("#now")
+    tab.press("#keep")
+    (ui.shell.folder / "my-scenario.yaml").write_text("mine")
+    tab.press("#save")
+    tab.sees("#notice", "my-scenario-2.yaml")
+    (step,) = files.load(ui.shell.folder / "my-scenario-2.yaml").timeline
+    assert step.action == "isolate"
+    assert 0 < step.lasting < 3600
+    tab.press(".run-sim")
+    tab.sees(".outcome", "holds")
+    status, _, headers = ui.request(tab.ask("document.querySelector('#runs a').pathname"), method="GET")
+    assert (status, "sandbox" in headers["Content-Security-Policy"]) == (200, True)
+    tab.press(".replay")
+    tab.sees(".headline", "goes on differently")
+    tab.press("[data-name=worker-0]")
+    tab.type("dialog .lasting", "5s")
+    tab.press("#poweroff")
+    tab.sees("#futures", "The same until")
+    tab.sees("#events", "power off worker-0")
+    assert ui.broken() == []
+
+
+def test_a_link_is_cut_by_mouse_and_by_keyboard(tab, ui):
+    ui.ask("clients", on=False)
+    tab.ask("document.querySelector('.headline').style.height = '120px'")  # its text may change under the pointer
+    tab.click_on("[data-name='master-0 master-1']")
+    tab.type("dialog .lasting", "1h")
+    tab.click_on("#cut")
+    tab.sees("[data-name='master-0 master-1']", "cut")
+    tab.ask("document.querySelector('.headline').style.height = ''; document.querySelector('nav button').focus()")
+    for selector in ("#view-tables", "[aria-label='Cut master-0 from master-2']"):
+        tab.tab_to(selector)
+        tab.key("Enter")
+    tab.sees("#headline", "master-0 is cut off")
+    assert ui.broken() == [("master-0", "master-1"), ("master-0", "master-2")]
+
+
+def test_names_stay_text_and_in_place_and_axe_finds_nothing(tab, ui):
+    container = {"name": "main", "image": "busybox", "command": ["sh", "-c", 'echo "$0"; sleep 1000', MARKUP]}
+    about = {"kind": "Pod", "namespace": "default", "name": MARKUP + LONG}
+    for obj in (
+        {"kind": "Pod", "spec": {"nodeName": "worker-0", "containers": [container]}},
+        {"kind": "Event", "reason": "Odd", "message": MARKUP + LONG, "involvedObject": about},
+    ):
+        ui.do("strike", text=json.dumps({"apiVersion": "v1", "metadata": {"name": LONG}, **obj}))
+    tab.sees("#events", MARKUP)
+    tab.press("#view-logs")
+    tab.sees("#source", LONG)
+    tab.type("#source", f"Pod/default/{LONG}")
+    tab.sees("#log", MARKUP)
+    tab.press("#play")  # what axe reads stands still
+    tab.ask((resources.files("axe_core_python") / "axe.min.js").read_text("utf-8") + ";0")
+    tab.size(390, 844, dark=True)
+    for view in ("cluster", "workloads", "tables", "logs", "draft", "overview"):
+        tab.press(f"#view-{view}")
+        assert tab.ask("document.documentElement.scrollWidth <= 390 && !document.querySelector('main img')"), view
+        if view in ("cluster", "workloads"):
+            assert tab.ask(AXE) == [], view
+
+
+def test_closing_the_page_heals_its_own_faults_only(tab, ui):
+    ui.control("pause", name="scheduler-2")
+    ui.do("strike", **CUT)
+    ui.do("strike", **PAUSE)
+    tab.sees("#faults", "scheduler-2 is paused")
+    tab.sees("#heal-all", "(3)")
+    tab.fresh()
+    ui.wait_left()
+    assert ui.broken() == ["scheduler-2"]
+    ui.control("resume", name="scheduler-2")
+
+
+def test_the_gym_keeps_its_secret_and_its_faults(browser, ui):
+    browser.fresh()
+    mark = ui.shell.folder / ".capstan" / "cli" / "gym.json"
+    mark.write_text("{}")
+    try:
+        began = ui.control("ping")["time"]
+        ui.control("fault", rules=[{"type": "loss", "src": ["worker-0"], "dst": ["master-2"]}])
+        ui.do("heal")
+        ui.do("strike", **PAUSE)
+        state = ui.ask("moment", time=ui.control("ping")["time"])["result"]["state"]
+        assert (state["links"], [key for key in state if key.startswith("fault/")]) == ({}, [])
+        assert "strike" not in [e["type"] for key, e in state.items() if key.startswith("event/") and e["time"] > began]
+        assert "error" in ui.ask("log", id="supervisor")
+        ui.wait_left()
+        assert ui.broken() == [("worker-0", "master-2"), "proxy-0"]
+    finally:
+        mark.unlink()
+        ui.do("heal")
+
+
+def test_the_page_says_what_it_cannot_see_and_comes_back(ui):
+    spec = ui.shell.folder / ".capstan" / "cli" / "cluster.json"
+    whole = spec.read_bytes()
+    ui.do("heal")
+    ui.shell.until(lambda: ui.ask("clusters")["result"][0]["nodes"].endswith("of 1"), PATIENCE)
+    try:
+        spec.write_text("{")
+        ui.control("skew", machine="worker-0", offset=0, rate=1)  # after any event the file is read again
+        ui.shell.until(lambda: "not JSON" in str(ui.ask("clusters")["result"][0]["problem"]), PATIENCE)
+    finally:
+        spec.write_bytes(whole)
+    ui.do("heal")
+
+
+@pytest.mark.parametrize(
+    ("status", "how"),
+    [
+        (403, {"Host": "other.example", "Origin": "http://other.example"}),
+        (403, {"Host": "127.0.0.1"}),
+        (403, {"Origin": "http://127.0.0.1:1"}),
+        (403, {"Origin": "null"}),
+        (403, {TOKEN_HEADER: ""}),
+        (403, {TOKEN_HEADER: "é"}),
+        (415, {"Content-Type": "text/plain"}),
+        (405, {"method": "GET"}),
+        (405, {"method": "OPTIONS"}),
+    ],
+)
+def test_a_request_that_is_wrong_in_one_way_changes_nothing(ui, status, how):
+    found, _, headers = ui.request("/api/strike", CUT, **how)
+    assert (found, ui.broken()) == (status, [])
+    assert not [name for name in headers if name.lower().startswith(("access-control", "set-cookie"))]
+    assert "frame-ancestors 'none'" in headers["Content-Security-Policy"]
+
+
+def test_bad_input_is_refused(ui):
+    assert ui.request("/session", {"token": ui.used_code})[0] == 403
+    assert ui.request("/assets/..%2Fserver.py", method="GET")[0] == 404
+    assert [ui.request("/api/moment", body)[0] for body in ([], {"time": "x"}, {"other": 1})] == [400] * 3
+    assert "not a scenario's name" in ui.ask("save", name="../up")["error"]
+    assert "no cluster" in ui.ask("moment", cluster="..")["error"]
+
+
+def test_the_stream_needs_origin_and_token(ui):
+    async def first_frame(origin, token):
+        async with aiohttp.ClientSession() as client, client.ws_connect(f"ws://{ui.host}/stream", origin=origin) as ws:
+            await ws.send_json({"token": token})
+            return (await ws.receive()).data
+
+    assert "draft" in asyncio.run(first_frame(f"http://{ui.host}", ui.token))
+    assert asyncio.run(first_frame(f"http://{ui.host}", "wrong")) == aiohttp.WSCloseCode.POLICY_VIOLATION
+    for origin in ("http://127.0.0.1:1", None):
+        with pytest.raises(aiohttp.WSServerHandshakeError, match="403"):
+            asyncio.run(first_frame(origin, ui.token))
+
+
+class OtherSite(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Type: text/html\r\n\r\n<title>other</title>")
+
+
+def test_a_page_of_another_origin_changes_nothing_even_with_the_token(browser, ui):
+    headers = {"Content-Type": "application/json", TOKEN_HEADER: ui.token}
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), OtherSite) as site:
+        threading.Thread(target=site.serve_forever, args=(0.05,), daemon=True).start()
+        try:
+            browser.open(f"http://127.0.0.1:{site.server_port}/", "document.title === 'other'")
+            ui.do("heal")  # the server is connected, and could cut
+            for mode in ("cors", "no-cors"):
+                options = json.dumps({"method": "POST", "mode": mode, "headers": headers, "body": json.dumps(CUT)})
+                assert not browser.ask(
+                    f"fetch('http://{ui.host}/api/strike', {options}).then((a) => a.ok, () => false)"
+                )
+        finally:
+            browser.fresh()
+            site.shutdown()
+    assert ui.broken() == []
+
+
+def test_read_only_refuses_every_change(ui):
+    with serving(ui.shell, "--read-only") as other:
+        ui.shell.until(lambda: other.ask("clusters")["result"][0]["headline"], PATIENCE)
+        assert {other.request(f"/api/{name}", CUT)[0] for name in Operations("cli", print).changing} == {403}
+    assert ui.broken() == []
