@@ -23,6 +23,7 @@ NAMES = (
     "api",
     "workloads",
     "dns",
+    "ui",
     "memory",
     "check",
     "soak",
@@ -60,8 +61,8 @@ def _numbers(_: click.Context, parameter: click.Parameter, value: str) -> tuple[
 )
 @out.as_json
 def bench_command(name: str, output: str, **chosen: Any) -> int:
-    """Measure NAME: boot, failover, links, traffic, sim, store, api, workloads, dns, memory, check, or all of these;
-    or soak, idle or day, which take longer. Exit status 1 if a bar is missed."""
+    """Measure NAME: boot, failover, links, traffic, sim, store, api, workloads, dns, ui, memory, check, or all of
+    these; or soak, idle or day, which take longer. Exit status 1 if a bar is missed."""
     if name != "all" and name not in NAMES:
         raise UsageError(f"no benchmark {name!r}", place="bench", remedy=f"one of {', '.join(NAMES)}, all")
     try:

@@ -204,10 +204,11 @@ async def _wait_booted(session: Session, hosts: list[str], stamp: float) -> None
 @options.store_options
 @etcd_options
 @click.option("--wait/--no-wait", default=True, show_default=True, help="Wait until all nodes are Ready.")
+@click.option("--ui", is_flag=True, help="Then serve the live page, as `ui` does.")
 @out.as_json
 @command
 async def up_command(
-    cluster: str, output: str, wait: bool, audit_policy: str, cert_days: int, log_level: str, **flags: Any
+    cluster: str, output: str, wait: bool, ui: bool, audit_policy: str, cert_days: int, log_level: str, **flags: Any
 ) -> int:
     """Start a cluster and wait until its nodes are Ready.
 
@@ -255,6 +256,10 @@ async def up_command(
             f"in {started - began:.2f} s" + (f", all nodes Ready in {ready - began:.2f} s" if wait else "")
         )
         print(f"kubectl: export KUBECONFIG={where.relative_to(Path.cwd()) / KUBECONFIG}")
+    if ui:
+        from cluster.cli.ui import serve_page
+
+        return await serve_page(cluster)
     return 0
 
 

@@ -28,6 +28,7 @@ SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
         "up": ("lifecycle", "Start a cluster and wait until its nodes are Ready."),
         "down": ("lifecycle", "Stop every process of a cluster; --wipe deletes its files too."),
         "status": ("lifecycle", "Show machines, processes, network faults and the store's leader."),
+        "ui": ("ui", "See the cluster in a browser, and break it with a click."),
         "doctor": ("doctor.command", "Say what is wrong with a cluster, what is lost, and what mends it."),
         "node": ("lifecycle", "Add a worker to the running cluster, or remove one."),
         "tour": ("tour", "See it all at work: start, deploy, partition, failover, stop."),

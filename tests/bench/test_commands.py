@@ -10,6 +10,7 @@ import bench.memory
 import bench.sim
 import bench.store
 import bench.store_turn
+import bench.ui
 import bench.workloads
 from cluster.cli.bench import NAMES
 from cluster.cli.main import main
@@ -19,6 +20,7 @@ SMALL = {
     bench.check: {"MANY": 400, "FEW": 100, "READ": 200},
     bench.memory: {"KEYS": 200, "MEMBER_OPTIONS": {"snapshot_entries": 100, "retain_entries": 10}},
     bench.workloads: {"SET_PODS": 4, "JOB_PODS": 6, "JOB_PARALLELISM": 3, "CRON_JOBS": 2},
+    bench.ui: {"PODS": 4, "HISTORY_SECONDS": 30.0},
     bench.sim: {"VIRTUAL": 5.0, "RUNS": 2, "FAILING": 1, "REPLAYS": 2},
 }
 OPTIONS = {
@@ -26,6 +28,7 @@ OPTIONS = {
     "dns": ("--seconds", "0.1"),
     "store": ("--seconds", "0.2", "--clients", "2", "--only", "puts,etcd"),
     "traffic": ("--seconds", "0.05"),
+    "ui": ("--only", "history"),
     "workloads": ("--only", "statefulset"),
     "soak": ("--minutes", "0.06"),
     "idle": ("--minutes", "0.02"),
