@@ -22,7 +22,6 @@ from cluster.ui.watches import Watches
 from cluster.world.proc.journal_tail import JournalTail
 from cluster.world.proc.world import STATES
 
-"""While a cluster's folder has this file, its faults are for the user to find."""
 TICK = 0.1
 """Seconds between two looks at the journals."""
 STATUS_TIMEOUT = 1.0
