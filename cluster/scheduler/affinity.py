@@ -86,10 +86,7 @@ def _repelled(pod: PodInfo, snapshot: Snapshot) -> dict[Domain, Reasons]:
 
 
 def _matching(term: Term, snapshot: Snapshot) -> Iterator[tuple[NodeInfo, PodInfo]]:
-    for node in snapshot.nodes.values():
-        for other in node.pods.values():
-            if matches(term, other, snapshot):
-                yield node, other
+    return ((node, other) for node, other in snapshot.candidates(term.selector) if matches(term, other, snapshot))
 
 
 def _domains(term: Term, snapshot: Snapshot) -> dict[str, int]:

@@ -15,6 +15,7 @@ from cluster.client.cache import Cache
 from cluster.client.client import Client
 from cluster.client.election import lead
 from cluster.client.informer import Informer, InformerSet
+from cluster.client.workload import TimeSlice
 from cluster.config import Timing
 from cluster.errors import UsageError
 from cluster.rpc import Rpc
@@ -37,6 +38,8 @@ IN_FLIGHT = 32
 """Bindings and conditions that may be on their way at once."""
 YIELD_EVERY = 16
 """Decisions after which others on this loop get their turn."""
+LOAD_SLICE = 128
+"""The same for the objects that a new leader reads from its cache: meanwhile it must renew its Lease."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,8 +52,12 @@ class Config:
     """`least`: spread by free room; `most`: pack nodes full."""
     profiles: Mapping[str, str] = field(default_factory=dict)
     """More names that are ours, each with the score_strategy of its pods."""
+    percentage_of_nodes_to_score: int = 0
+    """Of all nodes, but at least 100 of them; 0: Kubernetes' default, which falls from 50 with the cluster's size."""
 
     def __post_init__(self) -> None:
+        if not 0 <= self.percentage_of_nodes_to_score <= 100:
+            raise UsageError("percentage_of_nodes_to_score is no percentage", place="scheduler", remedy="0 to 100")
         for strategy in (self.score_strategy, *self.profiles.values()):
             if strategy not in STRATEGIES:
                 raise UsageError(
@@ -74,7 +81,9 @@ async def run(host: Host, config: Config) -> None:
     scheduler = Scheduler(host, config, client, informers)
     async with asyncio.TaskGroup() as group:
         group.create_task(informers.run())
-        group.create_task(lead(client, host, LEASE, config.timing, scheduler.work))
+        group.create_task(
+            lead(client, host, LEASE, config.timing, scheduler.work, lambda: informers.cache.count("Pod"))
+        )
 
 
 class Scheduler:
@@ -140,7 +149,7 @@ class LeaderSession:
         self._snapshot = Snapshot(cache)
         self._volumes = VolumeBinder(client, cache, self._snapshot, timing.volume_bind)
         self._cycles = {
-            name: SchedulingCycle(self._snapshot, host.rng, strategy)
+            name: SchedulingCycle(self._snapshot, host.rng, strategy, config.percentage_of_nodes_to_score)
             for name, strategy in {**config.profiles, config.name: config.score_strategy}.items()
         }
         """One for each schedulerName that is ours."""
@@ -149,6 +158,7 @@ class LeaderSession:
             backoff_max=timing.scheduler_backoff_max,
             retry=timing.unschedulable_retry,
         )
+        self._deciding = TimeSlice(host.clock.monotonic)
         self._wake = asyncio.Event()
         self._slots = asyncio.Semaphore(IN_FLIGHT)
         self._loop = asyncio.get_running_loop()
@@ -157,11 +167,15 @@ class LeaderSession:
         self._preempting: dict[str, bool] = {}
         """Pods whose victims are being deleted, and whether their turn came meanwhile."""
 
+    async def _load(self) -> None:
+        for kind, changed in (("Node", self.node_changed), ("Pod", self.pod_changed)):
+            for number, listed in enumerate(self._cache.list(kind), 1):
+                changed(None, self._cache.get(kind, meta.namespace_of(listed), meta.name_of(listed)))
+                if number % LOAD_SLICE == 0:
+                    await asyncio.sleep(0)
+
     async def run(self) -> None:
-        for node in self._cache.list("Node"):
-            self.node_changed(None, node)
-        for pod in self._cache.list("Pod"):
-            self.pod_changed(None, pod)
+        await self._load()
         async with asyncio.TaskGroup() as group:
             decisions = 0
             while True:
@@ -176,7 +190,7 @@ class LeaderSession:
                 else:
                     group.create_task(self._run_errand(errand))
                 decisions += 1
-                if decisions % YIELD_EVERY == 0:
+                if self._deciding.is_over() or decisions % YIELD_EVERY == 0:
                     await asyncio.sleep(0)
 
     async def _idle(self) -> None:
@@ -285,7 +299,8 @@ class LeaderSession:
         info = PodInfo.of(pod)
         if await self._scheduler.follow(kinds_needed(info, self._snapshot)):
             return await self._schedule_one(key)  # the pod may have changed meanwhile
-        decision = self._cycles[_profile(pod)].schedule(info)
+        with self._deciding:
+            decision = self._cycles[_profile(pod)].schedule(info)
         if decision.node:
             self._snapshot.assume(info, decision.node)
             self._snapshot.drop_nomination(key)

@@ -33,7 +33,8 @@ class ScheduleResult:
 class SchedulingCycle:
     """Decides for one pod at a time; remembers static verdicts and where in the list of nodes it last stopped."""
 
-    def __init__(self, snapshot: Snapshot, rng: Random, strategy: str = "least") -> None:
+    def __init__(self, snapshot: Snapshot, rng: Random, strategy: str = "least", percentage: int = 0) -> None:
+        self._percentage = percentage
         self._snapshot = snapshot
         self._rng = rng
         self._strategy = strategy
@@ -53,7 +54,8 @@ class SchedulingCycle:
         if nominated is not None and not check(nominated):
             return self._chosen(nominated, 1, check)
         rejected: dict[str, Reasons] = {}
-        fitting = self._find_feasible_nodes(check, rejected)
+        named = [snapshot.nodes[name] for name in pod.only_nodes or () if name in snapshot.nodes]
+        fitting = [node for node in named if not check(node)] or self._find_feasible_nodes(check, rejected)
         if not fitting:
             return self._make_room(pod, rejected)
         if len(fitting) == 1:
@@ -83,12 +85,13 @@ class SchedulingCycle:
     def _find_feasible_nodes(
         self, check: Callable[[NodeInfo], Reasons], rejected: dict[str, Reasons]
     ) -> list[NodeInfo]:
-        nodes = list(self._snapshot.nodes.values())
-        enough = feasible_nodes_to_find(len(nodes))
+        nodes, names = self._snapshot.nodes, self._snapshot.names
+        enough = feasible_nodes_to_find(len(nodes), self._percentage)
         start = self._start % len(nodes) if enough < len(nodes) else 0
         found: list[NodeInfo] = []
         seen = 0
-        for node in nodes[start:] + nodes[:start] if start else nodes:
+        for place in range(start - len(names), start):
+            node = nodes[names[place]]
             seen += 1
             against = check(node)
             if against:
@@ -111,10 +114,10 @@ def kinds_needed(pod: PodInfo, snapshot: Snapshot) -> Iterator[str]:
         yield from volumes.KINDS
 
 
-def feasible_nodes_to_find(count: int) -> int:
+def feasible_nodes_to_find(count: int, percentage: int = 0) -> int:
     """How many fitting nodes are worth rating: all of up to 100; else 50 % less 1 % per 125 nodes, at least 5 % and at
-    least 100 (Kubernetes: numFeasibleNodesToFind)."""
+    least 100 (Kubernetes: numFeasibleNodesToFind). `percentage`: a fixed share instead."""
     if count <= MIN_FEASIBLE_NODES:
         return count
-    percent = max(5, 50 - count // 125)
+    percent = percentage or max(5, 50 - count // 125)
     return max(MIN_FEASIBLE_NODES, count * percent // 100)

@@ -68,11 +68,12 @@ def image_locality(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) 
     if not any(spread.values()):
         return None
     most = IMAGE_MAX_BYTES * len(pod.image_names)
-    result = []
-    for node in nodes:
-        there = sum(int(node.images.get(name, 0) * spread[name]) for name in pod.image_names)
-        result.append(MAX * (min(max(there, IMAGE_MIN_BYTES), most) - IMAGE_MIN_BYTES) // (most - IMAGE_MIN_BYTES))
-    return result
+    there = [0] * len(nodes)
+    for name in pod.image_names:
+        there = [size + int(node.images.get(name, 0) * spread[name]) for size, node in zip(there, nodes, strict=True)]
+    least = IMAGE_MIN_BYTES
+    score = {size: MAX * (min(max(size, least), most) - least) // (most - least) for size in set(there)}
+    return [score[size] for size in there]
 
 
 def taint_toleration(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int] | None:

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from bisect import insort
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
 from cluster.api import meta, views
 from cluster.api.core.volume_views import claims_of
+from cluster.api.selectors import Selector
 from cluster.api.views import Object
+from cluster.scheduler.label_index import LabelIndex
 from cluster.scheduler.reservations import Reservations
 from cluster.scheduler.terms import PodTerms, pod_terms
 
@@ -190,8 +193,14 @@ class Snapshot:
 
     def __init__(self, objects: ObjectReader = NO_OBJECTS) -> None:
         self.objects = objects
-        self.nodes: dict[str, NodeInfo] = {}
-        """Nodes that exist, sorted by name."""
+        self.names: list[str] = []
+        """Of the nodes that exist, sorted."""
+        self.zone_sizes: dict[str, int] = {}
+        """Nodes by zone; "" for those without one."""
+        self.zone_pods: dict[tuple[str, str], int] = {}
+        """`NodeInfo.owners`, summed by owner and zone."""
+        self._nodes: dict[str, NodeInfo] | None = None
+        self._labels = LabelIndex()
         self.anti_affinity_pods: dict[str, PodInfo] = {}
         """Pods on nodes that have required anti-affinity, by key."""
         self.attracting_pods: dict[str, PodInfo] = {}
@@ -210,20 +219,39 @@ class Snapshot:
         self._pods: dict[str, PodInfo] = {}
         self._assumed: dict[str, str] = {}
 
+    @property
+    def nodes(self) -> dict[str, NodeInfo]:
+        """Nodes that exist, sorted by name."""
+        if self._nodes is None:
+            self._nodes = {name: self._all[name] for name in self.names}
+        return self._nodes
+
+    def candidates(self, selector: Selector) -> Iterator[tuple[NodeInfo, PodInfo]]:
+        """The pods on existing nodes that the selector matches, and maybe some more."""
+        keys = self._labels.candidates(selector)
+        for key in self._pods if keys is None else keys:
+            pod = self._pods[key]
+            node = self._all[pod.node]
+            if node.obj is not None and key in node.pods:
+                yield node, pod
+
     def set_node(self, node: Object) -> None:
         name = meta.name_of(node)
         info = self._all.setdefault(name, NodeInfo(name))
-        self._count_images(info, -1)
+        if info.obj is None:
+            insort(self.names, name)
+            self._nodes = None
+        else:
+            self._count_node(info, -1)
         info.set(node)
-        self._count_images(info, 1)
-        if name not in self.nodes:
-            self.nodes = dict(sorted([*self.nodes.items(), (name, info)]))
+        self._count_node(info, 1)
 
     def remove_node(self, name: str) -> None:
         """Its pods are kept in mind, should it come back before they are gone."""
         info = self.nodes.pop(name, None)
         if info is not None:
-            self._count_images(info, -1)
+            self.names.remove(name)
+            self._count_node(info, -1)
             info.obj, info.images = None, {}
             self._drop_if_empty(info)
 
@@ -244,6 +272,7 @@ class Snapshot:
         if info is not None:
             node = self._all[info.node]
             self.take_out(info)
+            self._labels.remove(key, info.labels)
             left = self._priorities[info.priority] - 1
             if left:
                 self._priorities[info.priority] = left
@@ -283,12 +312,14 @@ class Snapshot:
     def take_out(self, info: PodInfo) -> None:
         """As if the pod were not there, until `put_back`."""
         self._all[info.node].remove(info)
+        self._count_pod(info, -1)
         if info.terms is not None:
             self.anti_affinity_pods.pop(info.key, None)
             self.attracting_pods.pop(info.key, None)
 
     def put_back(self, info: PodInfo) -> None:
         self._all[info.node].add(info)
+        self._count_pod(info, 1)
         if info.terms is not None:
             if info.terms.anti_affinity:
                 self.anti_affinity_pods[info.key] = info
@@ -319,15 +350,30 @@ class Snapshot:
         if info.node not in self._all:
             self._all[info.node] = NodeInfo(info.node)
         self._pods[info.key] = info
+        self._labels.add(info.key, info.labels)
         self._priorities[info.priority] = self._priorities.get(info.priority, 0) + 1
         self.put_back(info)
         if info.terms is not None and info.terms.by_namespace_labels:
             self.by_namespace_labels = True
 
-    def _count_images(self, info: NodeInfo, sign: int) -> None:
+    def _count_pod(self, pod: PodInfo, sign: int) -> None:
+        node = self._all[pod.node]
+        if pod.owner and not pod.deleting and node.obj is not None:
+            _tally(self.zone_pods, (pod.owner, node.zone), sign)
+
+    def _count_node(self, info: NodeInfo, sign: int) -> None:
+        _tally(self.zone_sizes, info.zone, sign)
+        for owner, count in info.owners.items():
+            _tally(self.zone_pods, (owner, info.zone), sign * count)
         for name in info.images:
             self.image_nodes[name] = self.image_nodes.get(name, 0) + sign
 
     def _drop_if_empty(self, info: NodeInfo) -> None:
         if info.obj is None and not info.pods:
             self._all.pop(info.name, None)
+
+
+def _tally(counts: dict[Any, int], key: Any, more: int) -> None:
+    counts[key] = counts.get(key, 0) + more
+    if not counts[key]:
+        del counts[key]

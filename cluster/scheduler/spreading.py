@@ -49,6 +49,10 @@ class Constraint:
             return False
         return not self.honor_taints or not views.untolerated_taint(node.hard_taints, views.tolerations(pod.obj))
 
+    def occupied(self, snapshot: Snapshot) -> dict[str, NodeInfo]:
+        """On other nodes `count` is 0."""
+        return {node.name: node for node, _ in snapshot.candidates(self.selector)}
+
     def count(self, pod: PodInfo, node: NodeInfo) -> int:
         """Matching pods on the node, without those that are being deleted."""
         return sum(
@@ -88,15 +92,17 @@ def required_spreads(pod: PodInfo, snapshot: Snapshot) -> list[Spread]:
     if not constraints:
         return []
     nodes = _with_labels(constraints, snapshot.nodes.values())
-    return [_required(constraint, pod, nodes) for constraint in constraints]
+    return [_required(constraint, pod, nodes, snapshot) for constraint in constraints]
 
 
-def _required(constraint: Constraint, pod: PodInfo, nodes: Sequence[NodeInfo]) -> Spread:
+def _required(constraint: Constraint, pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> Spread:
+    occupied = constraint.occupied(snapshot)
     spread = Spread(constraint.key, constraint.max_skew, 1 if constraint.selector.matches(pod.labels) else 0)
     for node in nodes:
         if constraint.counts_node(pod, node):
             value = node.labels[constraint.key]
-            spread.counts[value] = spread.counts.get(value, 0) + constraint.count(pod, node)
+            here = constraint.count(pod, node) if node.name in occupied else 0
+            spread.counts[value] = spread.counts.get(value, 0) + here
     enough = len(spread.counts) >= constraint.min_domains
     spread.min_match = min(spread.counts.values(), default=0) if enough else 0
     return spread
@@ -108,11 +114,10 @@ def preferred_spread(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot
     if not constraints:
         return None
     eligible = {node.name for node in _with_labels(constraints, nodes)}
-    everywhere = _with_labels(constraints, snapshot.nodes.values())
     rated = [0.0] * len(nodes)
     for constraint in constraints:
         domains = dict.fromkeys((node.labels[constraint.key] for node in nodes if node.name in eligible), 0)
-        for node in everywhere:
+        for node in _with_labels(constraints, constraint.occupied(snapshot).values()):
             value = node.labels[constraint.key]
             if value in domains and constraint.counts_node(pod, node):
                 domains[value] += constraint.count(pod, node)
@@ -124,15 +129,10 @@ def default_spread(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) 
     """The same for pods without constraints of their own: few pods of one controller on a node, and in a zone."""
     if not pod.owner or (pod.obj.get("spec") or {}).get("topologySpreadConstraints"):
         return None
-    zones: dict[str, int] = {}
-    total = 0
-    for node in snapshot.nodes.values():
-        here = node.owners.get(pod.owner, 0)
-        total += here
-        if node.zone:
-            zones[node.zone] = zones.get(node.zone, 0) + here
-    if not total:
+    zones = {zone: snapshot.zone_pods.get((pod.owner, zone), 0) for zone in snapshot.zone_sizes}
+    if not any(zones.values()):
         return None
+    zones.pop("", None)
     rated = [0.0] * len(nodes)
     _add(rated, [node.owners.get(pod.owner, 0) for node in nodes], nodes, DEFAULT_NODE_SKEW)
     if zones:

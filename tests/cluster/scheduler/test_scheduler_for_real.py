@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from functools import partial
 
 import pytest
@@ -11,7 +11,6 @@ import pytest
 from cluster.api import meta
 from cluster.client.client import Client
 from cluster.client.election import lead
-from cluster.config import Timing
 from cluster.scheduler import component
 from cluster.world.host import Host
 from cluster.world.interface import eventually
@@ -87,8 +86,8 @@ def test_two_that_both_decide_bind_each_pod_once(rng: int, monkeypatch: pytest.M
     """As if their election had failed: each leads by a Lease of its own. The apiserver lets one of them win, no pod
     moves, and the loser goes on."""
 
-    async def apart(client: Client, host: Host, name: str, timing: Timing, work: Callable[[], Awaitable[None]]) -> None:
-        await lead(client, host, f"{name}-{host.name}", timing, work)
+    async def apart(client: Client, host: Host, name: str, *rest: object) -> None:
+        await lead(client, host, f"{name}-{host.name}", *rest)
 
     async def story(real: Real) -> None:
         client = await real.client()
