@@ -1,0 +1,191 @@
+"""How a cluster grows: boot, memory, rest, a rollout of ten pods a node, and a lost node, at 100, 300 and 1,000 nodes.
+
+`--only` takes parts, and shapes as MASTERSxNODES: `--only 1x300,pods`. KWOK's figures are the floors that its own tests
+assert on other hardware, without a scheduler (kubernetes-sigs/kwok, test/e2e/benchmark.go); they are not measured here.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import re
+import subprocess
+import time
+from collections import Counter
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import Any
+
+from bench.boot import NAME, launch, memory
+from bench.processes import cpu
+from bench.rows import Options, Row, row
+from cluster.api import views
+from cluster.cli.session import Session
+from cluster.client.client import Client
+from cluster.errors import StatusError, UsageError
+
+SHAPES = ("1x100", "1x300", "1x1000", "3x1000")
+PARTS = ("idle", "pods", "lost")
+PACK, PROFILE = 250, "kubernetes"
+PODS_PER_NODE, REPLICAS = 10, 200
+TOLERATION = 5
+"""Seconds that the pods stay on a lost node, in place of five minutes."""
+WITHIN, EVERY = 600.0, 0.5
+
+Object = dict[str, Any]
+Figures = dict[tuple[str, str], list[tuple[float, str]]]
+"""By what and unit: the value of each round, with its details."""
+
+
+def deployment(name: str, replicas: int) -> Object:
+    leave = {"key": "node.kubernetes.io/unreachable", "operator": "Exists", "effect": "NoExecute"}
+    pod = {
+        "containers": [{"name": "main", "image": "nginx"}],
+        "tolerations": [{**leave, "tolerationSeconds": TOLERATION}],
+    }
+    template = {"metadata": {"labels": {"app": name}}, "spec": pod}
+    spec = {"replicas": replicas, "selector": {"matchLabels": {"app": name}}, "template": template}
+    return {
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {"name": name, "namespace": "default"},
+        "spec": spec,
+    }
+
+
+class ScaleBench:
+    """`components`: by pid."""
+
+    def __init__(self, session: Session, client: Client, components: dict[int, str], figures: Figures) -> None:
+        self._session = session
+        self._spec = session.spec
+        self._client = client
+        self._components = components
+        self._figures = figures
+
+    def booted(self, seconds: float) -> None:
+        self._add("up to all Ready", seconds, "s", f"{self._spec.workers / seconds:.0f} nodes/s; KWOK's own floor: 83")
+        self._add_cpu("CPU of the boot", Counter(), 1.0, "s")
+        self._add("memory", memory(list(self._components)), "MB")
+
+    async def idle(self) -> None:
+        period = self._spec.timing.node_lease_renew
+        await asyncio.sleep(period)
+        before = self._cpu()
+        await asyncio.sleep(2 * period)
+        self._add_cpu("idle", before, 2 * period, "cores")
+
+    async def pods(self) -> None:
+        count = PODS_PER_NODE * self._spec.workers
+        before, began = self._cpu(), time.monotonic()
+        for first in range(0, count, REPLICAS):
+            await self._client.create(deployment(f"web-{first // REPLICAS}", min(REPLICAS, count - first)))
+
+        async def ready() -> bool:
+            found = (await self._client.list("Deployment", "default"))["items"]
+            return bool(sum(each.get("status", {}).get("readyReplicas", 0) for each in found) == count)
+
+        seconds = await _until(ready, f"{count} pods ready") - began
+        self._add("pods ready", count / seconds, "1/s", f"{count} pods; KWOK's own floor, without a scheduler: 167")
+        self._add_cpu("CPU for a pod", before, count / 1000, "ms")
+        self._add("leases lost", self._terms() - 2, "", "by scheduler and controller manager, since the boot")
+        self._add("memory with pods", memory(list(self._components)), "MB")
+
+    async def lost(self) -> None:
+        await self._client.create(deployment("witness", 1))
+        node, timing = "", self._spec.timing
+
+        async def runs_elsewhere() -> bool:
+            nonlocal node
+            for pod in (await self._client.list("Pod", "default", labels="app=witness"))["items"]:
+                if views.pod_ready(pod) and views.pod_node(pod) != node:
+                    node = views.pod_node(pod)
+                    return True
+            return False
+
+        async def noticed() -> bool:
+            return not views.node_ready(await self._client.get("Node", node))
+
+        began = await _until(runs_elsewhere, "a pod ready")
+        await self._session.world.poweroff(node)
+        seen = await _until(noticed, f"{node} NotReady")
+        grace, period = timing.node_monitor_grace, timing.node_monitor_period
+        self._add(
+            "a lost node is NotReady",
+            seen - began,
+            "s",
+            f"by the profile: {grace - timing.node_lease_renew:g} to {grace + period:g}",
+        )
+        replaced = await _until(runs_elsewhere, "its pod replaced")
+        self._add(
+            "then its pod is replaced",
+            replaced - seen,
+            "s",
+            f"by the profile: {TOLERATION} to {TOLERATION + period:g}, and a start",
+        )
+
+    def _terms(self) -> int:
+        """By the logs: leaseTransitions does not count a Lease that its holder loses and takes again."""
+        folder = self._session.folder / "log"
+        logs = (*folder.glob("controller-manager-*"), *folder.glob("scheduler-*"))
+        return sum(log.read_bytes().count(b"became leader of") for log in logs)
+
+    def _cpu(self) -> Counter[str]:
+        """Milliseconds by component."""
+        used: Counter[str] = Counter()
+        for pid, component in self._components.items():
+            used[component] += round(1000 * cpu(pid))
+        return used
+
+    def _add_cpu(self, what: str, before: Counter[str], per: float, unit: str) -> None:
+        used = self._cpu() - before
+        shares = ", ".join(f"{name} {part / used.total():.0%}" for name, part in used.most_common(5))
+        self._add(what, used.total() / 1000 / per, unit, shares)
+
+    def _add(self, what: str, value: float, unit: str, detail: str = "") -> None:
+        name = f"{what}, {self._spec.masters}x{self._spec.workers}"
+        self._figures.setdefault((name, unit), []).append((value, detail))
+
+
+async def _until(done: Callable[[], Awaitable[bool]], what: str) -> float:
+    end = time.monotonic() + WITHIN
+    while time.monotonic() < end:
+        with suppress(StatusError):
+            if await done():
+                return time.monotonic()
+        await asyncio.sleep(EVERY)
+    raise UsageError(f"not within {WITHIN:g} s: {what}", place="bench scale", remedy="use an idle machine", status=1)
+
+
+async def _measure(booted: float, parts: list[str], figures: Figures) -> None:
+    async with Session(NAME) as session:
+        status = await session.world.status()
+        components = {h["pid"]: h.get("pack", name).rpartition("-")[0] for name, h in status["hosts"].items()}
+        components |= {status["pid"]: "supervisor", status["fork_server"]: "supervisor"}
+        bench = ScaleBench(session, (await session.client()).with_timeout(60.0), components, figures)
+        bench.booted(booted)
+        for part in parts:
+            await getattr(bench, part)()
+
+
+def run(options: Options) -> list[Row]:
+    shapes = [word for word in options.only if word not in PARTS]
+    for word in shapes:
+        if not re.fullmatch(r"[1-9]x([2-9]|[1-9]\d+)", word):
+            raise UsageError(f"no part {word!r}", place="--only", remedy=f"of {', '.join((*PARTS, *SHAPES))}")
+    parts = [part for part in PARTS if part in options.only] or list(PARTS)
+    figures: Figures = {}
+    for shape in (shapes or list(SHAPES)) * options.times(1):
+        masters, workers = shape.split("x")
+        try:
+            size = ("--masters", masters, "--workers", workers, "--pack", str(PACK))
+            report = json.loads(launch("up", *size, "--profile", PROFILE, "-o", "json"))
+            asyncio.run(_measure(report["ready_seconds"], parts, figures))
+        except subprocess.CalledProcessError as error:
+            raise UsageError(error.stderr.strip(), place=f"bench scale, {shape}", status=1) from None
+        finally:
+            with suppress(subprocess.CalledProcessError):
+                launch("down", "--wipe")
+    rows = [row("scale", what, [v for v, _ in found], unit, found[-1][1]) for (what, unit), found in figures.items()]
+    order = [each.what.rpartition(",")[0] for each in rows]
+    return sorted(rows, key=lambda each: order.index(each.what.rpartition(",")[0]))

@@ -1,0 +1,20 @@
+"""The scenarios for a thousand nodes, on six."""
+
+import re
+
+import pytest
+
+from cluster.checkers.registry import CHECKS
+from cluster.scenario import files
+from cluster.scenario.parse_context import SHIPPED
+from tests.scenarios.twins import objection, twin
+
+
+@pytest.mark.parametrize("name", sorted(f"scale/{file.stem}" for file in SHIPPED.glob("scale/*.yaml")))
+def test_it_holds_unless_its_fault_misses(name):
+    file = files.find(name)
+    text = re.sub(r"\b(1000|900)\b", "6", file.read_text()).replace("999", "5")
+    scenario = files.parse(text, name, file.parent, CHECKS)
+    assert scenario.shape.workers == 6
+    assert objection(scenario, 0) == ""
+    assert objection(twin(scenario, "too_short"), 0)
