@@ -83,6 +83,12 @@ def name_servers(text: str, place: str) -> list[tuple[str, int]]:
     raise UsageError(f"{text!r} is not a list of name servers", place=place, remedy="IP[:PORT],...")
 
 
+def pack_of(machine: str, size: int) -> str:
+    """The process that a worker's hosts run in, with `size` workers in each; "" if they have their own."""
+    role, _, number = machine.rpartition("-")
+    return f"pack-{int(number) // size}" if size and role == "worker" and number.isdecimal() else ""
+
+
 def split_machine(machine: str) -> tuple[str, int]:
     """("worker", 3) of "worker-3"."""
     role, dash, number = machine.rpartition("-")

@@ -181,6 +181,11 @@ class Etcd:
                 raise UsageError(what, place="etcd", remedy=right)
 
 
+def default_pack(workers: int) -> int:
+    """Beyond 200 workers, two processes for each take more memory than a laptop has."""
+    return 250 if workers > 200 else 0
+
+
 @dataclass(frozen=True, slots=True)
 class ClusterSpec:
     """The cluster's shape. `store` members run on the first `store` masters (default: on every master)."""
@@ -212,6 +217,8 @@ class ClusterSpec:
     """`up` installs kube-dns, and pods ask it. With the runtime `process` only."""
     dns_upstream: str = ""
     """Servers for other names than the cluster's: IP[:PORT],... or the path of a resolv.conf."""
+    pack: int = 0
+    """Workers that share one process (proc world); 0: each host has its own. With the runtime `simulated` only."""
 
     def __post_init__(self) -> None:
         checks = (
@@ -227,6 +234,8 @@ class ClusterSpec:
             (self.engine in ENGINES, "engine", f"one of {', '.join(ENGINES)}"),
             (self.profile in PROFILES, "profile", f"one of {', '.join(PROFILES)}"),
             (self.runtime in ("process", "simulated"), "runtime", "process or simulated"),
+            (0 <= self.pack <= 1000, "pack", "0 to 1000"),
+            (not self.pack or self.runtime == "simulated", "pack", "--pack 0, or --runtime simulated"),
             (1 <= self.subnet <= 254, "subnet", "1 to 254"),
             ((self.engine == "etcd") == (self.etcd is not None), "etcd", "engine etcd and its URLs (--etcd) together"),
         )

@@ -10,7 +10,7 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from cluster.addresses import BALANCER, dns_ip, machine_ip, pod_cidr, service_cidr, split_machine
-from cluster.config import ClusterSpec
+from cluster.config import ClusterSpec, default_pack
 from cluster.world.host import Address
 from cluster.world.interface import Spec
 from store.engines import ENGINES
@@ -158,6 +158,10 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
     }
     common = {"apiservers": apiservers(spec, i), "timing": timing}
     manager: dict[str, Any] = dict(common)
+    scheduler: dict[str, Any] = dict(common)
+    if default_pack(spec.workers):  # a large cluster, in either world
+        server["window_seconds"] = 5 * spec.timing.watch_keepalive  # a broken watch is noticed within four
+        scheduler["percentage_of_nodes_to_score"] = 5
     if folders is not None and folders.pki:
         pki = folders.pki
         server |= {
@@ -182,7 +186,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
     return [
         Placement(f"apiserver-{i}", machine, Spec("cluster.apiserver.component:run", server)),
         Placement(f"controller-manager-{i}", machine, Spec("cluster.controllers.manager:run", manager)),
-        Placement(f"scheduler-{i}", machine, Spec("cluster.scheduler.component:run", common)),
+        Placement(f"scheduler-{i}", machine, Spec("cluster.scheduler.component:run", scheduler)),
     ]
 
 
@@ -236,6 +240,9 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
     }
     if real and folders is not None:
         kubelet |= {"root": f"{folders.containers}/{machine}", "container_socket": folders.container_socket}
+    packed = folders is not None and spec.pack > 0
+    if packed:
+        kubelet["service_links"] = False  # a list of all Services for each start, which no simulated container reads
     proxy = {
         "apiservers": apiservers(spec, i),
         "timing": timing,
@@ -246,5 +253,5 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
     }
     return [
         Placement(f"kubelet-{i}", machine, Spec("nodes.kubelet.component:run", kubelet)),
-        Placement(f"proxy-{i}", machine, Spec("nodes.proxy.component:run", proxy)),
+        Placement(f"proxy-{i}", machine, Spec(f"nodes.proxy.{'packed' if packed else 'component'}:run", proxy)),
     ]

@@ -67,7 +67,7 @@ class Apiserver:
         self.ranges = ServiceRanges(IPv4Network(config.service_cidr), (config.first_node_port, config.last_node_port))
         storage = ObjectStorage(store, load_encryption_keys(host, config.encryption))
         self._reencryption = Reencryption(storage, timing.request_timeout)
-        self.cache = WatchCache(KINDS, config.window, config.window_bytes)
+        self.cache = WatchCache(KINDS, config.window, config.window_bytes, config.window_seconds)
         self.store_health = StoreHealth(storage, self.cache)
         self.broadcaster = WatchBroadcaster()
         self.cacher = Cacher(

@@ -60,6 +60,8 @@ class Config:
     """Whether each write is noted in the journal, with the request that caused it."""
     window_bytes: int = WINDOW_BYTES
     """Bytes of stored objects in the `window` of one kind."""
+    window_seconds: float = 0.0
+    """Changes younger than this are kept beyond `window`, within `window_bytes`."""
 
     def __post_init__(self) -> None:
         try:

@@ -25,12 +25,13 @@ NAMES = (
     "dns",
     "memory",
     "check",
+    "scale",
     "soak",
     "idle",
     "day",
 )
-LONG = ("soak", "idle", "day")
-"""Not among `all`: they take as long as --minutes says."""
+LONG = ("scale", "soak", "idle", "day")
+"""Not among `all`: they take many minutes."""
 
 
 def _words(_: click.Context, __: click.Parameter, value: str) -> tuple[str, ...]:
@@ -61,7 +62,7 @@ def _numbers(_: click.Context, parameter: click.Parameter, value: str) -> tuple[
 @out.as_json
 def bench_command(name: str, output: str, **chosen: Any) -> int:
     """Measure NAME: boot, failover, links, traffic, sim, store, api, workloads, dns, memory, check, or all of these;
-    or soak, idle or day, which take longer. Exit status 1 if a bar is missed."""
+    or scale, soak, idle or day, which take longer. Exit status 1 if a bar is missed."""
     if name != "all" and name not in NAMES:
         raise UsageError(f"no benchmark {name!r}", place="bench", remedy=f"one of {', '.join(NAMES)}, all")
     try:

@@ -26,6 +26,7 @@ from cluster.cli.dns_addon import install_dns, upstream_servers
 from cluster.cli.doctor import running
 from cluster.cli.doctor.folder import check_audit_policy, check_spec
 from cluster.cli.image import local_registry
+from cluster.cli.packs import count_processes, describe_packs, with_packs
 from cluster.cli.session import CLIENT_MACHINE, SPEC, Session, command, folder, has_run, load_spec, save_spec, suggest
 from cluster.cli.store import options
 from cluster.cli.store.etcd_options import check_reachable, etcd_of, etcd_options, flags_of
@@ -78,7 +79,13 @@ def proc_config(spec: ClusterSpec) -> ProcConfig:
     places = {p.name: p.machine for p in placed}
     preload = (*MODULES, *ENGINE_MODULES.get(spec.engine, ()))
     return ProcConfig(
-        preload=preload, machines=machines, ports=ports, places=places, subnet=spec.subnet, curve=spec.bus_curve
+        preload=preload,
+        machines=machines,
+        ports=ports,
+        places=places,
+        subnet=spec.subnet,
+        curve=spec.bus_curve,
+        pack=spec.pack,
     )
 
 
@@ -174,6 +181,7 @@ async def _wait_booted(session: Session, hosts: list[str], stamp: float) -> None
 @click.command("up")
 @click.option("--masters", type=int, default=3, show_default=True, help="Number of master machines.")
 @click.option("--workers", type=int, default=3, show_default=True, help="Number of worker machines.")
+@click.option("--pack", type=int, default=0, help="Workers in one process.  [default: 0, none; over 200 workers: 250]")
 @click.option("--store", "engine", default="raft", show_default=True, help=f"Store engine: {', '.join(ENGINES)}.")
 @click.option(
     "--profile", default="fast", help="Timing profile: fast or kubernetes.  [default: fast; raftos: kubernetes]"
@@ -223,6 +231,8 @@ async def up_command(
     if (where / SPEC).exists() or (has_run(where) and not {"masters", "workers", "subnet"} <= set(given)):
         startup.report(check_spec(where))
     spec = make_spec(where, **with_saved_flags(where, flags, given))
+    if spec.pack:
+        print(describe_packs(spec), file=sys.stderr)
     if warning := engine(spec.engine).warning:
         print(f"warning: {warning}", file=sys.stderr)
     if spec.etcd is not None:
@@ -242,7 +252,7 @@ async def up_command(
     ready = time.monotonic()
     report = {
         "cluster": cluster,
-        "processes": len(placed),
+        "processes": count_processes(spec, placed),
         "started_seconds": round(started - began, 3),
         "ready_seconds": round(ready - began, 3),
         "subnet": spec.subnet,
@@ -251,8 +261,9 @@ async def up_command(
         print(out.to_json(report))
     else:
         print(
-            f"cluster {cluster!r} is up: {spec.masters} masters, {spec.workers} workers, {len(placed)} processes "
-            f"in {started - began:.2f} s" + (f", all nodes Ready in {ready - began:.2f} s" if wait else "")
+            f"cluster {cluster!r} is up: {spec.masters} masters, {spec.workers} workers, "
+            f"{report['processes']} processes in {started - began:.2f} s"
+            + (f", all nodes Ready in {ready - began:.2f} s" if wait else "")
         )
         print(f"kubectl: export KUBECONFIG={where.relative_to(Path.cwd()) / KUBECONFIG}")
     return 0
@@ -266,9 +277,9 @@ def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> di
     """The options for `up`: of a cluster that exists, those not given are as before, and UsageError for one that cannot
     change. A new cluster has the profile that suits its engine."""
     if not (where / "cluster.json").exists():
-        if "profile" in given or flags["engine"] not in ENGINES:
-            return flags
-        return {**flags, "profile": engine(flags["engine"]).profile}
+        if "profile" not in given and flags["engine"] in ENGINES:
+            flags = {**flags, "profile": engine(flags["engine"]).profile}
+        return with_packs(flags, given) if "pack" in flags else flags
     old = load_spec(where)
     before = {**asdict(old), "zones": ",".join(old.zones), **flags_of(old.etcd)}
     for name, option in FIXED.items():
@@ -296,6 +307,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         profile=profile,
         runtime=flags["runtime"],
         timing=PROFILES[profile],
+        pack=flags.get("pack", 0),
         zones=zones,
         subnet=subnet,
         etcd=etcd_of(flags),
@@ -354,8 +366,8 @@ def _is_cluster(where: Path) -> bool:
     return names is not None and (not names or not names.isdisjoint((SPEC, "VERSION", "lock", "data", PKI)))
 
 
-def _megabytes(octets: int) -> str:
-    return f"{octets / 1e6:.0f} MB" if octets else "-"
+def _memory(host: dict[str, Any]) -> str:
+    return f"{host['rss'] / 1e6:.0f} MB" if host["rss"] else f"in {host['pack']}" if "pack" in host else "-"
 
 
 @click.command("status")
@@ -376,7 +388,7 @@ async def status_command(cluster: str, output: str) -> int:
         print(out.to_json(status))
         return 0
     rows = [
-        [h["machine"], h["name"], str(h["pid"] or "-"), str(h["boot"]), h["state"], _megabytes(h["rss"])]
+        [h["machine"], h["name"], str(h["pid"] or "-"), str(h["boot"]), h["state"], _memory(h)]
         for h in sorted(status["hosts"], key=lambda h: (h["machine"], h["name"]))
     ]
     print(out.render_table(["MACHINE", "HOST", "PID", "BOOT", "STATE", "RSS"], rows))

@@ -102,6 +102,9 @@ class Cache:
         store = self._stores.get(kind)
         return store.revision if store else 0
 
+    def count(self, kind: str) -> int:
+        return len(self._stores[kind].objects) if kind in self._stores else 0
+
     def kinds(self) -> tuple[str, ...]:
         """The kinds that are watched."""
         return tuple(self._stores)

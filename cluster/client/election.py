@@ -9,6 +9,8 @@
     Rule 3: every write of the Lease is conditional on the resourceVersion that was read.
     Rule 4: the client given to `lead` sends a write only while rule 2 allows it. After a pause, a process could
             otherwise write before its event loop cancels the work.
+    Rule 5: a leader of many pods stretches both times by one factor, and writes the longer duration into the Lease. It
+            relies on a longer one once that write has succeeded, and on a shorter one as soon as it is sent.
 
 As in Kubernetes, a clock that is slower than another by more than the ratio of the two times breaks rule 2.
 """
@@ -23,6 +25,7 @@ from typing import Any
 
 from cluster.api.meta import micro_timestamp
 from cluster.client.client import Client
+from cluster.client.workload import lease_stretch
 from cluster.config import Timing
 from cluster.errors import StatusError
 from cluster.world.host import Host
@@ -46,6 +49,8 @@ class Candidate:
     observed_at: float = 0.0
     leading_since: float | None = None
     """When the last successful renewal was sent; None if not leading."""
+    stretch: float = 1.0
+    """The factor of rule 5 that the leader relies on."""
 
     def observe(self, lease: Object | None, now: float) -> None:
         """The Lease as it was read; a change restarts the wait of rule 1."""
@@ -59,16 +64,19 @@ class Candidate:
 
     def may_take(self, now: float) -> bool:
         """Whether the Lease is free, our own, or has not been renewed in time."""
-        return self.holder in ("", self.identity) or now >= self.observed_at + self.lease_duration
+        written = (self.observed["spec"].get("leaseDurationSeconds") or 0) if self.observed else 0
+        duration = written if written > math.ceil(self.lease_duration) else self.lease_duration
+        return self.holder in ("", self.identity) or now >= self.observed_at + duration
 
-    def next_lease(self, name: str, wall: float) -> Object:
+    def next_lease(self, name: str, wall: float, stretch: float = 1.0) -> Object:
         """The Lease that takes or renews leadership; `wall`: seconds since 1970."""
+        self.stretch = min(self.stretch, stretch)
         old = self.observed["spec"] if self.observed else {}
         ours = self.holder == self.identity
         stamp = micro_timestamp(wall)
         spec = {
             "holderIdentity": self.identity,
-            "leaseDurationSeconds": max(1, math.ceil(self.lease_duration)),
+            "leaseDurationSeconds": max(1, math.ceil(self.lease_duration * stretch)),
             "acquireTime": old.get("acquireTime", stamp) if ours else stamp,
             "renewTime": stamp,
             "leaseTransitions": int(old.get("leaseTransitions") or 0) + (0 if ours or not self.observed else 1),
@@ -82,31 +90,43 @@ class Candidate:
         """The write that was sent at `sent` succeeded: this candidate leads."""
         self.observe(lease, now)
         self.leading_since = sent
+        written = lease["spec"].get("leaseDurationSeconds") or 0
+        self.stretch = written / self.lease_duration if written > math.ceil(self.lease_duration) else 1.0
 
     def stop_leading(self) -> None:
         self.leading_since = None
 
     def leading_until(self) -> float:
         """Rule 2: the end of the leadership, unless it is renewed."""
-        return -math.inf if self.leading_since is None else self.leading_since + self.renew_deadline
+        return -math.inf if self.leading_since is None else self.leading_since + self.renew_deadline * self.stretch
 
 
 def _lease_record(lease: Object | None) -> Any:
     return None if lease is None else (lease["metadata"].get("uid"), lease.get("spec"))
 
 
-async def lead(client: Client, host: Host, name: str, timing: Timing, work: Callable[[], Awaitable[None]]) -> None:
+async def lead(
+    client: Client,
+    host: Host,
+    name: str,
+    timing: Timing,
+    work: Callable[[], Awaitable[None]],
+    pods: Callable[[], int] = lambda: 0,
+) -> None:
     """Runs `work` whenever this host leads, and cancels it when leadership is lost. If `work` returns or raises, this
     releases the Lease and does the same. The journal gets "role" {"name", "role": leader or standby, "holder"}.
 
     From now on `client` writes only while this host leads (rule 4): use another client for other writes."""
-    await Elector(client, host, name, timing).run(work)
+    await Elector(client, host, name, timing, pods).run(work)
 
 
 class Elector:
     """Tries to take or renew the Lease every `leader_retry` seconds."""
 
-    def __init__(self, client: Client, host: Host, name: str, timing: Timing) -> None:
+    def __init__(
+        self, client: Client, host: Host, name: str, timing: Timing, pods: Callable[[], int] = lambda: 0
+    ) -> None:
+        self._pods = pods
         self.candidate = Candidate(host.name, timing.leader_lease, timing.leader_renew_deadline)
         self._client = client.with_timeout(timing.leader_renew_deadline / 3)
         self._client.fence = None
@@ -190,7 +210,9 @@ class Elector:
                 if not candidate.may_take(loop.time()):
                     return False
             sent = loop.time()
-            lease = candidate.next_lease(self._name, self._host.clock.now())
+            stretch = lease_stretch(self._pods(), candidate.lease_duration)
+            self._client.timeout = self._timing.leader_renew_deadline * stretch / 3
+            lease = candidate.next_lease(self._name, self._host.clock.now(), stretch)
             write = self._client.update if candidate.observed else self._client.create
             candidate.record_renewal(await write(lease), sent, loop.time())
             return True

@@ -11,6 +11,7 @@ from cluster.client.cache import Cache, Callback, Object, Scope
 from cluster.client.client import Client
 from cluster.client.metadata_informer import MetadataInformer
 from cluster.client.reflector import Reflector
+from cluster.client.workload import TimeSlice
 from cluster.config import Timing
 
 
@@ -59,9 +60,13 @@ class Informer(Reflector):
             resource_version=str(self.revision),
             skip_unreadable=self.skip_unreadable,
         )
+        working = TimeSlice(self.client.rpc.host.clock.monotonic)
         async with watch as events:
             async for event in events:
-                self._take(event["type"], event["object"])
+                with working:
+                    self._take(event["type"], event["object"])
+                if working.is_over():
+                    await asyncio.sleep(0)
 
     def _take(self, type: str, obj: Object) -> None:
         if type == "BOOKMARK":

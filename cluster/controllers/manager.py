@@ -111,7 +111,7 @@ async def run(host: Host, config: Config) -> None:
         for runner in runners:
             runner.watch_other_kinds(informers, rest)
 
-    elector = Elector(client, host, LEASE, timing)
+    elector = Elector(client, host, LEASE, timing, partial(informers.cache.count, "Pod"))
 
     async def work() -> None:
         await informers.wait_synced()

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from cluster._moved import renamed_arguments
 from cluster.api.meta import revision_of
 from cluster.client.client import Client
-from cluster.config import PROFILES, ClusterSpec
+from cluster.config import PROFILES, ClusterSpec, default_pack
 from cluster.errors import UsageError
 from cluster.experiments.run_log import RunLog
 from cluster.rpc import Rpc
@@ -67,13 +67,15 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
     if shape.profile not in PROFILES:
         remedy = f"one of {', '.join(PROFILES)}"
         raise UsageError(f"unknown profile {shape.profile!r}", place=scenario.place, remedy=remedy)
+    pack = default_pack(shape.workers)
     try:
         return ClusterSpec(
             masters=shape.masters,
             workers=0 if shape.only == "store" else shape.workers,
             engine=shape.engine,
             profile=shape.profile,
-            runtime="process" if environment.folders is not None else "simulated",
+            runtime="process" if environment.folders is not None and not pack else "simulated",
+            pack=pack,
             timing=PROFILES[shape.profile],
             zones=shape.zones,
             subnet=environment.subnet,

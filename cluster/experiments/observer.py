@@ -53,6 +53,8 @@ SYNC_TIMEOUT = 5.0
 QUIET = 1.5
 """Seconds without any event after which the observer doubts its apiserver: Leases are renewed all the time."""
 PROBE_TIMEOUT = 0.5
+MANY_NODES, SLOW_POLL = 200, 0.25
+"""With more nodes, conditions are polled: each looks at all objects of a kind, and these change all the time."""
 
 
 class Observer:
@@ -184,6 +186,9 @@ class Observer:
 
     async def wait_change(self, timeout: float) -> None:
         """Wait until something changes, for at most `timeout` seconds."""
+        if self.cache.count("Node") > MANY_NODES:
+            await asyncio.sleep(min(timeout, SLOW_POLL))
+            return
         future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._waiting.append(future)
         await asyncio.wait((future,), timeout=max(0.0, timeout))

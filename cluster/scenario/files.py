@@ -57,6 +57,7 @@ def find(path: str | Path) -> Path:
     if file.is_file():
         return file
     names = {file.stem: file for file in shipped()}
+    names |= {f"scale/{file.stem}": file for file in SHIPPED.glob("scale/*.yaml")}  # minutes each: by name only
     if str(path) in names:
         return names[str(path)]
     if file.is_dir():

@@ -7,6 +7,7 @@ import pytest
 import bench.api
 import bench.check
 import bench.memory
+import bench.scale
 import bench.sim
 import bench.store
 import bench.store_turn
@@ -20,6 +21,7 @@ SMALL = {
     bench.memory: {"KEYS": 200, "MEMBER_OPTIONS": {"snapshot_entries": 100, "retain_entries": 10}},
     bench.workloads: {"SET_PODS": 4, "JOB_PODS": 6, "JOB_PARALLELISM": 3, "CRON_JOBS": 2},
     bench.sim: {"VIRTUAL": 5.0, "RUNS": 2, "FAILING": 1, "REPLAYS": 2},
+    bench.scale: {"PODS_PER_NODE": 2},
 }
 OPTIONS = {
     "api": ("--seconds", "0.2"),
@@ -27,6 +29,7 @@ OPTIONS = {
     "store": ("--seconds", "0.2", "--clients", "2", "--only", "puts,etcd"),
     "traffic": ("--seconds", "0.05"),
     "workloads": ("--only", "statefulset"),
+    "scale": ("--only", "1x3,pods"),
     "soak": ("--minutes", "0.06"),
     "idle": ("--minutes", "0.02"),
     "day": ("--minutes", "6"),

@@ -211,6 +211,8 @@ class ReadVerbs:
         codec = sink.codec
         if sink.changes_only or (revision and not sink.send_initial_events_end):
             changes = self._cache.since(kind.key, revision or self._cache.revision)
+            if name := selection.fields.exact("metadata.name"):  # each kubelet's watch would match all Nodes' changes
+                changes = [change for change in changes if change.key.endswith(name)]
             events = [encode_event(codec, seen, change) for change in changes if (seen := selection.event_type(change))]
         else:
             events = [codec.event("ADDED", stored.obj) for stored in self._cache.list(kind.key, selection)]

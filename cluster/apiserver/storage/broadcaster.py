@@ -31,7 +31,7 @@ INDEXED_FIELD = "spec.nodeName"
 class CacheWatcher:
     """One watch. `send`: delivers events in the form of `codec`. `end`: ends the watch with an error."""
 
-    __slots__ = ("codec", "end", "kind", "selection", "send", "sent_revision", "user")
+    __slots__ = ("codec", "end", "kind", "name", "selection", "send", "sent_revision", "user")
 
     def __init__(
         self,
@@ -44,6 +44,7 @@ class CacheWatcher:
     ) -> None:
         self.codec = codec
         self.kind = kind
+        self.name = selection.fields.exact("metadata.name")
         self.selection = selection
         self.send = send
         self.end = end
@@ -58,8 +59,12 @@ class _Watchers:
     def __init__(self) -> None:
         self.pinned: dict[str, dict[CacheWatcher, None]] = {}
         self.rest: dict[CacheWatcher, None] = {}
+        self._by_name: dict[str | None, list[tuple[int, CacheWatcher]]] | None = None
+        """`rest` with their places, by the one name that they select, as a kubelet's watch of its Node does."""
 
     def bucket(self, watcher: CacheWatcher) -> dict[CacheWatcher, None]:
+        """To add it to, or remove it from."""
+        self._by_name = None
         value = watcher.selection.fields.exact(INDEXED_FIELD)
         return self.rest if value is None else self.pinned.setdefault(value, {})
 
@@ -69,7 +74,13 @@ class _Watchers:
             yield from bucket
 
     def interested(self, change: WatchCacheEvent) -> Iterable[CacheWatcher]:
-        yield from self.rest
+        if self._by_name is None:
+            self._by_name = {None: []}
+            for place, watcher in enumerate(self.rest):
+                self._by_name.setdefault(watcher.name, []).append((place, watcher))
+        named = self._by_name.get(change.key.rpartition("/")[2])
+        for _, watcher in sorted(self._by_name[None] + named) if named else self._by_name[None]:
+            yield watcher
         if not self.pinned:
             return
         values = dict.fromkeys(_pin(stored) for stored in (change.old, change.new) if stored is not None)

@@ -190,7 +190,7 @@ class Cacher:
             found = decode(event.kv.key, value, event.kv.mod_revision, self._storage.encryption_keys)
             if found is not None:
                 arrived.append(found)
-        changes = self._cache.apply(batch.revision, arrived)
+        changes = self._cache.apply(batch.revision, arrived, self._host.clock.monotonic())
         for each in arrived:
             if each.unreadable:
                 self._close_unreadable_kind(each)

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 
 from cluster.api.meta import labels_of
 from cluster.api.selectors import EVERYTHING, FieldSelector, Selector
+from cluster.api.views import pod_node
 from cluster.apiserver.errors import bad_request, page_expired, too_old, unreadable
 
 Object = dict[str, Any]
@@ -41,7 +42,7 @@ class VersionedObject:
 class WatchCacheEvent:
     """One change of an object. `old` is None for a creation, `new` for a deletion."""
 
-    __slots__ = ("_last", "encoded", "key", "kind", "new", "old", "revision", "size")
+    __slots__ = ("_last", "encoded", "key", "kind", "new", "old", "revision", "size", "time")
 
     def __init__(
         self, kind: str, key: str, revision: int, old: VersionedObject | None, new: VersionedObject | None
@@ -49,6 +50,7 @@ class WatchCacheEvent:
         self.kind = kind
         self.key = key
         self.revision = revision
+        self.time = 0.0
         self.old = old
         self.new = new
         self.size = max(old.size if old else 0, new.size if new else 0)
@@ -113,6 +115,22 @@ class _KindCache:
     window_bytes: int = 0
     unreadable: dict[str, str] = field(default_factory=dict)
     """Key -> the reason why the object cannot be read."""
+    by_node: dict[str, set[str]] | None = None
+    """Keys by spec.nodeName, from the first list on that selects one."""
+
+    def on_node(self, node: str) -> list[str]:
+        if self.by_node is None:
+            self.by_node = {}
+            for key, stored in self.objects.items():
+                self.index(key, None, stored)
+        return sorted(self.by_node.get(node, ()))
+
+    def index(self, key: str, old: VersionedObject | None, new: VersionedObject | None) -> None:
+        if self.by_node is not None:
+            if old is not None:
+                self.by_node[pod_node(old.obj)].discard(key)
+            if new is not None:
+                self.by_node.setdefault(pod_node(new.obj), set()).add(key)
 
 
 class StoreEvent(NamedTuple):
@@ -131,9 +149,12 @@ class StoreEvent(NamedTuple):
 
 class WatchCache:
     """`kinds`: the built-in ones; custom kinds are added with their first object. `window`: changes kept per kind,
-    fewer if their objects have more than `window_bytes`."""
+    more if they are younger than `window_seconds`, fewer if their objects have more than `window_bytes`."""
 
-    def __init__(self, kinds: Iterable[str], window: int, window_bytes: int = WINDOW_BYTES) -> None:
+    def __init__(
+        self, kinds: Iterable[str], window: int, window_bytes: int = WINDOW_BYTES, window_seconds: float = 0.0
+    ) -> None:
+        self._window_seconds = window_seconds
         self.revision = 0
         self._kinds = tuple(kinds)
         self._window = window
@@ -157,7 +178,7 @@ class WatchCache:
             cached.keys = sorted(cached.objects)
         self.revision = revision
 
-    def apply(self, revision: int, events: Iterable[StoreEvent]) -> list[WatchCacheEvent]:
+    def apply(self, revision: int, events: Iterable[StoreEvent], now: float = 0.0) -> list[WatchCacheEvent]:
         """Take in the store's next events, all up to `revision`. The resulting changes."""
         changes = []
         for arrived in events:
@@ -178,9 +199,13 @@ class WatchCache:
                 if old is None:
                     insort(cached.keys, key)
             change = WatchCacheEvent(kind, key, at, old, new)
+            change.time = now
+            cached.index(key, old, new)
             cached.window.append(change)
             cached.window_bytes += change.size
-            while len(cached.window) > self._window or cached.window_bytes > self._window_bytes:
+            while cached.window_bytes > self._window_bytes or (
+                len(cached.window) > self._window and cached.window[0].time <= now - self._window_seconds
+            ):
                 oldest = cached.window.popleft()
                 cached.oldest_revision = oldest.revision
                 cached.window_bytes -= oldest.size
@@ -258,6 +283,10 @@ class WatchCache:
         """The selected objects, sorted by key."""
         cached = self._kind_cache(kind)
         keys, objects, matches = cached.keys, cached.objects, selection.matches
+        if kind == "Pod" and (node := selection.fields.exact("spec.nodeName")):
+            keys = cached.on_node(node)
+        elif kind == "Node" and (name := selection.fields.exact("metadata.name")):
+            keys = [name] if name in objects else []
         places = _in_namespace(keys, selection.namespace) if selection.namespace else range(len(keys))
         if not selection.has_selectors:
             return [objects[keys[place]] for place in places]

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from cluster.addresses import machine_ip
 from cluster.cli.doctor.finding import Finding
+from cluster.cli.packs import count_processes
 from cluster.config import ClusterSpec
 from cluster.topology import API_PORT, PORTS, ClusterPaths, Placement, placements
 from cluster.world.proc.process_table import listener, name_of
@@ -46,7 +47,7 @@ def check_ports(spec: ClusterSpec, running: Collection[str] = ()) -> Iterator[Fi
 
 def check_limits(spec: ClusterSpec) -> Iterator[Finding]:
     """For a cluster that is to start. The needs are estimates, so these are warnings."""
-    count = len(_hosts(spec)) + 2
+    count = count_processes(spec, _hosts(spec)) + 2
     threads = resource.getrlimit(resource.RLIMIT_NPROC)[0] if os.getuid() else -1
     for what, need, have, remedy in (
         ("MB of memory", count * PROCESS_BYTES // 10**6, _available_memory() // 10**6, "free some"),

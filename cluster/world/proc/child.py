@@ -63,7 +63,7 @@ async def _run_component(network: NetworkState, settings: Mapping[str, Any], log
         logger.error("cannot start: %s", error)
         _exit(None, 1)
     except Exception as error:  # an import may raise anything
-        network.send({"op": "failed", "error": _reason(error)})
+        network.send({"op": "failed", "error": failure_reason(error)})
         logger.exception("cannot start %s", target)
         _exit(None, 1)
     asyncio.get_running_loop().set_exception_handler(_callback_failed(handle))
@@ -76,9 +76,9 @@ async def _run_component(network: NetworkState, settings: Mapping[str, Any], log
     except asyncio.CancelledError:
         raise
     except BaseException as error:
-        network.send({"op": "ended", "error": _reason(error)})
+        network.send({"op": "ended", "error": failure_reason(error)})
         if _outside_cause(error):
-            logger.error("ended: %s", _reason(error))
+            logger.error("ended: %s", failure_reason(error))
         else:
             logger.exception("ended by an error that it does not handle")
         handle.host.note("exit", {"error": repr(error)})
@@ -98,7 +98,7 @@ def _outside_cause(error: BaseException) -> BaseException | None:
     return error if isinstance(error, HaltError | UsageError) else explain(error)
 
 
-def _reason(error: BaseException) -> str:
+def failure_reason(error: BaseException) -> str:
     """In one line."""
     error = _first(error)
     return " ".join(str(_outside_cause(error) or f"{type(error).__name__}: {error}").splitlines())[:2000]
@@ -112,7 +112,7 @@ def _callback_failed(handle: HostHandle) -> Any:
         loop.default_exception_handler(context)
         error = context.get("exception")
         if error is not None and "handle" in context:
-            handle.network.send({"op": "ended", "error": _reason(error)})
+            handle.network.send({"op": "ended", "error": failure_reason(error)})
             handle.host.note("exit", {"error": repr(error)})
             _exit(handle, 1)
 

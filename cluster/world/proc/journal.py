@@ -15,6 +15,7 @@ from cluster.errors import UsageError
 from cluster.world.journal import Reader, Record, frame, merge
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.os_errors import explain
+from cluster.world.proc.supervisor.os_process import many_files
 from cluster.world.proc.text_log import EventHook
 
 LEVELS = ("off", "events", "messages")
@@ -141,6 +142,7 @@ def read_all(layout: Layout) -> Iterator[Record]:
     boots: dict[tuple[str, int], list[Path]] = {}
     for file in journal_files(layout.root / "journal"):
         boots.setdefault((file.host, file.boot), []).append(file.path)
+    many_files()  # all are open at once
     return merge([_read(paths) for paths in boots.values()])
 
 

@@ -50,9 +50,14 @@ def configure(component: str, level: str, path: str = "") -> EventHook:
     handler: logging.Handler = logging.StreamHandler()
     if path:
         handler = _LogFile(path, "a", MAX_BYTES, FILES - 1, "utf-8", errors="backslashreplace")
-    handler.setFormatter(_Formatter(f"%(asctime)s %(levelname)-7s {component} %(message)s"))
     logging.getLogger().handlers[:] = [handler]
     logger.setLevel(level.upper())
+    return event_hook(component, logger, handler)
+
+
+def event_hook(component: str, logger: logging.Logger, handler: logging.Handler) -> EventHook:
+    """Also gives `handler` the format of lines."""
+    handler.setFormatter(_Formatter(f"%(asctime)s %(levelname)-7s {component} %(message)s"))
 
     def log_event(host: str, event: str, data: Mapping[str, Any]) -> None:
         at = level_of(event, data)

@@ -242,7 +242,8 @@ def describe(record: HostRecord) -> Message:
         "state": record.ending if record.state == "exited" else record.state,
         "reason": record.reason or record.failure,
         "since": record.since,
-        "rss": resident_bytes(record.pid) if record.lives else 0,
+        "rss": resident_bytes(record.pid) if record.lives and not record.pack else 0,
+        **({"pack": record.pack.name} if record.pack else {}),
         "ip": record.ip,
         "port": record.port,
         "target": record.target,
@@ -253,7 +254,9 @@ def describe(record: HostRecord) -> Message:
 async def serve(context: SupervisorContext, ready: Callable[[], None]) -> None:
     """Listen, call `ready`, and serve until `down`."""
     set_process_name("supervisor")
-    service = ControlServer(Supervisor(context))
+    if context.config.pack:
+        from cluster.world.proc.supervisor.packs import PackSupervisor
+    service = ControlServer(PackSupervisor(context) if context.config.pack else Supervisor(context))
     listener = socket.socket(socket.AF_UNIX)
     mask = os.umask(0o177)
     try:

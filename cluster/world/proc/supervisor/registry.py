@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from cluster.addresses import machine_ip
+from cluster.addresses import machine_ip, pack_of
 from cluster.errors import UsageError
 from cluster.world.proc.boots import BootCounter
 from cluster.world.proc.journal import MAX_BYTES
@@ -49,6 +49,8 @@ class ProcConfig:
     """Old journals are removed by the limits of `retention.py`: for a cluster that lives long."""
     log_level: str = "info"
     """Of the text logs: debug | info | warning | error"""
+    pack: int = 0
+    """Workers whose hosts share one process; 0: each host has its own."""
 
 
 @dataclass(slots=True)
@@ -86,6 +88,8 @@ class HostRecord:
     channel: ProcessChannel | None = None
     ready: asyncio.Future[None] | None = None
     gone: asyncio.Future[None] | None = None
+    pack: HostRecord | None = None
+    """The process that it runs in, if not one of its own."""
 
     @property
     def lives(self) -> bool:
@@ -93,6 +97,8 @@ class HostRecord:
 
     def entry(self) -> list[Any]:
         """Its row in the table of peers (`network_state.PeerAddress`)."""
+        if self.pack is not None:
+            return [self.machine, self.pack.ip, self.pack.port, self.pack.key, self.pack.name]
         return [self.machine, self.ip, self.port, self.key]
 
 
@@ -149,7 +155,9 @@ class Registry:
             raise UsageError(f"there is a host {name!r} already", status=1)
         ip = self.address(machine)
         record = HostRecord(name, machine, ip, self._port(name, ip), is_client=client)
-        if self._keys is not None:
+        if not client and (pack := pack_of(machine, self._config.pack)):
+            record.pack = self.records.get(pack) or self.add(pack, pack, client=True)
+        elif self._keys is not None:
             record.key = self._keys.ensure(_key_name(record)).public
         self.records[name] = record
         return record

@@ -97,11 +97,7 @@ class Supervisor:
     async def boot(self, record: HostRecord) -> None:
         """The next incarnation of a host that does not run."""
         loop = asyncio.get_running_loop()
-        record.boot = self.registry.next_boot(record.name)
-        record.killed, record.failure, record.ending = False, "", ""
-        record.reason, record.reached = "", []
-        record.ready, record.gone = loop.create_future(), loop.create_future()
-        self._change(record, "starting")
+        ready = self._begin_boot(record)
         # Before anything is awaited: then the settings of hosts that start together have the addresses of all of them.
         version = self.broadcaster.send_nowait({"op": "peers", "set": self._entry(record), "gone": []})
         own_end, child_end = socket.socketpair()
@@ -123,8 +119,17 @@ class Supervisor:
         self._by_pid[record.pid] = record
         if record.pid in self._early_exits:
             self._fork_event(self._early_exits.pop(record.pid))
-        await record.ready
+        await ready
         await self.broadcaster.wait_acknowledged(version)
+
+    def _begin_boot(self, record: HostRecord) -> asyncio.Future[None]:
+        loop = asyncio.get_running_loop()
+        record.boot = self.registry.next_boot(record.name)
+        record.killed, record.failure, record.ending = False, "", ""
+        record.reason, record.reached = "", []
+        record.ready, record.gone = loop.create_future(), loop.create_future()
+        self._change(record, "starting")
+        return record.ready
 
     def host_settings(self, record: HostRecord) -> Message:
         """What a process needs to be this host; valid until the next directive."""
@@ -136,8 +141,8 @@ class Supervisor:
             "page": str(self.layout.page),
             "version": self.broadcaster.version,
             "lamport": self.event_log.lamport,
-            "peers": self.registry.table(),
-            "rules": self.faults.data(),
+            "peers": {} if record.pack else self.registry.table(),
+            "rules": [] if record.pack else self.faults.data(),
             "skew": self.faults.skew_of(record.machine),
             "log": str(self.layout.log(record.name)),
             "log_level": self.config.log_level,
@@ -173,7 +178,7 @@ class Supervisor:
         record = self.registry.get(name)
         if wipe:
             self._note(record, "wipe", {})
-            shutil.rmtree(self.layout.data(name), ignore_errors=True)
+            await self._erase(record)
         await self.boot(record)
         if record.failure:
             raise UsageError(record.failure, place=name, remedy=f"see {self.layout.log(name)}", status=1)
@@ -184,7 +189,7 @@ class Supervisor:
         record = self.registry.forget(name)
         self._note(record, "remove", {})
         if not keep_disk:
-            shutil.rmtree(self.layout.data(name), ignore_errors=True)
+            await self._erase(record)
         if all(other.machine != record.machine for other in self.registry.sorted()):
             await self.fork.call("poweroff", machine=record.machine, forget=True)
         await self.broadcaster.send({"op": "peers", "set": {}, "gone": [name]})
@@ -195,7 +200,7 @@ class Supervisor:
             return
         await self._signal(record, signal.SIGSTOP)
         for _ in range(200):  # after the signal its threads stop one by one
-            if is_stopped(record.pid) or not record.lives or sys.platform != "linux":
+            if record.pack or is_stopped(record.pid) or not record.lives or sys.platform != "linux":
                 break
             await asyncio.sleep(0.0005)
         if record.lives:
@@ -217,7 +222,10 @@ class Supervisor:
             self.fork.call("poweroff", machine=machine, forget=False), *(self.crash(r.name) for r in records)
         )
         for record in records:
-            shutil.rmtree(self.layout.data(record.name) / VOLATILE, ignore_errors=True)
+            await self._erase(record, VOLATILE)
+
+    async def _erase(self, record: HostRecord, prefix: str = "") -> None:
+        shutil.rmtree(self.layout.data(record.name) / prefix, ignore_errors=True)
 
     async def poweron(self, machine: str) -> None:
         """Boot every host of the machine that does not run."""

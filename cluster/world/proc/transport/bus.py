@@ -29,7 +29,7 @@ from cluster.world.proc.journal import Journal
 from cluster.world.proc.transport.curve_auth import OVERHEAD, CurveAuth, SocketAuth
 from cluster.world.proc.transport.curve_keys import KeyPair
 from cluster.world.proc.transport.network_state import NetworkState, PeerAddress
-from cluster.world.proc.transport.peer_socket import NOBLOCK, QUEUE, PeerSocket
+from cluster.world.proc.transport.peer_socket import NOBLOCK, QUEUE, SHARED_QUEUE, Outlet, PeerSocket, SharedWay
 
 BATCH = 1000
 """Most deliveries in one turn of the loop."""
@@ -55,7 +55,19 @@ class BusOptions:
 class ZmqBus:
     """`cluster.world.host.Bus`. UsageError if the address cannot be bound."""
 
-    def __init__(self, auth: CurveAuth, options: BusOptions, network: NetworkState, journal: Journal) -> None:
+    def __init__(
+        self,
+        auth: CurveAuth,
+        options: BusOptions,
+        network: NetworkState,
+        journal: Journal,
+        carrier: ZmqBus | None = None,
+    ) -> None:
+        """`carrier`: the bus whose sockets this one uses, in a pack."""
+        self.forward: Receiver | None = None
+        """Gets the messages for other hosts, in a pack."""
+        self._carrier = carrier
+        self._machine = network.peers[options.name].machine
         self.context = auth.context
         self.loop = asyncio.get_running_loop()
         self.keys = options.keys
@@ -70,7 +82,7 @@ class ZmqBus:
         self._rng = Random(f"{options.seed}/network/{options.name}/{options.boot}")
         self._network = network
         self._journal = journal
-        self._peer_sockets: dict[Address, PeerSocket] = {}
+        self._peer_sockets: dict[Address, Outlet] = {}
         self._links_in: dict[Address, Link] = {}
         self._receiver: Receiver | None = None
         self._early: deque[Envelope] = deque(maxlen=QUEUE)
@@ -78,14 +90,16 @@ class ZmqBus:
         self._ending = False
         """`_end_turn` is scheduled: it sends what is posted and calls what is deferred."""
         self._deferred: deque[Callable[[], None]] = deque()
-        self._posted: list[tuple[PeerSocket, bytes, str, int]] = []
+        self._posted: list[tuple[Outlet, bytes, str, int]] = []
+        if carrier is not None:
+            return
         self._router = self._bind(network.peers[options.name])
         self._recv: Callable[[int], bytes] = zmq.backend.Socket.recv.__get__(self._router)
         self._getsockopt: Callable[[int], int] = zmq.backend.Socket.get.__get__(self._router)
         self._fd = int(self._router.getsockopt(zmq.FD))
         self.loop.add_reader(self._fd, self._drain)
         self.loop.call_soon(self._drain)
-        network.on_peers(self._peer_changed)
+        network.on_peers(self.peer_changed)
 
     def _bind(self, me: PeerAddress) -> zmq.Socket[bytes]:
         sock: zmq.Socket[bytes] = self.context.socket(zmq.ROUTER)
@@ -134,7 +148,7 @@ class ZmqBus:
             self._post(peer_socket, frame, kind, id)
         return id
 
-    def _post(self, peer_socket: PeerSocket, frame: bytes, kind: str, id: int) -> None:
+    def _post(self, peer_socket: Outlet, frame: bytes, kind: str, id: int) -> None:
         """Send at the end of this turn, or of this batch of deliveries. One by one, each message would wake the
         socket's thread and be a packet of its own."""
         if not self._ending:
@@ -163,7 +177,7 @@ class ZmqBus:
             self._ending = False
             self.flush()
 
-    def _apply_rules(self, peer_socket: PeerSocket, frame: bytes, kind: str, id: int) -> None:
+    def _apply_rules(self, peer_socket: Outlet, frame: bytes, kind: str, id: int) -> None:
         rules = self._network.rules
         verdict = rules.verdict(peer_socket.link, kind, len(frame), self._network.time(), self._rng)
         if not verdict.deliveries:
@@ -193,7 +207,7 @@ class ZmqBus:
             self._auth.close()
         os.kill(os.getpid(), signal.SIGKILL)
 
-    def _dispatch(self, peer_socket: PeerSocket, frame: bytes, kind: str, id: int) -> None:
+    def _dispatch(self, peer_socket: Outlet, frame: bytes, kind: str, id: int) -> None:
         if self._closed:
             return
         if peer_socket.link.dst == self._name:
@@ -203,15 +217,24 @@ class ZmqBus:
         else:
             self.lost(kind, peer_socket.link.dst, id, "no such host")
 
-    def _open(self, dst: Address) -> PeerSocket | None:
+    def _open(self, dst: Address) -> Outlet | None:
         peer = self._network.peers.get(dst)
         if peer is None:
             return None
-        peer_socket = PeerSocket(self, peer, Link(self._name, self._network.machine, dst, peer.machine))
+        link = Link(self._name, self._machine, dst, peer.machine)
+        peer_socket: Outlet
+        if peer.pack or self._carrier:
+            carrier, process = self._carrier or self, peer.pack or dst
+            socket = carrier._peer_sockets.get(process) or carrier._open(process)
+            assert isinstance(socket, PeerSocket)
+            peer_socket = SharedWay(self, peer, link, socket)
+        else:
+            shared = self.forward or any(other.pack == dst for other in self._network.peers.values())
+            peer_socket = PeerSocket(self, peer, link, SHARED_QUEUE if shared else QUEUE)
         self._peer_sockets[dst] = peer_socket
         return peer_socket
 
-    def _peer_changed(self, name: Address) -> None:
+    def peer_changed(self, name: Address) -> None:
         self._links_in.pop(name, None)
         peer_socket = self._peer_sockets.get(name)
         if peer_socket is not None and peer_socket.peer != self._network.peers.get(name):
@@ -268,17 +291,22 @@ class ZmqBus:
             self._drop("malformed", str(error))
             self._resynchronise()
             return
-        src = envelope.src
-        if envelope.dst != self._name:
-            self._drop("misdirected", f"{envelope.kind} from {src} to {envelope.dst}")
-            return
+        if envelope.dst == self._name:
+            self._deliver(envelope)
+        elif self.forward is not None:
+            self.forward(envelope)
+        else:
+            self._drop("misdirected", f"{envelope.kind} from {envelope.src} to {envelope.dst}")
+
+    def _deliver(self, envelope: Envelope) -> None:
+        network, src = self._network, envelope.src
         link = self._links_in.get(src)
         if link is None:
             peer = network.peers.get(src)
             if peer is None:
                 self._drop("unknown sender", f"{envelope.kind} from {src}")
                 return
-            link = self._links_in[src] = Link(src, peer.machine, self._name, network.machine)
+            link = self._links_in[src] = Link(src, peer.machine, self._name, self._machine)
         if network.rules.rules:
             rule = network.rules.blocking_partition(link, envelope.kind, network.time(), count=True)
             if rule:

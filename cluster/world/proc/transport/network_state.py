@@ -44,6 +44,8 @@ class PeerAddress:
     port: int
     key: bytes = b""
     """32 bytes; none if the bus is not encrypted."""
+    pack: str = ""
+    """The host whose socket this is, if not its own."""
 
     @property
     def endpoint(self) -> str:
@@ -98,6 +100,9 @@ class NetworkState:
         """The latest Lamport time seen here; the bus raises it with each message."""
         self.time = WorldTime(0.0)
         self.cell = memoryview(bytearray(8)).cast("Q")
+        self.on_directive: Callable[[Message], None] = lambda message: None
+        self.lossless = False
+        """`send` waits for the supervisor to read."""
         self._sock = sock
         self._on_end = on_end
         self._reader = FrameReader()
@@ -166,7 +171,7 @@ class NetworkState:
         """Apply every directive that has arrived."""
         while not self._ended:
             try:
-                data = self._sock.recv(1 << 16)
+                data = self._sock.recv(1 << 16, socket.MSG_DONTWAIT)
             except BlockingIOError:
                 break
             except OSError:
@@ -178,6 +183,7 @@ class NetworkState:
         while self._waiting:
             message = self._waiting.pop(0)
             self._apply(message)
+            self.on_directive(message)
             self.version = message["version"]
             self.lamport = max(self.lamport, message["lamport"])
             self._send_ack()
@@ -191,6 +197,8 @@ class NetworkState:
     def send(self, message: Message) -> None:
         """Send a message to the supervisor. It is lost if the supervisor does not read."""
         try:
+            if self.lossless:
+                self._sock.setblocking(True)
             self._sock.sendall(encode_frame(message))
         except (BlockingIOError, OSError):
             return

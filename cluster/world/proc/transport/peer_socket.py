@@ -17,20 +17,23 @@ if TYPE_CHECKING:
 
 QUEUE = 1000
 """Most messages that a socket holds (high-water mark), or that wait for a connection or for `listen`."""
+SHARED_QUEUE = 50_000
+"""The same for a socket from or to a pack."""
 HOLD = 0.2
 """Seconds that a message waits for a peer to connect; then it is lost."""
 RECONNECT = (10, 100)
 """First and longest wait between attempts to connect, in ms."""
 NOBLOCK = int(zmq.NOBLOCK)
 
-QueuedFrame = tuple[bytes, str, int]
-"""A frame with its kind and id, for the journal."""
+QueuedFrame = tuple[bytes, str, int, "Outlet"]
+"""A frame with its kind, id and way, for the journal."""
 
 
 class PeerSocket:
-    __slots__ = ("_bus", "_fd", "_loop", "_push", "_shut", "_sock", "_timer", "_waiting", "link", "peer")
+    __slots__ = ("_bus", "_fd", "_loop", "_push", "_queue", "_shut", "_sock", "_timer", "_waiting", "link", "peer")
 
-    def __init__(self, bus: ZmqBus, peer: PeerAddress, link: Link) -> None:
+    def __init__(self, bus: ZmqBus, peer: PeerAddress, link: Link, queue: int = QUEUE) -> None:
+        self._queue = queue
         self.peer = peer
         self.link = link
         self._bus = bus
@@ -40,7 +43,7 @@ class PeerSocket:
         self._timer: asyncio.TimerHandle | None = None
         sock = self._sock = bus.context.socket(zmq.DEALER)
         sock.setsockopt(zmq.LINGER, 0)
-        sock.setsockopt(zmq.SNDHWM, QUEUE)
+        sock.setsockopt(zmq.SNDHWM, queue)
         sock.setsockopt(zmq.RCVHWM, 1)
         sock.setsockopt(zmq.IMMEDIATE, 1)
         sock.setsockopt(zmq.RECONNECT_IVL, RECONNECT[0])
@@ -56,23 +59,23 @@ class PeerSocket:
         # Not pyzmq's Python wrapper, which costs as much as the sending itself.
         self._push: Callable[[bytes, int], Any] = zmq.backend.Socket.send.__get__(sock)
 
-    def send(self, frame: bytes, kind: str, id: int) -> None:
+    def send(self, frame: bytes, kind: str, id: int, way: SharedWay | None = None) -> None:
         if self._shut:
-            self._bus.lost(kind, self.link.dst, id, "no such host")
+            _lose(way or self, kind, id, "no such host")
             return
         if self._waiting:
-            self._hold(frame, kind, id)
+            self._hold(frame, kind, id, way or self)
             return
         try:
             self._push(frame, NOBLOCK)
         except zmq.Again:
-            self._hold(frame, kind, id)
+            self._hold(frame, kind, id, way or self)
 
-    def _hold(self, frame: bytes, kind: str, id: int) -> None:
-        if len(self._waiting) >= QUEUE:
-            self._bus.lost(kind, self.link.dst, id, "queue is full")
+    def _hold(self, frame: bytes, kind: str, id: int, way: Outlet) -> None:
+        if len(self._waiting) >= self._queue:
+            _lose(way, kind, id, "queue is full")
             return
-        self._waiting.append((frame, kind, id))
+        self._waiting.append((frame, kind, id, way))
         if self._timer is None:
             self._timer = self._loop.call_later(HOLD, self._give_up)
             self._loop.add_reader(self._fd, self._flush)
@@ -92,8 +95,8 @@ class PeerSocket:
         self._disarm()
 
     def _give_up(self) -> None:
-        for _, kind, id in self._waiting:
-            self._bus.lost(kind, self.link.dst, id, "host is down")
+        for _, kind, id, way in self._waiting:
+            _lose(way, kind, id, "host is down")
         self._waiting.clear()
         self._disarm()
 
@@ -109,3 +112,28 @@ class PeerSocket:
         self._disarm()
         self._waiting.clear()
         self._sock.close(linger)
+
+
+class SharedWay:
+    """A link from or to a host in a pack: all those between two processes have one socket."""
+
+    __slots__ = ("_bus", "_socket", "link", "peer")
+
+    def __init__(self, bus: ZmqBus, peer: PeerAddress, link: Link, socket: PeerSocket) -> None:
+        self.peer = peer
+        self.link = link
+        self._bus = bus
+        self._socket = socket
+
+    def send(self, frame: bytes, kind: str, id: int) -> None:
+        self._socket.send(frame, kind, id, self)
+
+    def close(self, linger: int = 0) -> None:
+        """The socket stays for the others."""
+
+
+Outlet = PeerSocket | SharedWay
+
+
+def _lose(way: Outlet, kind: str, id: int, why: str) -> None:
+    way._bus.lost(kind, way.link.dst, id, why)
