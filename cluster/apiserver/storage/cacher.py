@@ -190,7 +190,7 @@ class Cacher:
             found = self._storage.decode_event(event.kv.key, value, event.kv.mod_revision)
             if found is not None:
                 arrived.append(found)
-        changes = self._cache.apply(batch.revision, arrived)
+        changes = self._cache.apply(batch.revision, arrived, self._host.clock.monotonic())
         for each in arrived:
             if each.unreadable:
                 self._close_unreadable_kind(each)
