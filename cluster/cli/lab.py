@@ -1,0 +1,269 @@
+"""`lab`: the course, for students (list, start, check) and teachers (grade, new, verify, gradescope)."""
+
+from __future__ import annotations
+
+import getpass
+import os
+import shlex
+import webbrowser
+from collections import Counter
+from collections.abc import Sequence
+from datetime import UTC, datetime
+from pathlib import Path
+
+import click
+
+from cluster.cli.output import render_table
+from cluster.documents.reader import read_text
+from cluster.durable import replace_file
+from cluster.errors import UsageError
+from cluster.labs import explain, grading, handout, results
+from cluster.labs.autograder import autograder_zip
+from cluster.labs.definition import Lab, find_lab, load_lab, shipped_folders, shipped_lab
+from cluster.labs.process.client import SolutionProcess, one_line
+from cluster.labs.simulation import Solution
+from cluster.labs.submission import IDENTITY, Submission, grade_submission, read_submission
+from cluster.labs.trials.registry import validate
+from cluster.labs.verify import verify
+from cluster.program import program
+
+KEY_BYTES = 16
+EXPLAINED = 2
+TRACE_LINES = 12
+PATH = click.Path(path_type=Path)
+FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
+INPUT = click.Path(exists=True, dir_okay=False, path_type=Path)
+OUTPUT = click.Path(dir_okay=False, writable=True, path_type=Path)
+COUNT = click.IntRange(1, 1_000_000)
+
+
+def _name(context: click.Context, option: click.Parameter, value: str) -> str:
+    if value != one_line(value, 200):
+        raise UsageError("not a name", place="--student", remedy="one line of at most 200 characters")
+    return value
+
+
+def _key(context: click.Context, option: click.Parameter, file: Path) -> bytes:
+    with file.open("rb") as stream:
+        key = stream.read(4096).strip()
+    if len(key) < KEY_BYTES:
+        problem = f"a key of fewer than {KEY_BYTES} bytes can be guessed"
+        raise UsageError(problem, place=str(file), remedy="make one with `openssl rand -hex 16`")
+    return key
+
+
+student_option = click.option("--student", default="", callback=_name, help="The name that parameters are drawn from.")
+lab_option = click.option("--lab", "name", default="", help=f"Number or folder; by default the one in {IDENTITY}.")
+key_option = click.option("--key", type=INPUT, required=True, callback=_key, help="A file with the teacher's secret.")
+junit_option = click.option("--junit", type=OUTPUT, help="Write JUnit XML.")
+
+
+@click.group("lab")
+def lab_command() -> None:
+    """A course that grades itself: write a part of the cluster, and see it judged under seeded faults."""
+
+
+def _lab(name: str) -> Lab:
+    lab = find_lab(name)
+    validate(lab)
+    return lab
+
+
+def _require_folders(*files: Path | None) -> None:
+    """Before the work whose results they are for."""
+    for file in filter(None, files):
+        if not file.parent.is_dir():
+            raise UsageError("its folder does not exist", place=str(file))
+
+
+@lab_command.command("list")
+def list_command() -> None:
+    """List the labs."""
+    labs = map(load_lab, shipped_folders())
+    rows = [(*lab.name.lstrip("0").split("-", 1), lab.hours, lab.title) for lab in labs]
+    click.echo(render_table(("LAB", "NAME", "HOURS", "TITLE"), rows))
+
+
+@lab_command.command("start")
+@click.argument("name", metavar="LAB")
+@click.argument("folder", type=PATH, required=False)
+@student_option
+def start_command(name: str, folder: Path | None, student: str) -> None:
+    """Make a folder with the text, the skeleton and the questions of a lab."""
+    lab = _lab(name)
+    folder, student = folder or Path(f"lab-{lab.name}"), student or getpass.getuser()
+    files = handout.start(lab, student, folder)
+    click.echo(f"{lab.title}, for {student}. Read {folder / 'README.md'}, write {' and '.join(files)}, and run")
+    click.echo(f"    {program()} lab check {shlex.quote(str(folder))}")
+
+
+@lab_command.command("check")
+@click.argument("folder", type=FOLDER, default=".")
+@lab_option
+@student_option
+@click.option("--seeds", type=COUNT, help="So many seeds instead of the public ones.")
+@click.option("--seed", type=click.IntRange(0), help="Play this seed alone, and write its trace and its page.")
+@click.option("--rule", default="", help="With --seed: show where this rule is broken, not the first one.")
+@click.option("--open", "show", is_flag=True, help="With --seed: open the page at that moment.")
+@junit_option
+@click.option("--classroom50", type=OUTPUT, help="Write the result.json of Classroom 50.")
+def check_command(
+    folder: Path,
+    name: str,
+    student: str,
+    seeds: int | None,
+    seed: int | None,
+    rule: str,
+    show: bool,
+    junit: Path | None,
+    classroom50: Path | None,
+) -> int:
+    """Judge a solution under the public seeds. Exit status: 0 full points, 1 fewer, 2 it could not be judged."""
+    if (rule or show) if seed is None else (seeds or junit or classroom50):
+        raise UsageError("--rule and --open go with --seed; --seeds, --junit and --classroom50 go without it")
+    _require_folders(junit, classroom50)
+    identity = results.classroom_identity(os.environ) if classroom50 else {}
+    submission = read_submission(folder)
+    if submission.error and (seed is not None or not name):
+        raise UsageError(submission.error)
+    if not (name or submission.lab):
+        remedy = f"name a folder that `{program()} lab start` made, or give --lab"
+        raise UsageError(f"no {IDENTITY} names a lab", place=str(folder), remedy=remedy)
+    lab, student = _lab(name or submission.lab), student or identity.get("owner") or submission.student
+    if seed is not None:
+        return _replay(lab, submission, student, seed, rule, show)
+    grade = grade_submission(lab, submission, student, range(seeds or lab.public), hidden=False)
+    click.echo(explain.grade_text(grade, str(folder), EXPLAINED))
+    if junit:
+        replace_file(junit, results.junit([grade]).encode())
+    if classroom50:
+        replace_file(classroom50, results.classroom50(grade, identity, datetime.now(UTC)).encode())
+    return grade.status
+
+
+def _replay(lab: Lab, submission: Submission, student: str, seed: int, rule: str, show: bool) -> int:
+    from cluster.labs.page import render_trial
+
+    folder, options = submission.folder, submission.options(lab, student)
+    with SolutionProcess(grading.cpu_seconds(1)) as process:
+        solution = Solution(lab, submission.files, lab.parameters_of(student), process)
+        sims = list(grading.play(solution, seed, traced=True))
+    found = [(sim, failure) for sim in sims for failure in grading.failures_of(sim)]
+    sim, failure = min(found, key=lambda pair: pair[1].rule != rule, default=(sims[-1], None))
+    assert sim.trace is not None
+    if failure or sim.error:
+        end = sim.trace.failed_at[failure.rule] if failure else None
+        click.echo("".join(f"{line[:300]}\n" for line in sim.trace.lines[:end][-TRACE_LINES:]))
+    if failure:
+        click.echo(explain.five_lines(failure, str(folder), options))
+    if sims[-1].error or not failure:
+        click.echo(sims[-1].error or f"no rule is broken under seed {seed}")
+    trace, page = folder / "trace.txt", folder / "report.html"
+    lines = [line for each in sims if each.trace for line in (f"== {each.trial}", *each.trace.lines, "")]
+    replace_file(trace, "\n".join(lines).encode(), sync=False)
+    replace_file(page, render_trial(sim, explain.replay_command(".", options, seed, rule)).encode(), sync=False)
+    address = f"{page.resolve().as_uri()}#t={failure.time if failure else sim.now:.6f}"
+    click.echo(f"\nevery call: {trace}\nthe page:   {address}")
+    if show:
+        webbrowser.open(address)
+    return 2 if sims[-1].error else int(bool(failure))
+
+
+@lab_command.command("grade")
+@click.argument("folders", type=FOLDER, nargs=-1, required=True)
+@key_option
+@lab_option
+@student_option
+@click.option("--wrap", default="", metavar="CMD", help="Start solutions with it, in a container or another account.")
+@click.option("--csv", "table", type=OUTPUT, help="Write a table of the class.")
+@junit_option
+@click.option("--gradescope", type=OUTPUT, help="Write the results.json of one folder.")
+@click.option("--again", type=INPUT, help="An earlier --csv: say whose points have changed.")
+def grade_command(
+    folders: Sequence[Path],
+    key: bytes,
+    name: str,
+    student: str,
+    wrap: str,
+    table: Path | None,
+    junit: Path | None,
+    gradescope: Path | None,
+    again: Path | None,
+) -> int:
+    """Grade solutions under hidden seeds, drawn from the key and each student's name. Exit status: the worst of
+    `check`."""
+    if len(folders) > 1 and (student or gradescope):
+        raise UsageError("--student and --gradescope are for one folder")
+    _require_folders(table, junit, gradescope)
+    try:
+        wrapper = shlex.split(wrap)
+    except ValueError as error:
+        raise UsageError(str(error), place="--wrap") from None
+    earlier = results.earlier_points(read_text(again), str(again)) if again else {}
+    submissions = [read_submission(folder) for folder in folders]
+    lab = _lab(name) if name else _common_lab(submissions)
+    remedy = f"unless `{wrap}` takes them away" if wrap else "--wrap CMD starts them in a container or another account"
+    click.echo(f"Solutions run with your rights, this is no sandbox; {remedy}.", err=True)
+    names, grades = Counter(submission.student for submission in submissions), []
+    for submission in submissions:
+        author = student or submission.student
+        seeds = grading.hidden_seeds(lab, key, author)
+        grade = grade_submission(lab, submission, author, seeds, hidden=True, wrap=wrapper)
+        if names[author] > 1:
+            grade.notes.append(f"{names[author]} folders name the student {author}")
+        if (before := earlier.get(results.cell(grade.folder), grade.points)) != grade.points:
+            grade.notes.append(f"changed from {before} to {grade.points} points")
+        line = "; ".join([f"{grade.folder}: {explain.headline(grade)}", *grade.notes])
+        click.echo(line if len(folders) > 1 else explain.grade_text(grade, grade.folder))
+        grades.append(grade)
+    if table:
+        replace_file(table, results.table(grades).encode())
+    if junit:
+        replace_file(junit, results.junit(grades).encode())
+    if gradescope:
+        replace_file(gradescope, results.gradescope(grades[0]).encode())
+    return max(grade.status for grade in grades)
+
+
+def _common_lab(submissions: Sequence[Submission]) -> Lab:
+    """Only a shipped one: a folder must not bring the lab that it is graded by."""
+    names = {submission.lab for submission in submissions if submission.lab}
+    if len(names) != 1 or not names <= {folder.name for folder in shipped_folders()}:
+        raise UsageError("the folders do not name one shipped lab", remedy="give --lab")
+    return shipped_lab(names.pop())
+
+
+@lab_command.command("gradescope")
+@click.argument("name", metavar="LAB")
+@click.argument("file", type=OUTPUT, default="autograder.zip")
+@key_option
+def gradescope_command(name: str, file: Path, key: bytes) -> None:
+    """Write the zip that Gradescope builds its autograder from."""
+    _require_folders(file)
+    replace_file(file, autograder_zip(_lab(name), key), 0o600)
+    click.echo(f"{file} holds your key and the references: upload it, and give it to no student")
+
+
+@lab_command.command("new")
+@click.argument("folder", type=PATH)
+@click.option("--from", "name", default="2", show_default=True, help="The lab to begin with.")
+def new_command(folder: Path, name: str) -> None:
+    """Begin a lab of your own as a copy of another."""
+    handout.copy_lab(_lab(name), folder)
+    click.echo(f"Change {folder / 'lab.yaml'} and the files beside it, and run")
+    click.echo(f"    {program()} lab verify {shlex.quote(str(folder))}")
+
+
+@lab_command.command("verify")
+@click.argument("names", metavar="[LAB]...", nargs=-1)
+@click.option("--seeds", type=COUNT, default=1000, show_default=True, help="For the reference.")
+@click.option("--sets", type=COUNT, default=100, show_default=True, help="Of hidden seeds, for each wrong solution.")
+def verify_command(names: Sequence[str], seeds: int, sets: int) -> int:
+    """Test labs, by default all: the reference has full points, and each wrong solution fails at its own check."""
+    status = 0
+    for lab in [_lab(name) for name in names or map(str, shipped_folders())]:
+        click.echo(f"lab {lab.name}")
+        for good, text in verify(lab, seeds, sets):
+            click.echo(f"  {'ok' if good else 'FAIL':<4} {text}")
+            status |= not good
+    return status

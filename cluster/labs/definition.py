@@ -1,0 +1,180 @@
+"""A lab as its folder defines it: lab.yaml, README.md, skeleton/, reference/ and wrong.yaml."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping
+from dataclasses import MISSING, dataclass, field, fields
+from functools import cached_property
+from pathlib import Path
+from random import Random
+from typing import Any, TypeVar, get_type_hints
+
+from cluster.documents import reader
+from cluster.errors import UsageError
+from cluster.labs.process import values
+from cluster.program import program
+
+COURSE = Path(__file__).with_name("course").resolve()
+OTHER_RULES = "other-rules"
+"""The check for all rules that have none of their own."""
+MAX_FILES, MAX_BYTES = 50, 256 << 10
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, slots=True)
+class Check:
+    """`share`: of the seeds in which the rule must hold for full points, with fewer points below; 0: all or nothing.
+    `hidden`: only `grade` judges it."""
+
+    points: int
+    share: float = 0.0
+    hidden: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class WrongSolution:
+    """The reference with the texts in `replace` replaced. It must lose points at `check`, in words that match the
+    regular expression `says`."""
+
+    check: str
+    says: str
+    replace: dict[str, str]
+
+
+@dataclass(frozen=True)
+class Lab:
+    """docs/teachers.md explains the fields."""
+
+    folder: Path
+    title: str
+    trials: list[str]
+    checks: dict[str, Check]
+    requires: str
+    version: int = 1
+    hours: int = 4
+    public: int = 50
+    hidden: int = 200
+    extends: str = ""
+    imports: list[str] = field(default_factory=list)
+    settings: dict[str, Any] = field(default_factory=dict)
+    parameters: dict[str, list[Any]] = field(default_factory=dict)
+    questions: dict[str, str] = field(default_factory=dict)
+
+    @property
+    def name(self) -> str:
+        return self.folder.name
+
+    @property
+    def address(self) -> str:
+        """By which `find_lab` finds it."""
+        return self.name if self.folder.parent == COURSE else str(self.folder)
+
+    @cached_property
+    def wrong(self) -> dict[str, WrongSolution]:
+        file = self.folder / "wrong.yaml"
+        return {name: build(WrongSolution, data, f"{file}: {name}") for name, data in read_mapping(file).items()}
+
+    def parameters_of(self, student: str) -> dict[str, Any]:
+        """A parameter of one name is the same in all labs, so that a student can build on an earlier solution."""
+        drawn = {name: Random(f"{student}/{name}").choice(choices) for name, choices in self.parameters.items()}
+        return {**self.settings, **drawn}
+
+    def files(self, part: str, parameters: Mapping[str, Any]) -> dict[str, str]:
+        """Of "skeleton" or "reference", with the parameters as the values of the constants of their names."""
+        files = self._base.files(part, parameters) if self._base else {}
+        files |= read_files(self.folder / part)
+        for name, value in parameters.items():
+            if name in self.parameters and value and (variant := self.folder / part / str(value)).is_dir():
+                files |= read_files(variant)
+            constant = f"{name.upper()} = {json.dumps(value) if isinstance(value, str) else value}"
+            pattern = re.compile(rf"^{re.escape(name.upper())} = .*", re.MULTILINE)
+            files = {file: constant.join(pattern.split(text)) for file, text in files.items()}
+        return files
+
+    @cached_property
+    def _base(self) -> Lab | None:
+        return shipped_lab(self.extends) if self.extends else None
+
+
+def edited(files: Mapping[str, str], replace: Mapping[str, str], place: str) -> dict[str, str]:
+    result = dict(files)
+    for old, new in replace.items():
+        if (found := sum(text.count(old) for text in result.values())) != 1:
+            raise UsageError(f"{old!r} is {found} times in the reference", place=place, remedy="it must be there once")
+        result = {file: text.replace(old, str(new)) for file, text in result.items()}
+    return result
+
+
+def read_files(folder: Path) -> dict[str, str]:
+    """The Python and YAML files in it. Links are left out: they could name the reference, or another's solution."""
+    if not folder.is_dir():
+        raise UsageError("no such folder", place=str(folder))
+    paths = [p for p in sorted(folder.glob("[!.]*")) if p.suffix in (".py", ".yaml") and p.name.isprintable()]
+    paths = [path for path in paths if path.is_file() and not path.is_symlink()]
+    if len(paths) > MAX_FILES or sum(path.stat().st_size for path in paths) > MAX_BYTES:
+        raise UsageError(f"more than {MAX_FILES} files or {MAX_BYTES >> 10} KiB of Python and YAML", place=str(folder))
+    return {path.name: reader.read_text(path) for path in paths}
+
+
+def parse_mapping(text: str, place: str) -> dict[str, Any]:
+    data = reader.load(text, place)
+    if not isinstance(data, dict | None):
+        raise UsageError("not a mapping", place=place, remedy="write lines of `name: value`")
+    return data or {}
+
+
+def read_mapping(file: Path) -> dict[str, Any]:
+    return parse_mapping(reader.read_text(file), str(file))
+
+
+def build(kind: type[T], data: Any, place: str, **given: Any) -> T:
+    """A dataclass from a mapping of a file; UsageError for a field that is unknown, missing or of another type."""
+    known = {f.name: f for f in fields(kind) if f.name not in given}  # type: ignore[arg-type]
+    remedy = f"the fields are {', '.join(known)}"
+    if not isinstance(data, dict):
+        raise UsageError("not a mapping", place=place, remedy=remedy)
+    for name in sorted(data.keys() - known):
+        raise UsageError(f"unknown field {name!r}", place=place, remedy=remedy)
+    for name, declared in known.items():
+        if name not in data and declared.default is MISSING and declared.default_factory is MISSING:
+            raise UsageError(f"{name!r} is missing", place=place)
+    hints = get_type_hints(kind)
+    try:
+        return kind(**{name: values.reader(hints[name], name)(value) for name, value in data.items()}, **given)
+    except values.NonsenseError as error:
+        raise UsageError(str(error), place=place) from None
+
+
+def load_lab(folder: Path) -> Lab:
+    place = str(folder / "lab.yaml")
+    lab = build(Lab, read_mapping(folder / "lab.yaml"), place, folder=folder.resolve())
+    for name, data in lab.checks.items():
+        lab.checks[name] = build(Check, data if isinstance(data, dict) else {"points": data}, f"{place}: {name}")
+    for holds, problem in (
+        (lab.requires in lab.checks, "`requires` must name one of the checks"),
+        (lab.trials and lab.public > 0 and lab.hidden > 0, "a lab needs trials, public seeds and hidden seeds"),
+        (all(c.points > 0 and 0 <= c.share <= 1 for c in lab.checks.values()), "points are above 0, shares 0 to 1"),
+        (all(isinstance(c, list) and c for c in lab.parameters.values()), "a parameter is a list of its choices"),
+    ):
+        if not holds:
+            raise UsageError(problem, place=place)
+    return lab
+
+
+def shipped_folders() -> list[Path]:
+    return sorted(file.parent for file in COURSE.glob("*/lab.yaml"))
+
+
+def shipped_lab(name: str) -> Lab:
+    """By "2", "election" or "02-election"."""
+    for folder in shipped_folders():
+        if name.zfill(2) in (folder.name, *folder.name.split("-", 1)):
+            return load_lab(folder)
+    raise UsageError(f"no lab {name!r}", remedy=f"see `{program()} lab list`, or name a folder with a lab.yaml")
+
+
+def find_lab(name: str) -> Lab:
+    return load_lab(Path(name)) if Path(name, "lab.yaml").is_file() else shipped_lab(name)

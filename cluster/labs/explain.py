@@ -1,0 +1,62 @@
+"""A grade in words, and a failure in five lines."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+
+from cluster.labs.grading import Grade, Score
+from cluster.labs.simulation import Failure
+from cluster.labs.trials.registry import RULES
+from cluster.program import program
+
+
+def replay_command(folder: str, options: Sequence[str], seed: int, rule: str = "") -> str:
+    words = [program(), "lab", "check", folder, *options, "--seed", str(seed)]
+    return shlex.join([*words, *(["--rule", rule] if rule else []), "--open"])
+
+
+def five_lines(failure: Failure, folder: str, options: Sequence[str]) -> str:
+    rule, source = RULES[failure.rule]
+    after = f", after: {failure.after}" if failure.after else ""
+    return (
+        f"seen:   {failure.saw or 'no client was harmed in this run, but under other timing one can be'}\n"
+        f"when:   at {failure.time:.3f} s of {failure.trial}, seed {failure.seed}{after}\n"
+        f"broken: {failure.rule}: {failure.sentence}\n"
+        f"rule:   {rule} ({source})\n"
+        f"again:  {replay_command(folder, options, failure.seed, failure.rule)}"
+    )
+
+
+def score_text(grade: Grade, score: Score) -> str:
+    """For the student, in the solution's folder."""
+    if score.failure:
+        return f"{score.reason}\n{five_lines(score.failure, '.', grade.options)}"
+    return f"{score.reason}: {grade.error}" if grade.error else score.reason
+
+
+def headline(grade: Grade) -> str:
+    text = f"{grade.student}: {grade.points} of {grade.most} points in lab {grade.lab.name}"
+    return f"{text}: {grade.error}" if grade.error else text
+
+
+def _mark(score: Score) -> str:
+    return "ok" if score.passed else "FAIL" if score.failure else "?"
+
+
+def grade_text(grade: Grade, folder: str, explained: int | None = None) -> str:
+    """`explained`: so many failures. Those of the cheapest trial come first, and causes before what follows them."""
+    width = max(len(score.name) for score in grade.scores)
+    lines = [
+        f"{_mark(s):<4} {s.name:<{width}} {s.points:>3}/{s.most:<3} {s.reason}"
+        for s in grade.scores
+        if s.failure or not grade.error
+    ]
+    failures = [score.failure for score in grade.scores if score.failure]
+    failures.sort(key=lambda failure: (grade.lab.trials.index(failure.trial), failure.seed, failure.time))
+    for failure in failures[:explained]:
+        lines += ["", five_lines(failure, folder, grade.options)]
+    lines += ["", *(f"note: {note}" for note in grade.notes), headline(grade)]
+    if grade.error_seed is not None:
+        lines.append(f"again: {replay_command(folder, grade.options, grade.error_seed)}")
+    return "\n".join(lines).lstrip("\n")

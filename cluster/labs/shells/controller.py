@@ -1,0 +1,41 @@
+"""Around a `reconcile(view, key, ctx) -> Plan`, with the view and the context that the product's controllers get."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from random import Random
+
+from cluster.client.cache import Cache, Scope
+from cluster.config import Timing
+from cluster.controllers.controller import Context
+from cluster.controllers.plan import Create, Update
+from cluster.labs.shells import Object, Shell
+
+EPOCH = 1_900_000_000
+"""The controller's wall clock at the start."""
+
+
+@dataclass(frozen=True, slots=True)
+class Delete:
+    """The product's, as it arrives."""
+
+    kind: str
+    namespace: str
+    name: str
+    uid: str = ""
+    propagation: str = ""
+    grace: int | None = None
+
+
+class ControllerShell(Shell):
+    def boot(self, module: str, seed: int) -> None:
+        self._reconcile, self._rng, self._timing = self.load(module).reconcile, Random(seed), Timing()
+        self._memory: Object = {}
+
+    def reconcile(self, key: str, now: float, objects: dict[str, list[Object]]) -> list[Create | Update | Delete]:
+        view = Cache()
+        for kind, listed in objects.items():
+            view.track(kind, Scope())
+            view.replace(kind, listed, 0)
+        context = Context(EPOCH + now, self._timing, self._rng, now, memory=self._memory)
+        return list(self._reconcile(view, key, context).actions)

@@ -1,0 +1,51 @@
+"""Around a write-ahead log, with a file that tells the trial what was synced."""
+
+from __future__ import annotations
+
+import errno
+from dataclasses import dataclass
+
+from cluster.labs.shells import Shell
+
+
+@dataclass(slots=True)
+class File:
+    data: bytes
+    durable: bytes
+    syncs: int = 0
+    failing: bool = False
+
+    def read(self) -> bytes:
+        return self.data
+
+    def append(self, data: bytes) -> None:
+        self.data += data
+
+    def truncate(self, size: int) -> None:
+        self.data, self.durable = self.data[:size], self.durable[:size]
+
+    def sync(self) -> None:
+        self.syncs += 1
+        if self.failing:
+            self.data, self.failing = self.durable, False
+            raise OSError(errno.ENOSPC, "No space left on device")
+        self.durable = self.data
+
+
+class WalShell(Shell):
+    def recover(self, data: bytes) -> list[bytes]:
+        self._file = File(data, data)
+        self._log = self.load("wal").Log(self._file)
+        records: list[bytes] = self._log.recover()
+        return records
+
+    def append(self, records: list[bytes], failing: bool) -> File | None:
+        """None: the error of the sync came through."""
+        self._file.syncs, self._file.failing = 0, failing
+        try:
+            self._log.append(records)
+        except OSError:
+            if not failing:
+                raise
+            return None
+        return self._file

@@ -1,0 +1,66 @@
+"""All that happened in a trial: as lines to read, and as the journal from which its page is drawn."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import fields, is_dataclass
+from typing import Any
+
+from cluster.history.run import TimelineEvent
+from cluster.labs.process.client import one_line
+from cluster.world.journal import DELIVER, DROP, SEND, Record
+
+
+class Trace:
+    def __init__(self) -> None:
+        self.lines: list[str] = []
+        self.calls: list[str] = []
+        """Without what was printed: equal in two runs of a seed."""
+        self.records: list[Record] = []
+        self.moments: list[TimelineEvent] = []
+        self.failed_at: dict[str, int] = {}
+        """By rule, the number of lines up to its failure."""
+        self.boots: Counter[str] = Counter()
+
+    def call(self, now: float, host: str, method: str, args: Sequence[Any], result: Any, printed: str) -> None:
+        answer = "" if result is None else f" -> {_brief(result)}"
+        self._line(now, host, f"{method}({', '.join(map(_brief, args))}){answer}")
+        self.calls.append(self.lines[-1])
+        for line in printed.splitlines():
+            self._line(now, host, f"prints: {line}")
+
+    def note(self, now: float, host: str, event: str, data: Mapping[str, Any]) -> None:
+        self.boots[host] += event == "boot"
+        self._record(now, host, event, data)
+
+    def moment(self, now: float, text: str, rule: str = "") -> None:
+        self.moments.append(TimelineEvent(now, text, rule, "violated" if rule else ""))
+        self._line(now, "BROKEN" if rule else "--", f"{rule}: {text}" if rule else text)
+        if rule:
+            self.failed_at[rule] = len(self.lines)
+
+    def send(self, now: float, src: str, dst: str, kind: str, lost: str) -> Callable[[float], None]:
+        """The result records an arrival."""
+        number, boot = len(self.records) + 1, self.boots[src]
+        self._record(now, src, SEND, kind, dst, number, 0, 0)
+        if lost:
+            self._record(now, src, DROP, kind, dst, number, lost)
+            self._line(now, src, f"its {kind} to {dst} is lost ({lost})")
+        return lambda time: self._record(time, dst, DELIVER, kind, src, boot, number)
+
+    def _record(self, now: float, host: str, *rest: Any) -> None:
+        self.records.append((now, len(self.records) + 1, host, self.boots[host], *rest))
+
+    def _line(self, now: float, host: str, text: str) -> None:
+        self.lines.append(f"{now:8.3f} {host:<10} {text if text.isprintable() else one_line(text, 4000)}")
+
+
+def _brief(value: Any) -> str:
+    """As repr, without fields that are empty or have their default."""
+    if is_dataclass(value):
+        shown = [(f.name, v) for f in fields(value) if (v := getattr(value, f.name)) not in (f.default, [], (), None)]
+        return f"{type(value).__name__}({', '.join(f'{name}={_brief(v)}' for name, v in shown)})"
+    if isinstance(value, list | tuple):
+        return f"[{', '.join(map(_brief, value))}]"
+    return f"{value:.3f}" if isinstance(value, float) else repr(value)

@@ -1,0 +1,1 @@
+"""Trials: each plays the world around a solution and says which rules it breaks. `registry` lists them."""

@@ -1,0 +1,53 @@
+"""All trials and rules that a lab.yaml can name."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+
+from cluster.errors import UsageError
+from cluster.labs.definition import OTHER_RULES, Lab
+from cluster.labs.simulation import Simulation
+from cluster.labs.trials import (
+    cache,
+    daemonset,
+    experiment,
+    lease,
+    lost_nodes,
+    once,
+    proxy,
+    raft_cases,
+    raft_runs,
+    replica,
+    scheduler,
+    wal,
+)
+
+_MODULES = (
+    once,
+    raft_cases,
+    raft_runs,
+    wal,
+    replica,
+    cache,
+    daemonset,
+    scheduler,
+    lost_nodes,
+    lease,
+    proxy,
+    experiment,
+)
+
+TRIALS: Mapping[str, Callable[[Simulation], None]] = {n: t for module in _MODULES for n, t in module.TRIALS.items()}
+RULES: Mapping[str, tuple[str, str]] = {
+    OTHER_RULES: ("The rules of the labs before still hold", "their texts"),
+    **{name: rule for module in _MODULES for name, rule in module.RULES.items()},
+}
+"""By name: the rule, and where it is written."""
+
+
+def validate(lab: Lab) -> None:
+    for what, names, known in (("trial", lab.trials, TRIALS), ("check", lab.checks, RULES)):
+        for name in names:
+            if name not in known:
+                place = str(lab.folder / "lab.yaml")
+                raise UsageError(f"no {what} {name!r}", place=place, remedy=f"one of {', '.join(known)}")

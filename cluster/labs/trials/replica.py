@@ -1,0 +1,88 @@
+"""Replicas that answer on both sides of a partition, with clocks that jump."""
+
+from __future__ import annotations
+
+from functools import partial
+from itertools import permutations
+from typing import Any
+
+from cluster.labs.shells.replica import ReplicaShell
+from cluster.labs.simulation import Simulation
+
+RULES = {
+    "later-write-wins": ("A write replaces the writes of its key that its replica had seen", "Lamport 1978"),
+    "replicas-agree": ("Replicas that have seen the same writes answer the same", "Shapiro et al. 2011, CRDTs"),
+    "tie-by-name": ("The replicas' names decide between writes that are otherwise equal", "the lab's text"),
+}
+NAMES, KEYS = ["replica-0", "replica-1", "replica-2"], ["x", "y"]
+
+
+class Replicas:
+    """A value begins with its key. `seen`: by replica, the writes that have reached it."""
+
+    def __init__(self, sim: Simulation) -> None:
+        self.sim = sim
+        self.shells = {name: sim.start(name, ReplicaShell) for name in NAMES}
+        self.seen: dict[str, frozenset[str]] = dict.fromkeys(NAMES, frozenset())
+        self.latest: dict[str, str] = {}
+        self._replaces: dict[str, frozenset[str]] = {}
+        self._answers: dict[tuple[str, ...], tuple[str, str | None]] = {}
+        for name, shell in self.shells.items():
+            shell.boot(name)
+
+    def write(self, name: str, key: str, wall: float) -> str:
+        value = self.latest[key] = f"{key}{len(self._replaces)}"
+        self._replaces[value] = self.seen[name]
+        self.seen[name] |= {value}
+        self.shells[name].write(key, value, wall)
+        return value
+
+    def read(self, name: str) -> dict[str, str | None]:
+        found = dict(zip(KEYS, self.shells[name].read(KEYS), strict=True))
+        for key, value in found.items():
+            seen = tuple(sorted(v for v in self.seen[name] if v.startswith(key)))
+            later = [v for v in seen if value not in seen or value in self._replaces[v]]
+            text = f"{name} answers {value!r} for {key}, though the write of {''.join(later[-1:])!r} had replaced it"
+            self.sim.require(not later, "later-write-wins", text, "an acknowledged write is undone")
+            other, theirs = self._answers.setdefault(seen, (name, value))
+            text = f"{name} and {other} have seen the same writes of {key}, and answer {value!r} and {theirs!r}"
+            self.sim.require(value == theirs, "replicas-agree", text, "the answer depends on the replica, for ever")
+        return found
+
+    def gossip(self, src: str, dst: str) -> None:
+        self.sim.send(src, dst, "replica.state", self.shells[src].state(), partial(self._merge, dst, self.seen[src]))
+
+    def _merge(self, name: str, seen: frozenset[str], state: Any) -> None:
+        self.shells[name].merge(state)
+        self.seen[name] |= seen
+        self.read(name)
+
+    def exchange_all(self) -> None:
+        for src, dst in permutations(NAMES, 2):
+            self.gossip(src, dst)
+        self.sim.run(2)
+
+
+def replicas(sim: Simulation) -> None:
+    rng, group = sim.rng, Replicas(sim)
+    sim.scene("all replicas write x at the same time")
+    values = [group.write(name, "x", 1000.0) for name in NAMES]
+    group.exchange_all()
+    winner, found = 0 if sim.parameters.get("concurrent_winner") == "lowest" else -1, group.read(NAMES[1])["x"]
+    text = f"{NAMES[1]} answers {found!r}, not the {values[winner]!r} of {NAMES[winner]}"
+    sim.require(found == values[winner], "tie-by-name", text, "another write wins than was agreed")
+    alone, stale = rng.choice(NAMES), 0
+    sim.scene(f"a partition cuts off {alone}, and clocks jump")
+    sim.cuts, sim.duplicates, sim.late = [[alone]], 0.3, 0.4
+    for _ in range(10):
+        group.write(rng.choice(NAMES), rng.choice(KEYS), 1000 + sim.now + rng.choice((-60, 0, 60)))
+        group.gossip(*rng.sample(NAMES, 2))
+        sim.run(0.2)
+        stale += sum(value != group.latest.get(key) for key, value in group.read(rng.choice(NAMES)).items())
+    sim.figures["stale-reads"] = stale
+    sim.scene("the partition ends")
+    sim.cuts = []
+    group.exchange_all()
+
+
+TRIALS = {"replicas": replicas}

@@ -1,0 +1,27 @@
+title: Survive the loss of power
+hours: 8
+extends: 03-log
+imports: [cluster.labs.raft]
+trials: [wal, disk-cases, log-run]
+settings: {members: 4, disks: true}
+parameters:
+  tie_breaker: [store-0, store-1, store-2, store-3]
+requires: records-kept
+checks:
+  records-kept: 12
+  no-torn-records: 10
+  failed-sync-is-final: 8
+  one-sync-a-batch: 4
+  one-vote-per-term: 8
+  term-never-back: 6
+  vote-durable: 8
+  ack-durable: 10
+  committed-by-quorum: 8
+  writes-in-parallel: 4
+  lost-writes: 8
+  converged: 4
+  other-rules: 4
+questions:
+  write-ms: A sync takes 1, 5 or 30 ms, a message 1 to 5. How many milliseconds does a write take on average?
+  unanswered: How many writes does a leader take that it never answers?
+  unacknowledged-kept: How many records does your log recover although their append never returned?

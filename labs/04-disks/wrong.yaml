@@ -1,0 +1,36 @@
+ack-before-sync:
+  check: ack-durable
+  says: acknowledged entry 2, but its disk has 0
+  replace: {kind is Append: "kind in (Append, AppendReply)"}
+vote-before-sync:
+  check: vote-durable
+  says: sent its vote for store-. in term 2, but its disk has term 0
+  replace: {kind is Append: "kind in (Append, VoteReply)"}
+forget-vote:
+  check: one-vote-per-term
+  says: took back its vote
+  replace: {stored.hard.vote: '""'}
+forget-term:
+  check: term-never-back
+  says: went back from term 2 to term 0
+  replace: {stored.hard.term: "0"}
+own-copy-before-sync:
+  check: committed-by-quorum
+  says: known to be durable on
+  replace: {"self.reached(self.match)": "self.reached({**self.match, self.config.id: len(self.log)})"}
+torn-tail-kept:
+  check: records-kept
+  says: recovered \d+ of \d+ acknowledged records
+  replace: {"self.disk.truncate(at)": pass}
+no-checksums:
+  check: no-torn-records
+  says: which was never written
+  replace: {" or crc32(data[at + 4 : end]) != int.from_bytes(data[at : at + 4])": ""}
+sync-tried-again:
+  check: failed-sync-is-final
+  says: though a sync had failed
+  replace: {"self.disk.sync()": "try: self.disk.sync()\n        except OSError: self.disk.sync()"}
+sync-for-each-record:
+  check: one-sync-a-batch
+  says: synced \d times
+  replace: {"self.disk.sync()": "    self.disk.sync()"}

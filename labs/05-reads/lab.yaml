@@ -1,0 +1,24 @@
+title: Reads, and both answers to a partition
+hours: 6
+extends: 03-log
+imports: [cluster.labs.raft]
+trials: [replicas, read-cases, log-run]
+settings: {members: 4, disks: true, reads: true, module: reads}
+parameters:
+  tie_breaker: [store-0, store-1, store-2, store-3]
+  concurrent_winner: [highest, lowest]
+requires: reads-answered
+checks:
+  reads-answered: 10
+  read-confirmed: 14
+  lease-bounded: 12
+  lease-promised: 10
+  linearizable: 14
+  later-write-wins: 12
+  replicas-agree: 12
+  tie-by-name: 4
+  other-rules: 6
+questions:
+  unanswered: Raft gives up availability. How many requests does a leader take that it never answers?
+  stale-reads: The replicas give up consistency. How many of their 20 reads in the partition miss the latest write?
+  leaders: How many terms have a leader, in a run with three faults?

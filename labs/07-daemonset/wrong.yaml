@@ -1,0 +1,28 @@
+daemon-names-random:
+  check: created-once
+  says: runs already
+  replace: {"{name}-{node}": "{name}-{ctx.rng.getrandbits(20):x}"}
+delete-without-uid:
+  check: deletes-what-it-saw
+  says: the successor of the pod in its cache
+  replace: {', pod["metadata"]["uid"])': ")"}
+evicts-from-silent-node:
+  check: keeps-good-pods
+  says: which was running on an eligible node
+  replace: {if SPARE_LABEL: 'if n["status"]["conditions"][0]["status"] == "True" and SPARE_LABEL'}
+takes-all-pods-for-its-own:
+  check: keeps-good-pods
+  says: which is not the set's
+  replace: {'view.owned_by(daemonset["metadata"]["uid"], ': view.list(}
+status-at-every-look:
+  check: quiet-when-done
+  says: still writes
+  replace: {'status != daemonset["status"]': "True"}
+failed-pods-stay:
+  check: daemonset-coverage
+  says: with the pods \['Failed'\]
+  replace: {' and pod["status"]["phase"] != "Failed"': ""}
+spares-counted:
+  check: status-true
+  says: leaves the status
+  replace: {"len(eligible)": 'len(view.list("Node"))'}

@@ -1,0 +1,28 @@
+assumes-nothing:
+  check: no-overcommit
+  says: \(assumed\)
+  replace: {"self.placed[name_of(pod)] = (pod, node)": pass}
+old-event-ends-assumption:
+  check: no-overcommit
+  says: \(assumed\)
+  replace: {'elif new["spec"].get("nodeName"):': "else:"}
+ending-pods-weigh-nothing:
+  check: no-overcommit
+  says: \(ending\)
+  replace: {new is None or: 'new is None or "deletionTimestamp" in new["metadata"] or'}
+not-ready-is-fine:
+  check: taints-respected
+  says: which is not Ready
+  replace: {'{"type": "Ready", "status": "True"} in ': ""}
+failed-bind-forgotten:
+  check: scheduled-if-it-fits
+  says: which fits on worker
+  replace: {"self.placed.pop(name_of(pod), None)": pass}
+selector-ignored:
+  check: placed-as-asked
+  says: lacks the labels
+  replace: {'pod["spec"]["nodeSelector"]': "{}"}
+ports-ignored:
+  check: ports-distinct
+  says: has port
+  replace: {"ports(pod) & ports(other)": "False"}

@@ -1,0 +1,28 @@
+unready-endpoints-served:
+  check: proxies-follow
+  says: has \['10.1.*where Service and slices say \[
+  replace: {'entry["conditions"]["ready"]': "True"}
+endpoints-never-leave:
+  check: proxies-follow
+  says: has \['10.1.*where Service and slices say \[
+  replace: {"self.update(self.slices, old, new)": "self.update(self.slices, old, new or old)"}
+rules-never-removed:
+  check: proxies-follow
+  says: say no rule
+  replace: {if key not in self.rules: if False}
+sticks-to-a-dead-endpoint:
+  check: only-ready-endpoints
+  says: sent a connection for
+  replace: {endpoint not in rule.endpoints: endpoint is None}
+one-counter-for-all:
+  check: even-shares
+  says: shared 6 connections
+  replace: {"self.turns[rule.key] = self.turns.get(rule.key, 0)": "self.turns[0] = self.turns.get(0, 0)"}
+no-affinity:
+  check: clients-stick
+  says: moved a client
+  replace: {"if rule.affinity_seconds:": "if False:"}
+affinity-for-ever:
+  check: clients-stick
+  says: still keeps clients
+  replace: {" or now - last > rule.affinity_seconds": ""}

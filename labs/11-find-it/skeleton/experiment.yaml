@@ -1,0 +1,4 @@
+# README.md explains the fields.
+rule:
+checks: [lost-writes]
+faults: []
