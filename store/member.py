@@ -14,12 +14,13 @@ from collections.abc import Callable, Iterable, Sequence
 from fnmatch import fnmatchcase
 from math import inf
 
-from cluster.errors import StatusError
+from cluster.errors import InvariantViolation, StatusError
 from cluster.rpc import Rpc
 from cluster.wire import pack, unpack
 from cluster.world.host import Envelope, Host
 from store import codec
 from store.config import Config
+from store.duties import DUTIES, Duties
 from store.mvcc.lessor import Lessor
 from store.raft.config import Config as RaftConfig
 from store.raft.messages import Entry, InstallSnapshot, Message, SnapshotMeta
@@ -97,6 +98,9 @@ class Member:
         self._applied_bytes = 0
         stored = Stored(recovered.hard, meta, recovered.entries, recovered.partial)
         self.node = Node(_raft_config(host.name, config), stored, host.rng, self._now())
+        self._duties = Duties(recovered.hard, meta, recovered.entries, self._on_broken_duty)
+        self._leads = 0
+        """The term in which it leads, or 0."""
         self.term_guard = TermGuard(host.name, self.node, recovered.hard.term)
         self.role_changed_at = 0.0
         self.lessor = Lessor()
@@ -179,6 +183,8 @@ class Member:
         try:
             for operation in self._maintenance.run(self.applied, self.node.role is Role.LEADER):
                 self._propose_own(operation)
+            if (saving := self._snapshotter.task) is not None and saving.done():
+                self._duties.saved(saving.result())
             self._snapshotter.run(self.applied, self._applied_bytes)
             self._step_node()
             while self._installing is None:
@@ -216,8 +222,9 @@ class Member:
         node = self.node
         if self._messages:
             messages, self._messages = self._messages, []
-            step = node.step
+            step, received = node.step, self._duties.received
             for message in messages:
+                received(message)
                 step(message, now)
         if now >= self._timer_at:  # the node's deadline is not earlier
             if node.deadline() <= now:
@@ -274,6 +281,7 @@ class Member:
         """The order of these steps is what makes it safe (store/raft/node.py: Ready)."""
         if ready.changed is not None:
             self._on_role_change(ready.changed)
+        self._duties.ready(ready.number, ready, self._leads)
         if ready.refused is not None:
             report_refusal(self.host, ready.refused)
         for meta, offset, data in ready.chunks:
@@ -306,8 +314,13 @@ class Member:
         elif ready.committed:
             self.host.bus.flush()
 
+    def _on_broken_duty(self, duty: str, sentence: str) -> None:
+        """The member stops before the mistake is stored or sent."""
+        raise InvariantViolation(f"{duty}: {self.host.name} {sentence} (Raft thesis {DUTIES[duty][1]})")
+
     def _on_role_change(self, change: RoleChange) -> None:
         leads = change.role is Role.LEADER
+        self._leads = change.term if leads else 0
         if leads:
             self.term_guard.start_term(change.term)
         self.host.note("role", {"term": change.term, "role": str(change.role), "leader": change.leader})
@@ -360,6 +373,7 @@ class Member:
         """All that was appended is synced: send the messages that waited for it."""
         waited, self._awaiting_sync = self._awaiting_sync, []
         self.node.advance(waited[-1][0])
+        self._duties.durable(waited[-1][0].number)
         for _, messages in waited:
             self._send(messages)
 
@@ -371,6 +385,7 @@ class Member:
                 last, _ = self._awaiting_sync[count - 1]
                 await self._storage.sync()
                 self.node.advance(last)
+                self._duties.durable(last.number)
                 for _, messages in self._awaiting_sync[:count]:
                     self._send(messages)
                 del self._awaiting_sync[:count]
@@ -406,6 +421,7 @@ class Member:
     def _installed(self, meta: SnapshotMeta) -> None:
         self.host.note("installed", {"index": meta.index, "term": meta.term})
         self.applied = meta.index
+        self._duties.installed(meta)
         self._snapshotter.on_install(meta, self._applied_bytes)
         self._waiting.drop_up_to(meta.index)
 

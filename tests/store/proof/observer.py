@@ -199,6 +199,9 @@ class ObservedMember(Member):
         self.observer.ready(self, ready)
         super()._process_ready(ready)
 
+    def _on_broken_duty(self, duty: str, sentence: str) -> None:
+        self.observer.broken(duty, f"{self.host.name} {sentence}")
+
     def _apply(self, committed: Sequence[Entry]) -> None:
         before, revision = self.applied, self.machine.space.revision
         super()._apply(committed)

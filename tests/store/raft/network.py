@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Any
 
+from store.duties import Duties
 from store.raft.config import Config
 from store.raft.messages import (
     CONFIGURATION,
@@ -91,6 +92,37 @@ class Disk:
         return Stored(hard, self.meta, tuple(entries), partial)
 
 
+class WatchedNode(Node):
+    """A broken duty fails the test."""
+
+    def __init__(self, config: Config, stored: Stored, rng: Random, now: float) -> None:
+        def report(duty: str, sentence: str) -> None:
+            raise AssertionError(f"{duty}: {config.id} {sentence}")
+
+        super().__init__(config, stored, rng, now)
+        self.duties = Duties(stored.hard, stored.snapshot, stored.entries, report)
+
+    def step(self, message: Message, now: float) -> None:
+        self.duties.received(message)
+        super().step(message, now)
+
+    def ready(self) -> Ready | None:
+        if ready := super().ready():
+            self.duties.ready(ready.number, ready, self.term if self.role is Role.LEADER else 0)
+        return ready
+
+    def compact(self, meta: SnapshotMeta) -> None:
+        self.duties.saved(meta)
+        super().compact(meta)
+
+    def advance(self, ready: Ready) -> None:
+        before = self._state.log.snapshot
+        super().advance(ready)
+        self.duties.durable(ready.number)
+        if self._state.log.snapshot != before:
+            self.duties.installed(self._state.log.snapshot)
+
+
 @dataclass(eq=False)
 class Member:
     """One member with its shell: `take` and `finish` are the two halves of the loop that node.py describes."""
@@ -127,7 +159,7 @@ class Member:
 
     def boot(self, now: float) -> None:
         """`now` by its own clock."""
-        self.node = Node(self.config, self.disk.stored(), self.rng, now)
+        self.node = WatchedNode(self.config, self.disk.stored(), self.rng, now)
         self.queue.clear()
         self.reads, self.checked, self.seen, self.files = [], 0, [], {}
         self.applied = unpack(self.disk.snapshot) if self.disk.snapshot else []

@@ -7,6 +7,7 @@ from collections.abc import Callable
 import pytest
 
 from cluster.errors import InvariantViolation
+from tests.store.bugs import mute_duties
 from tests.store.raft import test_disks as disks
 from tests.store.raft import test_lease as lease
 from tests.store.raft import test_node as door
@@ -104,6 +105,11 @@ DICE = {
     "lease-after-restart": 74,
 }
 """Bug: a seed of test_fuzz that finds it."""
+
+
+@pytest.fixture(autouse=True)
+def _without_duties(monkeypatch: pytest.MonkeyPatch) -> None:
+    mute_duties(monkeypatch)
 
 
 @pytest.mark.parametrize("name", BUGS)
