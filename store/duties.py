@@ -72,14 +72,14 @@ class Duties:
         self._led = 0
         self.installed(snapshot)
         self._extend([entry for entry in entries if entry.index > snapshot.index])
-        self._stable = self._last
+        self._stable: int = self._last
 
     def installed(self, snapshot: SnapshotMeta) -> None:
         """A durable snapshot has replaced the log."""
         self._terms = [(snapshot.index, snapshot.term)]
         """The first index of each term in the log."""
         self._last: int = snapshot.index
-        self._stable: int = snapshot.index
+        self._stable = snapshot.index
         self._applied = snapshot.index
         self._syncing = deque((number, hard, snapshot.index) for number, hard, _ in self._syncing)
 

@@ -149,11 +149,13 @@ class Simulation:
         if self.trace:
             self.trace.note(self.now, host, event, data)
 
-    def scene(self, text: str) -> None:
-        """What the trial does to the solution from now on."""
+    def scene(self, text: str, fault: str = "", seconds: float | None = None) -> None:
+        """What the trial does to the solution from now on. `fault`: the action of scenarios that the page draws it as,
+        for `seconds` or up to the next scene."""
         self._scene = f"{text} ({self.now:.3f} s)"
         if self.trace:
             self.trace.moment(self.now, text)
+            self.trace.scenes.append((self.now, text, fault, seconds))
 
     def require(self, holds: object, rule: str, sentence: str, saw: str = "") -> bool:
         check = self.solution.lab.checks.get(rule)

@@ -19,6 +19,8 @@ class Trace:
         """Without what was printed: equal in two runs of a seed."""
         self.records: list[Record] = []
         self.moments: list[TimelineEvent] = []
+        self.scenes: list[tuple[float, str, str, float | None]] = []
+        """The time and the arguments of each `Simulation.scene`."""
         self.failed_at: dict[str, int] = {}
         """By rule, the number of lines up to its failure."""
         self.boots: Counter[str] = Counter()

@@ -80,7 +80,7 @@ class DaemonCluster:
             if not self._execute(action):
                 break
             if faults and rng.random() < 0.15:
-                sim.scene(f"{HOST} crashes after a write, and a standby with a stale cache takes over")
+                sim.scene(f"{HOST} crashes after a write, and a standby with a stale cache takes over", "kill", 0)
                 self.cached[self.pods] = max(1, self.cached[self.pods] - rng.randrange(4))
                 self.boot()
                 break

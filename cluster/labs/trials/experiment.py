@@ -74,7 +74,7 @@ def _strike(cluster: Cluster, fault: Fault) -> None:
     leader = cluster.leaders[max(cluster.leaders)]
     others = [name for name in names if name != leader]
     targets = {"leader": [leader], "follower": others[:1], "followers": others, "all": names}[fault.target]
-    sim.scene(f"{fault.do} {', '.join(targets)} for {fault.seconds:g} s")
+    sim.scene(f"{fault.do} {', '.join(targets)} for {fault.seconds:g} s", fault.do, fault.seconds)
     for name in targets:
         if fault.do == "isolate":
             sim.cuts.append([name])

@@ -64,7 +64,7 @@ def lease(sim: Simulation) -> None:
     stopped = sim.run(DURATION + 2 * RETRY, lambda: not leader.leads)
     sim.insist(not stopped, "lease-taken-over", f"{leader.name} does not renew its own Lease in time", saw)
     since, leader.delay = sim.now, DURATION + 5 * RETRY
-    sim.scene(f"{leader.name} is paused for {leader.delay:g} s between its next renewal and the answer")
+    sim.scene(f"{leader.name} is paused for {leader.delay:g} s between its next renewal and the answer", "pause")
     taken = sim.run(leader.delay, lambda: standby.leads)
     sim.insist(taken, "lease-taken-over", f"{standby.name} has not taken over after {sim.now - since:.0f} s", saw)
     sim.figures["leaderless"] = round(sim.now - leader.until, 1)

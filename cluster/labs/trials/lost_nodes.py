@@ -50,7 +50,10 @@ class NodeCluster:
 
     def run(self, seconds: int, silent: list[str]) -> None:
         sim = self.sim
-        sim.scene(f"the renewals of {', '.join(silent)} stop" if silent else "all nodes renew their Leases")
+        if silent:
+            sim.scene(f"the renewals of {', '.join(silent)} stop", "pause")
+        else:
+            sim.scene("all nodes renew their Leases")
         for _ in range(seconds // PERIOD):
             sim.run(PERIOD)
             for node in WORKERS:

@@ -95,7 +95,7 @@ class Caller:
 def once(sim: Simulation) -> None:
     service = Service(sim)
     callers = [Caller(service, f"client-{number}") for number in range(CLIENTS)]
-    sim.scene("the network loses, repeats and delays a fifth of all messages")
+    sim.scene("the network loses, repeats and delays a fifth of all messages", "loss")
     sim.loss = sim.duplicates = sim.late = 0.2
     sizes = []
     for goal in (2, OPERATIONS):

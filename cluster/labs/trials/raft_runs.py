@@ -37,15 +37,15 @@ def _faults(cluster: Cluster, rounds: int) -> None:
         target = leader.name if leader else rng.choice(names)
         if kind == "flaky":
             sim.loss, sim.duplicates, sim.late = 0.25, 0.2, 0.3
-            sim.scene("the network loses, repeats and delays messages")
+            sim.scene("the network loses, repeats and delays messages", "loss")
         elif kind in ("isolate", "split"):
             sim.cuts = [[target] if kind == "isolate" else sorted(rng.sample(names, len(names) // 2))]
-            sim.scene(f"a partition cuts off {' and '.join(sim.cuts[0])}")
+            sim.scene(f"a partition cuts off {' and '.join(sim.cuts[0])}", "partition")
         else:
             if leader:
                 cluster.write(leader)
                 sim.run(rng.uniform(0, 0.03))
-            sim.scene(f"{target if kind == 'crash' else 'every member'} loses power, and restarts")
+            sim.scene(f"{target if kind == 'crash' else 'every member'} loses power, and restarts", "poweroff", 0)
             for name in [target] if kind == "crash" else names:
                 cluster.members[name].crash()
             sim.run(rng.uniform(0, ELECTION))
@@ -71,7 +71,7 @@ def election_run(sim: Simulation) -> None:
     sim.scene("all faults end")
     cluster.heal()
     leader, since = cluster.await_leader(), sim.now
-    sim.scene(f"the leader {leader.name} crashes")
+    sim.scene(f"the leader {leader.name} crashes", "kill")
     leader.crash()
     leader, took = cluster.await_leader(), sim.now - since
     limit = sim.parameters.get("failover_seconds", 3)

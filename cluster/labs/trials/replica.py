@@ -72,7 +72,7 @@ def replicas(sim: Simulation) -> None:
     text = f"{NAMES[1]} answers {found!r}, not the {values[winner]!r} of {NAMES[winner]}"
     sim.require(found == values[winner], "tie-by-name", text, "another write wins than was agreed")
     alone, stale = rng.choice(NAMES), 0
-    sim.scene(f"a partition cuts off {alone}, and clocks jump")
+    sim.scene(f"a partition cuts off {alone}, and clocks jump", "partition")
     sim.cuts, sim.duplicates, sim.late = [[alone]], 0.3, 0.4
     for _ in range(10):
         group.write(rng.choice(NAMES), rng.choice(KEYS), 1000 + sim.now + rng.choice((-60, 0, 60)))

@@ -105,7 +105,7 @@ class Placement:
 
     def _bind(self, pod: Object, node: str) -> None:
         if self.sim.rng.random() < 0.25:
-            self.sim.scene(f"the bind of {name_of(pod)} to {node} fails")
+            self.sim.scene(f"the bind of {name_of(pod)} to {node} fails", "api", 0)
             del self._assumed[name_of(pod)]
             self._shell.forget(pod)
         else:

@@ -34,7 +34,7 @@ def wal(sim: Simulation) -> None:
         at = rng.randint(len(before), max(len(before), len(after) - 1))
         rest = after[at:]
         ends = {"missing": b"", "zeros": bytes(len(rest)), "garbage": rng.randbytes(len(rest))}
-        sim.scene(f"the power goes during the last append, whose end from byte {at} on is {damage}")
+        sim.scene(f"the power goes during the last append, whose end from byte {at} on is {damage}", "poweroff", 0)
         log = sim.start(HOST, WalShell)
         found = log.recover(after[:at] + ends.get(damage, bytes(b ^ 1 for b in rest[:1]) + rest[1:]))
         same = sum(a == b for a, b in zip(found, kept, strict=False))
@@ -45,7 +45,7 @@ def wal(sim: Simulation) -> None:
         sim.insist(not torn, "no-torn-records", text, "a value that no client wrote")
         extra, kept = extra + len(found) - len(kept), found
     sim.figures["unacknowledged-kept"] = extra
-    sim.scene("the disk is full, and one sync fails")
+    sim.scene("the disk is full, and one sync fails", "disk")
     text = f"{HOST} returned from append, though a sync had failed"
     sim.require(log.append([b"last"], True) is None, "failed-sync-is-final", text, "an acknowledged write is gone")
 

@@ -80,6 +80,15 @@ def test_a_handout_has_no_reference_and_its_first_failure_has_a_page(lab, name):
     assert "rule-named" not in Path("mine/trace.txt").read_text()
 
 
+def test_the_page_of_a_run_has_its_faults_and_operations(lab):
+    lab("start 5 mine --student ada")
+    solve("mine", "5", "ada")
+    assert "no rule is broken under seed 1" in lab("check mine --seed 1")
+    page = Path("mine/report.html").read_text()
+    assert re.search(r"confirmed: \d+ messages lost", page)
+    assert "No client operations were recorded" not in page
+
+
 @pytest.mark.usefixtures("short")
 def test_a_class_is_graded_whatever_some_hand_in(lab):
     for folder, student in (("a", "=ada"), ("c", "cy"), ("d", "di"), ("e", "cy")):
