@@ -27,7 +27,7 @@ ALLOWED: dict[str, str] = {
     ),
     # "path: text of the line that may stand": why
 }
-FOLDERS = ("cluster", "nodes", "store", "bench", "scenarios", "docs", "README.md", "launch.py", "Makefile")
+FOLDERS = ("cluster", "nodes", "store", "bench", "scenarios", "labs", "docs", "README.md", "launch.py", "Makefile")
 TEXTS = (".py", ".md", ".yaml", ".toml", ".j2", ".js", ".css", "")
 
 

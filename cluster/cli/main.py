@@ -79,6 +79,7 @@ SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
         "cap": ("cap", "Partition a store, and see what each engine gives up: consistency or availability."),
         "zoo": ("zoo", "Test the checks themselves: do they find planted bugs?"),
         "bench": ("bench", "Run benchmarks: boot, failover, links, sim, ..."),
+        "lab": ("lab", "A course that grades itself: start, check and grade labs."),
     },
     "Administration": {
         "store": ("store.commands", "Manage the store: members, leader, backups, compaction, quota."),

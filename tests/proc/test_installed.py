@@ -98,6 +98,14 @@ def test_a_scenario_gives_the_same_result_as_in_the_checkout(installed: Installe
     assert "<script" in (installed.folder / "in the sim" / "report.html").read_text()
 
 
+def test_labs_travel_in_the_wheel(installed: Installed) -> None:
+    assert "capstan lab check lab-04-disks" in installed.run("lab", "start", "4", "--student", "ada")
+    assert "reference: full points" in installed.run("lab", "verify", "10", "--seeds", "1", "--sets", "1")
+    (course,) = installed.programs.parent.glob("lib/*/site-packages/cluster/labs/course")
+    shipped = [file for file in (ROOT / "labs").glob("[0-9]*/**/*.*") if file.suffix != ".pyc"]
+    assert [file for file in shipped if not (course / file.relative_to(ROOT / "labs")).is_file()] == []
+
+
 def test_a_campaign_has_workers(installed: Installed) -> None:
     told = json.loads(installed.run("run", STORY, "--seeds", "2", "--jobs", "2", "-o", "json"))
     assert told["outcomes"] == {"holds": 2}

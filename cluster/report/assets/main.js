@@ -26,6 +26,8 @@ async function begin() {
     View.touch();
   });
   View.reset();
+  const moment = /^#t=(\d+\.?\d*)$/.exec(location.hash);
+  if (moment) View.point(Number(moment[1]));
   status.hidden = true;
   $("player").hidden = false;
   window.capstan = { View, State, SpaceTime, Causes, Objects, Operations, Raft, Player, Network, Charts, head, tables, took: performance.now() - began };
