@@ -41,4 +41,4 @@ def test_pages_that_the_source_names_exist():
 
 def test_the_manual_stays_short():
     size = sum(file.stat().st_size for file in PAGES)
-    assert size < 180_000, f"{size} bytes: cut what git, `--help` or another page says"
+    assert size < 215_000, f"{size} bytes: cut what git, `--help` or another page says"

@@ -83,6 +83,7 @@ SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
         "failures": ("failures", "Compute what stops after each single and double loss, and what comes back."),
         "zoo": ("zoo", "Test the checks themselves: do they find planted bugs?"),
         "bench": ("bench", "Run benchmarks: boot, failover, links, sim, ..."),
+        "lab": ("lab", "A course that grades itself: start, check and grade labs."),
     },
     "Administration": {
         "store": ("store.commands", "Manage the store: members, leader, backups, compaction, quota."),
