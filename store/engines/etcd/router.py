@@ -39,6 +39,12 @@ class _PendingWrite:
     """The later term that was found, which ends the waiting."""
 
 
+def _clearer(earlier: StatusError | None, error: StatusError) -> StatusError:
+    """That one member has no leader says more than that the next one cannot be reached."""
+    unreachable = error.definite and error.reason in ("ServiceUnavailable", "Timeout")
+    return earlier if unreachable and earlier is not None and earlier.reason == "NoQuorum" else error
+
+
 class EtcdRouter:
     """`near`: the preferred member, as an index of `transport.endpoints`. It also serves serializable reads."""
 
@@ -82,13 +88,14 @@ class EtcdRouter:
         deadline = loop.time() + within
         at = self.near if serializable or self._failback_due(loop.time()) else self._current
         attempt, delays, tries = READ_ATTEMPT, BACKOFF.delays(), 0
+        error: StatusError | None = None
         while True:
             left = deadline - loop.time()
             timeout = left if len(self._names) == 1 else min(left, attempt)
             try:
                 answer = await self._transport.unary(at, method, body, timeout, require_leader=not serializable)
             except RpcError as failure:
-                error = status_error(failure, self._names[at], write=False)
+                error = _clearer(error, status_error(failure, self._names[at], write=False))
             else:
                 if not serializable and at != self._current:
                     self._current, self._switched_at = at, loop.time()
@@ -106,13 +113,14 @@ class EtcdRouter:
         loop = asyncio.get_running_loop()
         deadline = loop.time() + within
         delays, tries = BACKOFF.delays(), 0
+        error: StatusError | None = None
         while True:
             at = self._current
             left = deadline - loop.time()
             try:
                 return await self._attempt(at, method, body, left)
             except RpcError as failure:
-                error = status_error(failure, self._names[at], write=True)
+                error = _clearer(error, status_error(failure, self._names[at], write=True))
             if self._current == at and (error.retry or not error.definite):
                 self._current, self._switched_at = (at + 1) % len(self._names), loop.time()
             if not (error.definite and error.retry) or loop.time() >= deadline:
