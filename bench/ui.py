@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -19,6 +18,7 @@ from typing import Any
 import orjson
 
 from bench.boot import LAUNCH
+from bench.browser import Browser, find_chromium
 from bench.processes import cpu
 from bench.rows import Options, Row, missing, row
 from cluster.cli.session import folder
@@ -29,7 +29,6 @@ from cluster.ui.picture import Picture
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.supervisor.control_protocol import call_blocking
 from cluster.world.proc.supervisor.os_process import descendants
-from tests.proc.browser import NAMES, Browser
 
 NAME = "bench-ui"
 PARTS = ("speed", "idle", "large", "history")
@@ -207,7 +206,7 @@ def run(options: Options) -> list[Row]:
     rows = history() if "history" in parts else []
     if parts == {"history"}:
         return rows
-    if not any(map(shutil.which, NAMES)):
+    if not find_chromium():
         return [*rows, missing("the page in a browser", "no Chromium here: apt-get install chromium")]
     with serving() as page:
         if parts & {"speed", "idle"}:
