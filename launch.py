@@ -5,14 +5,21 @@ from __future__ import annotations
 import os
 import sys
 from pathlib import Path
+from typing import NoReturn
 
 
 def main() -> None:
     if sys.getfilesystemencoding() == "ascii" and "-Xutf8" not in sys.orig_argv:
         # The locale C with Python's UTF-8 mode turned off: paths and arguments beyond ASCII would not be text.
-        os.execv(sys.executable, [sys.executable, "-Xutf8", *sys.orig_argv[1:]])
+        _restart("-Xutf8")
+    from cluster import compiled
     from cluster.program import called_as
 
+    if sys.argv[1:2] in (["lab"], ["zoo"]):  # they patch and extend the cores
+        os.environ[compiled.VARIABLE] = compiled.PLAIN
+        if compiled.in_use():
+            _restart()
+    compiled.select(compiled.COMPILED)
     called_as(Path(sys.argv[0]).name)
     from cluster.world.proc.supervisor.prefork import PreforkProcess, prefork_pool
 
@@ -23,9 +30,16 @@ def main() -> None:
 
     try:
         sys.exit(run(sys.argv[1:]))
+    except compiled.PlainCoresNeeded:
+        os.environ[compiled.VARIABLE] = compiled.PLAIN
     finally:
         for process in prefork_pool:
             process.close()
+    _restart()
+
+
+def _restart(*options: str) -> NoReturn:
+    os.execv(sys.executable, [sys.executable, *options, *sys.orig_argv[1:]])
 
 
 if __name__ == "__main__":

@@ -18,6 +18,7 @@ from bench.processes import Window
 from bench.samples import Cell, Cores, Sample, sample
 from bench.store_load import unpacked
 from bench.store_workload import Phase, latest_of, phases
+from cluster import compiled
 from cluster.errors import UsageError
 from cluster.quantiles import percentile
 
@@ -63,7 +64,7 @@ class Worker:
     async def start(cls, *words: str, log: Path | None = None) -> Worker:
         """`python -m words...`; returns when it reports that it is ready. Its standard error goes to `log`."""
         paths = [str(ROOT), *filter(None, [os.environ.get("PYTHONPATH")])]
-        environment = os.environ | {"PYTHONPATH": os.pathsep.join(paths)}
+        environment = os.environ | compiled.environment() | {"PYTHONPATH": os.pathsep.join(paths)}
         flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND
         stderr = os.open(log, flags, 0o600) if log else None
         try:

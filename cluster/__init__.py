@@ -16,6 +16,8 @@ From lower to higher layers. No layer imports a higher one (tests/test_architect
 docs/architecture.md shows how one `create pod` passes through them.
 """
 
+from cluster import compiled
 from cluster._moved import install
 
 install()
+compiled.select(compiled.PLAIN)

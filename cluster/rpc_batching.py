@@ -12,14 +12,14 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import Any, Final
 
 from cluster.errors import StatusError
 from cluster.wire import pack
 from cluster.world.host import Address, Host
 
-BATCH_SUFFIX = ".many"
-REPLY_SUFFIX = ".reply"
+BATCH_SUFFIX: Final = ".many"
+REPLY_SUFFIX: Final = ".reply"
 MAX_REQUESTS = 1000
 """Requests in one batch; more go into the next."""
 MAX_BYTES = 1 << 20

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 import msgpack
 
@@ -16,11 +16,13 @@ MAX_DEPTH = 64
 MAX_NAME = 256
 """Characters of a kind or an address."""
 
+SHORT_FRAME = 4096
 _OPENING = bytes((*range(0x80, 0xA0), *range(0xDC, 0xE0)))
 """First bytes of maps and arrays in msgpack."""
 
 _packer = msgpack.Packer(use_bin_type=True, autoreset=True)
-_pack = _packer.pack
+_pack: Final = _packer.pack
+_unpack: Final = msgpack.unpackb
 
 
 class WireError(ValueError):
@@ -36,7 +38,7 @@ def pack(value: Any) -> bytes:
 def unpack(data: bytes | memoryview) -> Any:
     """The value, or WireError. Maps with string keys come back as dict, binaries as bytes."""
     try:
-        return msgpack.unpackb(data, raw=False, strict_map_key=False)
+        return _unpack(data, strict_map_key=False)
     except Exception as error:  # msgpack raises a dozen kinds, ValueError to StackError; all mean one thing
         raise WireError(f"not msgpack: {type(error).__name__}: {error}") from None
 
@@ -80,7 +82,8 @@ def decode(frame: bytes | memoryview) -> Envelope:
     if type(timeout) is not float and type(timeout) is not int or not 0 <= timeout < 1e9:
         raise WireError("timeout is seconds from 0")
     # Each level of nesting costs a byte that can open a map or an array: with few of them there is nothing to check.
-    if len(frame) - len(bytes(frame).translate(None, _OPENING)) > MAX_DEPTH:
+    # A long frame has many such bytes, and counting them costs more than the check.
+    if len(frame) > SHORT_FRAME or len(frame) - len(bytes(frame).translate(None, _OPENING)) > MAX_DEPTH:
         _check_depth(body)
     return Envelope(kind, src, dst, boot, id, corr, float(timeout), lamport, body)
 
@@ -96,7 +99,11 @@ def _check_depth(body: Any) -> None:
         below: list[Any] = []
         for value in level:
             if type(value) is dict:
-                below.extend(v for v in value.values() if type(v) is dict or type(v) is list)
+                for item in value.values():
+                    if type(item) is dict or type(item) is list:
+                        below.append(item)
             elif type(value) is list:
-                below.extend(v for v in value if type(v) is dict or type(v) is list)
+                for item in value:
+                    if type(item) is dict or type(item) is list:
+                        below.append(item)
         level = below

@@ -6,7 +6,7 @@ Each field of a received body is checked: StatusError BadRequest.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import Any, Final
 
 from store.raft.messages import (
     Append,
@@ -28,8 +28,10 @@ from store.server.commands import ArraySchema, bad_request
 # ── raft messages ────────────────────────────────────────────────────────────────────────────────────────────
 
 
-_ENTRY = ArraySchema("an entry", term=int, kind=int, data=bytes)
-_APPEND = ArraySchema("raft.append", term=int, prev_index=int, prev_term=int, commit=int, round=int, entries=list)
+_ENTRY: Final = ArraySchema("an entry", term=int, kind=int, data=bytes)
+_APPEND: Final = ArraySchema(
+    "raft.append", term=int, prev_index=int, prev_term=int, commit=int, round=int, entries=list
+)
 _CONFIGURATION = ArraySchema("a configuration", voters=list, learners=list, outgoing=list, ids=list)
 _CHUNK = ArraySchema(
     "raft.snapshot", term=int, index=int, snap_term=int, configuration=list, offset=int, data=bytes, done=bool
@@ -143,8 +145,8 @@ _RAFT: tuple[tuple[type[Message], str, _Encode, Callable[[str, str, Any], Messag
         _plain(Refused, term=int, index=int, disk_id=int, lost=int),
     ),
 )
-_ENCODERS = {cls: (kind, encode) for cls, kind, encode, _ in _RAFT}
-_DECODERS = {kind: decode for _, kind, _, decode in _RAFT}
+_ENCODERS: Final = {cls: (kind, encode) for cls, kind, encode, _ in _RAFT}
+_DECODERS: Final = {kind: decode for _, kind, _, decode in _RAFT}
 
 RAFT_KINDS = tuple(_DECODERS)
 """The bus kinds of all raft messages."""

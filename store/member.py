@@ -14,6 +14,8 @@ from collections.abc import Callable, Iterable, Sequence
 from fnmatch import fnmatchcase
 from math import inf
 
+from mypy_extensions import mypyc_attr
+
 from cluster.errors import InvariantViolation, StatusError
 from cluster.rpc import Rpc
 from cluster.wire import pack, unpack
@@ -71,6 +73,7 @@ async def run(host: Host, config: Config) -> None:
         await member.work()
 
 
+@mypyc_attr(allow_interpreted_subclasses=True)
 class Member:
     """`machine`: empty; it gets the state of the newest snapshot. `publish` is called when it has changed."""
 
@@ -178,7 +181,7 @@ class Member:
 
     def _turn(self) -> None:
         self._turn_scheduled = False
-        if self._installing is not None or self._over.done():
+        if self._is_installing() or self._over.done():
             return
         try:
             for operation in self._maintenance.run(self.applied, self.node.role is Role.LEADER):
@@ -187,7 +190,7 @@ class Member:
                 self._duties.saved(saving.result())
             self._snapshotter.run(self.applied, self._applied_bytes)
             self._step_node()
-            while self._installing is None:
+            while not self._is_installing():
                 ready = self.node.ready()
                 if ready is None:
                     break
@@ -197,6 +200,10 @@ class Member:
             self._arm_timer()
         except Exception as error:  # a callback has no caller to raise to
             self._fail(error)
+
+    def _is_installing(self) -> bool:
+        """A call, because mypy would keep the attribute narrowed over a whole turn, and compiled code believes it."""
+        return self._installing is not None
 
     def _arm_timer(self) -> None:
         """For the next deadline. A later deadline does not move the timer, which then fires early once: every heartbeat
@@ -222,10 +229,9 @@ class Member:
         node = self.node
         if self._messages:
             messages, self._messages = self._messages, []
-            step, received = node.step, self._duties.received
             for message in messages:
-                received(message)
-                step(message, now)
+                self._duties.received(message)
+                node.step(message, now)
         if now >= self._timer_at:  # the node's deadline is not earlier
             if node.deadline() <= now:
                 node.tick(now, was_stalled=now > self._timer_at + self.config.heartbeat)

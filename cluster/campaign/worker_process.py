@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any
 
 import cluster
+from cluster import compiled
 from cluster.campaign import frames
 from cluster.campaign.job import Job, Task, TaskResult
 from cluster.campaign.result import result_from_data
@@ -46,7 +47,7 @@ class WorkerProcess:
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=self._errors,
-            env={**os.environ, "PYTHONHASHSEED": str(number + 1), "PYTHONPATH": path},
+            env={**os.environ, **compiled.environment(), "PYTHONHASHSEED": str(number + 1), "PYTHONPATH": path},
             start_new_session=True,
         )
         first = {"target": job.target, "arguments": dict(job.arguments), "name": self.name, "program": program()}

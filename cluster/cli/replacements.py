@@ -7,6 +7,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 
+from cluster import compiled
 from cluster.config import ClusterSpec
 from cluster.errors import UsageError
 from cluster.topology import REPLACEMENT, ClusterPaths, placements
@@ -33,6 +34,7 @@ def check_replacements(spec: ClusterSpec) -> None:
     """Imports the user's modules, so that a mistake shows before anything is started."""
     if not spec.replace:
         return
+    compiled.require_plain()
     from cluster.world import replacement
 
     hosts = placements(spec, ClusterPaths(pki="pki"))

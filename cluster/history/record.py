@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import math
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, fields, make_dataclass, replace
+from dataclasses import dataclass, fields, make_dataclass
 from operator import itemgetter
 from typing import Any, Literal, get_args
 
@@ -173,7 +173,8 @@ class Recorder:
         self, number: int, outcome: Outcome, end: float, result: Any = None, error: str = "", revision: int = 0
     ) -> Operation:
         called = self._open.pop(number)
-        operation = replace(called, end=end, outcome=outcome, result=result, error=error, revision=revision)
+        call = (called.client, called.process, called.kind, called.key, called.value, called.start)
+        operation = Operation(*call, end, outcome, result, called.mode, called.site, error, revision)
         self._done.append((number, operation))
         return operation
 

@@ -133,7 +133,7 @@ class RuleSet:
                 touched = rule.id
             else:
                 state.passed += 1
-        return MessageVerdict(deliveries, touched, kill)
+        return PASS if deliveries is DELIVER and not (touched or kill) else MessageVerdict(deliveries, touched, kill)
 
     def blocking_partition(self, link: Link, kind: str, now: float, *, count: bool = False) -> str:
         """Id of the partition that forbids this delivery, or "". Receivers check messages that were under way, and

@@ -206,7 +206,7 @@ class History:
             for kv, prev in zip(reversed(segment.kvs), reversed(segment.prevs), strict=True):
                 budget -= _replaced(prev) + _tombstone(kv)
                 if budget < 0:
-                    return kv[3]
+                    return int(kv[3])
         return 0
 
     def forget_views(self, compacted: int) -> None:

@@ -5,7 +5,7 @@ The leader decides when a lease has expired (`lessor.py`), and revokes it throug
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 from cluster.errors import StatusError
 
@@ -83,7 +83,7 @@ class Leases:
         """(id, ttl), sorted. The rows of keys have their lease."""
         return sorted((lease.id, lease.ttl) for lease in self)
 
-    def load(self, last: int, rows: Iterable[tuple[int, int]]) -> None:
+    def load(self, last: int, rows: Iterable[Sequence[int]]) -> None:
         """`move` attaches the keys again."""
         self.last = last
         self._by_id = {id: Lease(id, ttl) for id, ttl in rows}

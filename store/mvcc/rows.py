@@ -39,8 +39,9 @@ from store.mvcc.values import (
     WatchBatch,
 )
 
-KeyRow = tuple[bytes, bytes, int, int, int, int]
-"""key, value, create_revision, mod_revision, version, lease."""
+KeyRow = tuple[Any, ...]
+"""key, value, create_revision, mod_revision, version, lease. Compiled code would copy a tuple of a declared length
+wherever it stores one."""
 EventRow = tuple[KeyRow, KeyRow | None]
 Row = Any
 """Of an operation or a response, as above."""
@@ -109,7 +110,7 @@ def compares_of(rows: Iterable[Row]) -> list[Compare]:
 # ── responses ────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def key_value(row: KeyRow | None) -> KeyValue | None:
+def key_value(row: Row) -> KeyValue | None:
     return None if row is None else KeyValue._make(row)
 
 
@@ -154,7 +155,7 @@ def _response_row(response: Response) -> Row:
     return (TXN, *txn_answer(response))
 
 
-def event_of(row: EventRow) -> Event:
+def event_of(row: Row) -> Event:
     return Event(KeyValue._make(row[0]), key_value(row[1]))
 
 

@@ -338,10 +338,11 @@ def _base(keys: list[bytes], live: dict[bytes, KeyRow], segments: list[_Copy], c
     if 8 * len(found) < len(keys):
         untouched: Iterable[KeyRow] = sorted(found)
     else:  # one by one: reading them by key jumps all over the memory
-        untouched = (kv for kv in map(live.__getitem__, keys) if kv[3] < first)
+        untouched = filter(lambda kv: kv[3] < first, map(live.__getitem__, keys))
     del found
     yield from merge(untouched, sorted(older)) if older else untouched
 
 
 def _from(segments: list[_Copy], compacted: int) -> Iterator[KeyRow]:
-    return (kv for kvs, _ in segments for kv in kvs if kv[3] >= compacted)
+    for kvs, _ in segments:
+        yield from [kv for kv in kvs if kv[3] >= compacted]

@@ -122,7 +122,10 @@ class VoteReply:
     src_id: int = 0
 
 
-@dataclass(slots=True)  # not frozen: half of all messages, built at half the cost
+# Append and AppendReply are most of all messages. So they are not frozen, and have an `__init__` that can be compiled.
+
+
+@dataclass(slots=True, init=False)
 class Append:
     """AppendEntries (3.5); without `entries` it is a heartbeat. `round`: of the leader's read rounds (6.4)."""
 
@@ -135,8 +138,23 @@ class Append:
     commit: int
     round: int = 0
 
+    def __init__(
+        self,
+        src: str,
+        dst: str,
+        term: int,
+        prev_index: int,
+        prev_term: int,
+        entries: tuple[Entry, ...],
+        commit: int,
+        round: int = 0,
+    ) -> None:
+        self.src, self.dst, self.term = src, dst, term
+        self.prev_index, self.prev_term = prev_index, prev_term
+        self.entries, self.commit, self.round = entries, commit, round
 
-@dataclass(slots=True)  # not frozen: half of all messages, built at half the cost
+
+@dataclass(slots=True, init=False)
 class AppendReply:
     """`index`: the follower's log agrees with the leader's up to here, and is durable; if `rejected`, the `prev_index`
     that did not match. The hints (3.5): the follower's last entry whose term is not above the leader's `prev_term`."""
@@ -150,6 +168,22 @@ class AppendReply:
     hint_term: int = 0
     round: int = 0
     src_id: int = 0
+
+    def __init__(
+        self,
+        src: str,
+        dst: str,
+        term: int,
+        index: int,
+        rejected: bool = False,
+        hint_index: int = 0,
+        hint_term: int = 0,
+        round: int = 0,
+        src_id: int = 0,
+    ) -> None:
+        self.src, self.dst, self.term = src, dst, term
+        self.index, self.rejected, self.round = index, rejected, round
+        self.hint_index, self.hint_term, self.src_id = hint_index, hint_term, src_id
 
 
 @dataclass(slots=True)  # not frozen: the shell fills in `data`

@@ -22,6 +22,8 @@ from math import inf
 from random import Random
 from typing import Any
 
+from mypy_extensions import mypyc_attr
+
 from cluster.errors import InvariantViolation
 from store.raft import confchange, election, follower
 from store.raft import leader as raft_leader
@@ -189,6 +191,7 @@ def split_messages(state: State) -> tuple[Sequence[Message], Sequence[Message]]:
     return immediate or (), messages or ()
 
 
+@mypyc_attr(allow_interpreted_subclasses=True)
 class Node:
     """One raft member. All times are seconds of one monotonic clock; they must never go back."""
 

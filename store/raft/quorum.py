@@ -58,8 +58,9 @@ def _all(results: list[Outcome]) -> Outcome:
 def _quorum_value(voters: tuple[str, ...], values: Mapping[str, V], nothing: V) -> V:
     if not voters:
         return nothing
-    ranked = sorted([values.get(voter, nothing) for voter in voters], reverse=True)
-    return ranked[majority(len(voters)) - 1]
+    ranked = [values.get(voter, nothing) for voter in voters]
+    ranked.sort()
+    return ranked[len(ranked) - majority(len(voters))]
 
 
 def _outcome(voters: tuple[str, ...], votes: Mapping[str, bool], needed: int) -> Outcome:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from math import inf
 from random import Random
+from typing import Final
 
 from store.raft.adaptive_timeout import AdaptiveTimeout
 from store.raft.confchange import Configurations
@@ -24,7 +25,8 @@ class Role(StrEnum):
     LEADER = "leader"
 
 
-FOLLOWER, LEADER = Role.FOLLOWER, Role.LEADER
+FOLLOWER: Final = Role.FOLLOWER
+LEADER: Final = Role.LEADER
 """For the hot paths: the look-up of an enum's member costs three function calls."""
 
 

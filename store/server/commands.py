@@ -37,8 +37,6 @@ written since it was read; else, with `read`, it returns the key as it is now. s
 from __future__ import annotations
 
 from collections.abc import Callable
-from itertools import product
-from operator import itemgetter
 from typing import Any, NamedTuple
 
 from cluster.errors import StatusError
@@ -51,16 +49,6 @@ def bad_request(what: str) -> StatusError:
     return StatusError("BadRequest", f"malformed: {what}")
 
 
-def _numbers(kinds: tuple[type, ...]) -> Callable[[list[Any]], tuple[int, ...]] | None:
-    """Returns the numbers of an array with these types. The first one twice, since a single one would be no tuple."""
-    places = [at for at, kind in enumerate(kinds) if kind is int]
-    return itemgetter(*places, *places[:1]) if places else None
-
-
-def _wrong_types(body: list[Any]) -> tuple[int, ...]:
-    return (-1,)
-
-
 class ArraySchema:
     """Which types each field of an array may have: exactly these, so that a bool is no number; and no number may be
     negative. `what` names the array in an error."""
@@ -69,17 +57,24 @@ class ArraySchema:
 
     def __init__(self, what: str, **fields: Any) -> None:
         self.what = what
-        self._types = {name: kind if type(kind) is tuple else (kind,) for name, kind in fields.items()}
-        self._accepted = {kinds: _numbers(kinds) for kinds in product(*self._types.values())}
-        """For each valid combination of types: how to get all numbers at once, or None if there are none."""
+        self._types: dict[str, tuple[type, ...]] = {
+            name: kind if type(kind) is tuple else (kind,) for name, kind in fields.items()
+        }
+        self._accepted = list(self._types.values())
 
     def check(self, body: Any, where: str = "", at: int = -1) -> None:
         """StatusError BadRequest. `where` and `at`: the list that the array is in, and its place there."""
-        if type(body) is list:
-            numbers = self._accepted.get(tuple(map(type, body)), _wrong_types)
-            if numbers is None or min(numbers(body)) >= 0:
-                return
-        raise self._error(body, where, at)
+        if type(body) is not list or not self._accepts(body):
+            raise self._error(body, where, at)
+
+    def _accepts(self, body: list[Any]) -> bool:
+        accepted = self._accepted
+        if len(body) != len(accepted):
+            return False
+        for at, value in enumerate(body):
+            if type(value) not in accepted[at] or (type(value) is int and value < 0):
+                return False
+        return True
 
     def _error(self, body: Any, where: str, at: int) -> StatusError:
         place = f"{where}[{at}], {self.what}" if where else self.what

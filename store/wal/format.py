@@ -28,7 +28,7 @@ from __future__ import annotations
 import re
 import struct
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from google_crc32c import extend
 
@@ -42,17 +42,17 @@ MASKED = 0x20
 FORMAT = 2
 END = 0xA5
 SECTOR = 512
-_HEADER = struct.Struct("<BIII")
-_CHECK = struct.Struct("<I")
-_PLACE = struct.Struct("<QI")
+_HEADER: Final = struct.Struct("<BIII")
+_CHECK: Final = struct.Struct("<I")
+_PLACE: Final = struct.Struct("<QI")
 _HEAD = struct.Struct("<8sIQI")
 _MAGIC = b"capstWAL"
 _TYPE = re.compile(b"[HBMbm]")
 _KNOWN = frozenset((HEAD, BATCH, MARK, BATCH | MASKED, MARK | MASKED))
-_ZEROS = bytes(SECTOR)
+_ZEROS: Final = bytes(SECTOR)
 _MASK = bytes(range(1, 252))
 """It is repeated. It has no zero, and a period that no payload is likely to have."""
-_END = bytes((END,))
+_END: Final = bytes((END,))
 HEADER_SIZE = _HEADER.size + _CHECK.size
 OVERHEAD = HEADER_SIZE + 1
 
@@ -110,7 +110,7 @@ HEAD_SIZE = len(head(1))
 
 
 def segment_name(sequence: int) -> str:
-    return f"wal/{sequence:016d}"
+    return "wal/" + str(sequence).zfill(16)
 
 
 def sequence_of(name: str) -> int:

@@ -7,6 +7,8 @@ import asyncio
 from dataclasses import dataclass, field
 from random import Random
 
+from mypy_extensions import mypyc_attr
+
 from cluster.world.disk_faults import DiskFaultEffect, DiskFaultInjector
 
 SECTOR = 512
@@ -68,6 +70,7 @@ class DiskState:
         return low + (high - low) * self.rng.random()
 
 
+@mypyc_attr(allow_interpreted_subclasses=True)
 class SimDisk:
     """`cluster.world.host.Disk` for one boot. `rules`: the disk faults in force."""
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from random import Random
-from typing import Any
+from typing import Any, Final
 
 from cluster.wire import MAX_FRAME, pack, unpack
 from cluster.world.api_faults import ApiFaultInjector
@@ -30,10 +30,10 @@ OUTLIVE = 0.1
 """Probability that a message to a host that is down waits for its next boot, as in a real queue."""
 BATCH = 512
 """Records that go into the digest at once."""
-EVERY = 0xFF
+EVERY: Final = 0xFF
 """A mask: how often deliveries check whether a batch is complete."""
 
-_new = tuple.__new__
+_new: Final = tuple.__new__
 
 
 @dataclass(slots=True)

@@ -147,10 +147,13 @@ class SimLoop(asyncio.AbstractEventLoop):
         if self.drifting:
             owner = OWNER.get() if context is None else context.get(OWNER)
             now = now if owner is None else owner.offset + now * owner.rate
-        return self.call_at(now + delay, callback, *args, context=context)
+        return self._set_timer(now + delay, callback, args, context)
 
     def call_at(self, when: float, callback: Any, *args: Any, context: Context | None = None) -> Any:  # type: ignore[override]
         """`when` on the clock of the callback's owner."""
+        return self._set_timer(when, callback, args, context)
+
+    def _set_timer(self, when: float, callback: Any, args: tuple[Any, ...], context: Context | None) -> SimHandle:
         handle = SimHandle()
         handle.callback = callback
         handle.args = args

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextvars import ContextVar
-from typing import Any
+from typing import Any, Final
 
 
 class Owner:
@@ -20,4 +20,4 @@ class Owner:
         self.parked: list[Any] | None = None
 
 
-OWNER: ContextVar[Owner | None] = ContextVar("owner", default=None)
+OWNER: Final[ContextVar[Owner | None]] = ContextVar("owner", default=None)

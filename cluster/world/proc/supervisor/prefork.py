@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 import cluster
+from cluster import compiled
 from cluster.framing import FrameBuffer, encode_frame
 
 
@@ -43,8 +44,7 @@ class PreforkProcess:
                 stdout=subprocess.DEVNULL,
                 start_new_session=True,
                 pass_fds=(child_end.fileno(),),
-                # Always write bytecode: compiling all modules again would double the time to start.
-                env={**os.environ, "PYTHONPATH": path},
+                env={**os.environ, **compiled.environment(), "PYTHONPATH": path},
             )
 
     def configure(self, directory: Path, config: Mapping[str, Any], fds: tuple[int, int, int]) -> None:
