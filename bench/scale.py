@@ -24,7 +24,9 @@ from cluster.cli.session import Session
 from cluster.client.client import Client
 from cluster.errors import StatusError, UsageError
 
-SHAPES = ("1x100", "1x300", "1x1000", "3x1000")
+SMALL, SMALL_PODS = "3x3", 300
+"""The cluster of a plain `up`, but for its simulated containers; only its pods are measured."""
+SHAPES = (SMALL, "1x100", "1x300", "1x1000", "3x1000")
 PARTS = ("idle", "pods", "lost")
 PACK, PROFILE = 250, "kubernetes"
 PODS_PER_NODE, REPLICAS = 10, 200
@@ -76,7 +78,7 @@ class ScaleBench:
         self._add_cpu("idle", before, 2 * period, "cores")
 
     async def pods(self) -> None:
-        count = PODS_PER_NODE * self._spec.workers
+        count = PODS_PER_NODE * self._spec.workers if self._spec.pack else SMALL_PODS
         before, began = self._cpu(), time.monotonic()
         for first in range(0, count, REPLICAS):
             await self._client.create(deployment(f"web-{first // REPLICAS}", min(REPLICAS, count - first)))
@@ -85,7 +87,7 @@ class ScaleBench:
             found = (await self._client.list("Deployment", "default"))["items"]
             return bool(sum(each.get("status", {}).get("readyReplicas", 0) for each in found) == count)
 
-        seconds = await _until(ready, f"{count} pods ready") - began
+        seconds = await _until(ready, f"{count} pods ready", min(EVERY, count / 5000)) - began
         self._add("pods ready", count / seconds, "1/s", f"{count} pods; KWOK's own floor, without a scheduler: 167")
         self._add_cpu("CPU for a pod", before, count / 1000, "ms")
         self._add("leases lost", self._terms() - 2, "", "by scheduler and controller manager, since the boot")
@@ -147,13 +149,13 @@ class ScaleBench:
         self._figures.setdefault((name, unit), []).append((value, detail))
 
 
-async def _until(done: Callable[[], Awaitable[bool]], what: str) -> float:
+async def _until(done: Callable[[], Awaitable[bool]], what: str, every: float = EVERY) -> float:
     end = time.monotonic() + WITHIN
     while time.monotonic() < end:
         with suppress(StatusError):
             if await done():
                 return time.monotonic()
-        await asyncio.sleep(EVERY)
+        await asyncio.sleep(every)
     raise UsageError(f"not within {WITHIN:g} s: {what}", place="bench scale", remedy="use an idle machine", status=1)
 
 
@@ -178,9 +180,9 @@ def run(options: Options) -> list[Row]:
     for shape in (shapes or list(SHAPES)) * options.times(1):
         masters, workers = shape.split("x")
         try:
-            size = ("--masters", masters, "--workers", workers, "--pack", str(PACK))
-            report = json.loads(launch("up", *size, "--profile", PROFILE, "-o", "json"))
-            asyncio.run(_measure(report["ready_seconds"], parts, figures))
+            how = ("--runtime", "simulated") if shape == SMALL else ("--pack", str(PACK), "--profile", PROFILE)
+            report = json.loads(launch("up", "--masters", masters, "--workers", workers, *how, "-o", "json"))
+            asyncio.run(_measure(report["ready_seconds"], ["pods"] if shape == SMALL else parts, figures))
         except subprocess.CalledProcessError as error:
             raise UsageError(error.stderr.strip(), place=f"bench scale, {shape}", status=1) from None
         finally:

@@ -120,7 +120,10 @@ def deleting(obj: Mapping[str, Any]) -> bool:
 def condition(obj: Mapping[str, Any], type: str) -> dict[str, Any] | None:
     """The entry of status.conditions with that type. Shared with the object: read only."""
     conditions: Sequence[dict[str, Any]] = obj.get("status", {}).get("conditions") or ()
-    return next((found for found in conditions if found.get("type") == type), None)
+    for found in conditions:
+        if found.get("type") == type:
+            return found
+    return None
 
 
 def set_condition(
@@ -135,9 +138,11 @@ def set_condition(
 
     `status`: "True", "False" or "Unknown". Other fields of an existing entry (lastHeartbeatTime) stay.
     """
-    result = [dict(entry) for entry in conditions]
-    entry = next((e for e in result if e.get("type") == type), None)
-    if entry is None:
+    result: list[dict[str, Any]] = list(map(dict, conditions))
+    for entry in result:
+        if entry.get("type") == type:
+            break
+    else:
         entry = {"type": type}
         result.append(entry)
     if entry.get("status") != status or "lastTransitionTime" not in entry:

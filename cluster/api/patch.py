@@ -126,7 +126,8 @@ def merge(target: Any, patch: Any) -> Any:
     value."""
     if not isinstance(patch, dict):
         return deep_copy(patch)
-    result = deep_copy(target) if isinstance(target, dict) else {}
+    old = target if isinstance(target, dict) else {}
+    result = {key: value if key in patch else deep_copy(value) for key, value in old.items()}
     for key, value in patch.items():
         if value is None:
             result.pop(key, None)

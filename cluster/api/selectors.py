@@ -126,7 +126,7 @@ def field_text(obj: Mapping[str, Any], path: str) -> str:
     absent = "" if number is None else "0"
     value: Any = obj
     for part in (number or path).split("."):
-        if not isinstance(value, Mapping):
+        if type(value) is not dict and not isinstance(value, Mapping):
             return absent
         value = value.get(part)
     if value is None:

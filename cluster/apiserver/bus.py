@@ -23,6 +23,7 @@ from cluster.apiserver.call import SHARE, Call
 from cluster.apiserver.pipeline import ApiRequest
 from cluster.apiserver.registry.reads import WatchSink
 from cluster.apiserver.rest.review_kinds import METRIC_KINDS, ReviewKind
+from cluster.apiserver.turnstile import Turnstile
 from cluster.errors import StatusError
 from cluster.rpc import Request, Sender
 from cluster.stream import ItemBundler
@@ -139,6 +140,7 @@ class BusHandlers:
     def __init__(self, server: Apiserver) -> None:
         self._server = server
         self._bookmarks = ItemBundler(server.host, "unused.watch")
+        self._turnstile = Turnstile()
 
     def register(self) -> None:
         server, rpc = self._server, self._server.rpc
@@ -159,6 +161,8 @@ class BusHandlers:
             rpc.serve_stream(f"{kind.key.lower()}.watch", partial(self._watch, kind))
 
     async def _serve(self, kind: RequestKind, handler: Handler, message: Request) -> Any:
+        if kind.kind != "Lease":
+            await self._turnstile.enter()
         return await self._server.pipeline.serve(BusRequest(self._server, kind, message, handler))
 
     async def _ready(self, kind: Kind, call: Call) -> bool:

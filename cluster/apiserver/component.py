@@ -27,6 +27,7 @@ from cluster.apiserver.registry.all_kinds import AllKinds
 from cluster.apiserver.registry.computed_kinds import ComputedKinds
 from cluster.apiserver.registry.csr_approval import Approvals
 from cluster.apiserver.registry.custom_metrics import CustomMetricsApi
+from cluster.apiserver.registry.event_bundles import create_events
 from cluster.apiserver.registry.eviction import Evictions
 from cluster.apiserver.registry.metrics_api import MetricsApi
 from cluster.apiserver.registry.reads import ReadVerbs
@@ -48,6 +49,9 @@ if TYPE_CHECKING:
     from cluster.apiserver.auth.bootstrap_roles import BootstrapRoles
 
 __all__ = ["Apiserver", "Config", "HttpsConfig", "run"]
+
+EXPIRY_SLICE = 1000
+"""Events that are looked at before requests get their turn."""
 
 
 async def run(host: Host, config: Config) -> None:
@@ -219,6 +223,8 @@ class Apiserver:
         if kind.custom:
             return {verb: with_version_conversion(kind, handler) for verb, handler in handlers.items()}
         match kind.kind:
+            case "Event":
+                handlers["create"] = partial(create_events, writes.create)
             case "Lease":
                 handlers["renew"] = writes.update
             case "Namespace":
@@ -246,7 +252,9 @@ class Apiserver:
         while True:
             await asyncio.sleep(self.config.event_ttl / 10)
             oldest = self.host.clock.now() - self.config.event_ttl
-            for stored in list(self.cache.objects("Event")):
+            for number, stored in enumerate(list(self.cache.objects("Event")), 1):
+                if number % EXPIRY_SLICE == 0:
+                    await asyncio.sleep(0)
                 if _last_seen(stored.obj) < oldest:
                     await self._forget(stored.obj)
 

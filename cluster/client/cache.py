@@ -91,6 +91,8 @@ class Cache:
     def __init__(self) -> None:
         self._stores: dict[str, _KindStore] = {}
         self._owned: dict[str, dict[tuple[str, str], Object]] = {}
+        self.objects_read = 0
+        """By `list`, `by_index` and `owned_by`: a measure of work that is the same in both worlds."""
 
     # ── reading ──────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -103,16 +105,19 @@ class Cache:
         store = self._stores.get(kind)
         if store is None:
             return []
-        objects = store.objects
-        if not namespace:
-            return [objects[key] for key in store.keys]
-        first = bisect_left(store.keys, namespace + "/")
-        return [objects[key] for key in store.keys[first : bisect_left(store.keys, namespace + "0")]]
+        objects, keys = store.objects, store.keys
+        if namespace:
+            keys = keys[bisect_left(keys, namespace + "/") : bisect_left(keys, namespace + "0")]
+        self.objects_read += len(keys)
+        return [objects[key] for key in keys]
 
     def by_index(self, kind: str, index: IndexFunc, *values: Hashable) -> Objects:
         """Objects that have one of the values, sorted by key. An index is built at its first use."""
         keys = self._index(kind, index)
+        if not keys:
+            return []
         found = {key for value in values for key in keys.get(value, ())}
+        self.objects_read += len(found)
         return [self._stores[kind].objects[key] for key in sorted(found)]
 
     def count_by_index(self, kind: str, index: IndexFunc, *values: Hashable) -> int:
@@ -134,7 +139,9 @@ class Cache:
     def owned_by(self, uid: str, kind: str) -> Objects:
         """Objects of `kind` with an ownerReference to `uid`, sorted by key."""
         owned = self._owned.get(uid, {})
-        return [owned[key] for key in sorted(owned) if key[0] == kind]
+        found = [owned[key] for key in sorted([key for key in owned if key[0] == kind])]
+        self.objects_read += len(found)
+        return found
 
     def dependents(self, uid: str) -> Objects:
         """Objects of any kind with an ownerReference to `uid`, sorted by kind and key."""

@@ -88,6 +88,8 @@ class ApiserverPool:
             raise ValueError("a client needs at least one apiserver")
         self.names = tuple(names)
         self._index = 0
+        self.latency = 0.0
+        """Seconds that the last successful request took."""
         self.watchers: dict[Address, list[Callable[[], None]]] = {name: [] for name in names}
         """The reflectors that watch each apiserver. They are called when another one has served a request."""
 
@@ -216,6 +218,11 @@ class Client:
         """The new object. `validation`: "Strict" (the default), "Warn" or "Ignore" unknown fields."""
         return await self._write(kind_key(obj), "create", object=obj, dryRun=dry_run, fieldValidation=validation)
 
+    async def create_events(self, events: Sequence[Object]) -> Sequence[str]:
+        """Up to 100 in one request. For each "", or the reason why it was not created."""
+        answer = await self._write("Event", "create", object={"apiVersion": "v1", "kind": "EventList", "items": events})
+        return list(answer["reasons"])
+
     async def update(
         self, obj: Object, *, subresource: str = "", dry_run: bool = False, validation: str = ""
     ) -> Object:
@@ -302,9 +309,11 @@ class Client:
             if not read and self.fence is not None and (why := self.fence()):
                 raise StatusError("ServiceUnavailable", why)
             server = self.servers.current
-            timeout = min(self.timeout, end - loop.time())
+            sent = loop.time()
+            timeout = min(self.timeout, end - sent)
             try:
                 answer = await self.rpc.call(server, kind, body, timeout=timeout)
+                self.servers.latency = loop.time() - sent
                 self.servers.record_success(server)
                 return answer
             except StatusError as error:

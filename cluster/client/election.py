@@ -9,7 +9,7 @@
     Rule 3: every write of the Lease is conditional on the resourceVersion that was read.
     Rule 4: the client given to `lead` sends a write only while rule 2 allows it. After a pause, a process could
             otherwise write before its event loop cancels the work.
-    Rule 5: a leader of many pods stretches both times by one factor, and writes the longer duration into the Lease. It
+    Rule 5: a leader under load stretches both times by one factor, and writes the longer duration into the Lease. It
             relies on a longer one once that write has succeeded, and on a shorter one as soon as it is sent.
 
 As in Kubernetes, a clock that is slower than another by more than the ratio of the two times breaks rule 2.
@@ -25,7 +25,7 @@ from typing import Any
 
 from cluster.api.meta import micro_timestamp
 from cluster.client.client import Client
-from cluster.client.workload import lease_stretch
+from cluster.client.workload import Patience
 from cluster.config import Timing
 from cluster.errors import StatusError
 from cluster.world.host import Host
@@ -130,6 +130,7 @@ class Elector:
         self, client: Client, host: Host, name: str, timing: Timing, pods: Callable[[], int] = lambda: 0
     ) -> None:
         self._pods = pods
+        self._patience = Patience(timing.leader_lease, timing.leader_renew_deadline)
         self.candidate = Candidate(host.name, timing.leader_lease, timing.leader_renew_deadline)
         self._client = client.with_timeout(timing.leader_renew_deadline / 3)
         self._client.fence = None
@@ -213,11 +214,12 @@ class Elector:
                 if not candidate.may_take(loop.time()):
                     return False
             sent = loop.time()
-            stretch = lease_stretch(self._pods(), candidate.lease_duration)
+            stretch = self._patience.stretch(self._pods())
             self._client.timeout = self._timing.leader_renew_deadline * stretch / 3
             lease = candidate.next_lease(self._name, self._host.clock.now(), stretch)
             write = self._client.update if candidate.observed else self._client.create
             candidate.record_renewal(await write(lease), sent, loop.time())
+            self._patience.observe(loop.time() - sent)
             return True
         except StatusError as error:
             if candidate.leading_since is not None and error.reason in ("Conflict", "NotFound", "Timeout"):

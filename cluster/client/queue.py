@@ -4,6 +4,7 @@ until `next_time`. `now` is in seconds of any monotonic clock.
     Rule 1: a key that is added while it waits is still one key.
     Rule 2: a key that is added while a worker processes it is ready again after `done`.
     Rule 3: of several `add_after` for one key, the earliest time counts.
+    Rule 4: a key that is on `hold` is not given out before that ends.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ class WorkQueue:
         self._due: dict[str, float] = {}
         self._heap: list[tuple[float, int, str]] = []
         self._count = 0
+        self._held: dict[str, float] = {}
 
     def __len__(self) -> int:
         """Keys that are ready or will be; those that are only being processed do not count."""
@@ -72,12 +74,19 @@ class WorkQueue:
     def get(self, now: float) -> str | None:
         """The next ready key, or None; call `done` after it."""
         self._promote_due(now)
-        if not self._ready:
-            return None
-        key = next(iter(self._ready))
-        del self._ready[key]
-        self._working[key] = None
-        return key
+        while self._ready:
+            key = next(iter(self._ready))
+            del self._ready[key]
+            if (left := self._held.get(key, now) - now) > 0:
+                self.add_after(key, now, left)
+                continue
+            self._held.pop(key, None)
+            self._working[key] = None
+            return key
+        return None
+
+    def hold(self, key: str, until: float) -> None:
+        self._held[key] = until
 
     def done(self, key: str) -> None:
         """The worker has finished, successfully or not."""
@@ -100,7 +109,7 @@ class WorkQueue:
 
     def clear(self) -> None:
         """Removes all keys, when the owner is no longer the leader."""
-        for part in (self._ready, self._working, self._dirty, self._failures, self._due):
+        for part in (self._ready, self._working, self._dirty, self._failures, self._due, self._held):
             part.clear()
         self._heap.clear()
 

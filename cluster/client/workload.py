@@ -9,6 +9,9 @@ from cluster.config import PROFILES
 SLICE = 0.005
 """Seconds of work after which other tasks get their turn."""
 FEW_PODS, PODS_PER_LEASE = 300, 100
+PODS_FOR_PATIENCE, MARGIN, FADING = 30, 15, 0.97
+BUSY, LONGEST_DEFERRAL = 0.02, 0.5
+FEW_OBJECTS, REST_PER_OBJECT, LONGEST_REST = 64, 0.002, 0.5
 
 
 class TimeSlice:
@@ -32,9 +35,35 @@ class TimeSlice:
         return over
 
 
+def deferral(latency: float) -> float:
+    """Seconds for which a write that can wait gives way to others, if requests take that long."""
+    return min(LONGEST_DEFERRAL, 4 * latency) if latency > BUSY else 0.0
+
+
+def rest_after(objects_read: int) -> float:
+    """Seconds until a key is reconciled again. Without it, n pods are read for each of n changes."""
+    return min(LONGEST_REST, max(0, objects_read - FEW_OBJECTS) * REST_PER_OBJECT)
+
+
 def lease_stretch(pods: int, lease: float) -> float:
     """The factor for a leader's Lease and deadline, up to Kubernetes' own: a fast profile shortens these, but not the
     queue at the apiserver in which a renewal waits."""
     if pods <= FEW_PODS:
         return 1.0
     return max(1.0, min(pods / PODS_PER_LEASE, PROFILES["kubernetes"].leader_lease / lease))
+
+
+class Patience:
+    """Learns the same factor from how long renewals take, and forgets it within some tens of quick ones. A leader of
+    few pods learns nothing: its delays are faults, under which the profile's times are to hold."""
+
+    def __init__(self, lease: float, deadline: float) -> None:
+        self._lease, self._deadline = lease, deadline
+        self._longest = 0.0
+
+    def observe(self, seconds: float) -> None:
+        self._longest = max(seconds, FADING * self._longest)
+
+    def stretch(self, pods: int) -> float:
+        most = min(pods / PODS_FOR_PATIENCE, PROFILES["kubernetes"].leader_lease / self._lease)
+        return max(lease_stretch(pods, self._lease), min(most, MARGIN * self._longest / self._deadline))

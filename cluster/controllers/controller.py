@@ -99,6 +99,12 @@ class Controller:
     """Keys that belong to no object; reconciled at the start of each term and at each resync."""
     event_source: str = ""
     """The component that its Events name, where Kubernetes calls it otherwise than `name`."""
+    paced: bool = False
+    """A key stands for a whole set, which is read each time: the changes of a large one are taken in groups."""
+
+    @property
+    def observes(self) -> bool:
+        return self.observe is not _observe_nothing
 
 
 def workload_keys(owner_kind: str) -> KeyFunc:
@@ -127,7 +133,10 @@ def fields_changed(old: Object | None, new: Object | None, *paths: str) -> bool:
     """Whether a value at one of the dotted paths differs; true if the object was added or deleted."""
     if old is None or new is None:
         return True
-    return any(_at(old, path) != _at(new, path) for path in paths)
+    for path in paths:
+        if _at(old, path) != _at(new, path):
+            return True
+    return False
 
 
 def _at(obj: Any, path: str) -> Any:

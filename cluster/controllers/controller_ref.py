@@ -36,17 +36,17 @@ def claim_objects(view: View, owner: Object, kind: str, member: Callable[[Object
     cache may lag (Kubernetes: canAdopt). `member`: for pods with names of their own, whether this is such a name; then
     also an ended pod is adopted, because it holds the name."""
     selector = selector_of(owner)
-    deleting = meta.deleting(owner)
+    deleting, uid = meta.deleting(owner), meta.uid_of(owner)
     owned: list[Object] = []
     actions: list[Action] = []
-    for obj in view.owned_by(meta.uid_of(owner), kind):
+    for obj in view.owned_by(uid, kind):
         reference = meta.controller_of(obj)
-        if reference is None or reference["uid"] != meta.uid_of(owner):
+        if reference is None or reference["uid"] != uid:
             continue
         if selector.matches(meta.labels_of(obj)) and (member is None or member(obj)):
             owned.append(obj)
         elif not deleting and not meta.deleting(obj):
-            actions.append(remove_owners(obj, meta.uid_of(owner)))
+            actions.append(remove_owners(obj, uid))
     if deleting or selector.nothing or selector.everything:
         return ClaimResult(owned, actions)
     orphans = [
@@ -57,9 +57,10 @@ def claim_objects(view: View, owner: Object, kind: str, member: Callable[[Object
     ]
     if orphans:
         place = (owner["kind"], meta.namespace_of(owner), meta.name_of(owner))
-        actions.append(Verify(*place, "alive", uid=meta.uid_of(owner)))
+        actions.append(Verify(*place, "alive", uid=uid))
         actions.extend(_adopt(obj, owner) for obj in orphans)
-    return ClaimResult(sorted(owned + orphans, key=meta.key_of), actions)
+        owned = sorted(owned + orphans, key=meta.key_of)
+    return ClaimResult(owned, actions)
 
 
 def _adopt(obj: Object, owner: Object) -> Patch:

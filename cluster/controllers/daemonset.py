@@ -49,6 +49,7 @@ class _SyncState:
     """The set's pods by node, including terminating ones; the first is the one that stays."""
     hash: str
     ctx: Context
+    desired: int
     create: list[str] = field(default_factory=list)
     delete: list[Object] = field(default_factory=list)
     events: list[Emit] = field(default_factory=list)
@@ -104,9 +105,11 @@ def _new_state(view: View, daemonset: Object, owned: list[Object], revision: str
         # A terminating pod keeps its node until it is removed: its successor has the same name.
         by_node.setdefault(target_node(pod), []).append(pod)
     for pods in by_node.values():
-        pods.sort(key=survivor_order)
+        if len(pods) > 1:
+            pods.sort(key=survivor_order)
     fits = {name: node_eligibility(daemonset, node) for name, node in nodes.items()}
-    return _SyncState(daemonset, nodes, fits, by_node, revision, ctx)
+    desired = sum(fit.should_run for fit in fits.values())
+    return _SyncState(daemonset, nodes, fits, by_node, revision, ctx, desired)
 
 
 # ── pods on nodes ────────────────────────────────────────────────────────────────────────────────────────────
@@ -192,10 +195,9 @@ def _limits(state: _SyncState) -> tuple[int, int]:
     if (strategy.get("type") or "RollingUpdate") != "RollingUpdate":
         return 0, 0
     rolling = strategy.get("rollingUpdate") or {}
-    desired = sum(1 for f in state.fits.values() if f.should_run)
-    surge = views.int_or_percent(rolling.get("maxSurge") or 0, desired, True)
+    surge = views.int_or_percent(rolling.get("maxSurge") or 0, state.desired, True)
     value = rolling.get("maxUnavailable")
-    unavailable = views.int_or_percent(1 if value is None else value, desired, True)
+    unavailable = views.int_or_percent(1 if value is None else value, state.desired, True)
     return surge, unavailable if surge or unavailable else 1
 
 
@@ -314,4 +316,5 @@ CONTROLLER = Controller(
     keys=_keys,
     reconcile=reconcile,
     memory=FailedPodBackoff,
+    paced=True,
 )

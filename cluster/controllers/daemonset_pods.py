@@ -37,6 +37,8 @@ def node_eligibility(daemonset: Object, node: Object) -> NodeEligibility:
         return NodeEligibility(False, False)
     if not views.node_matches({"spec": spec}, node):
         return NodeEligibility(False, False)
+    if not views.taints(node):
+        return NodeEligibility(True, True)
     tolerations = with_standard_tolerations(spec)
     if views.untolerated_taint(views.taints(node), tolerations) is None:
         return NodeEligibility(True, True)

@@ -158,4 +158,5 @@ CONTROLLER = Controller(
     kinds=("Service", "Pod", "Endpoints"),
     keys=_keys,
     reconcile=reconcile,
+    paced=True,
 )

@@ -205,4 +205,5 @@ CONTROLLER = Controller(
     kinds=("Service", "Pod", "EndpointSlice", "Node"),
     keys=_keys,
     reconcile=reconcile,
+    paced=True,
 )

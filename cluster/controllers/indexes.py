@@ -42,7 +42,7 @@ def selected(view: View, kind: str, namespace: str, selector: Selector, *, orpha
 
 def may_select(view: View, kind: str, *objects: Object | None) -> list[Object]:
     """Services, budgets or workloads: all whose selector matches one of `objects`, and perhaps others."""
-    return view.by_index(kind, _required_label, *(value for obj in objects if obj for value in _labels(obj)))
+    return view.by_index(kind, _required_label, *[value for obj in objects if obj for value in _labels(obj)])
 
 
 def _node(obj: Object) -> Iterable[Hashable]:
@@ -59,7 +59,7 @@ def _claims(pod: Object) -> Iterable[Hashable]:
 
 def _labels(obj: Object) -> Iterable[Hashable]:
     namespace = meta.namespace_of(obj)
-    return [namespace, *((namespace, *label) for label in meta.labels_of(obj).items())]
+    return [namespace, *[(namespace, key, value) for key, value in meta.labels_of(obj).items()]]
 
 
 def _labels_of_orphan(obj: Object) -> Iterable[Hashable]:

@@ -18,6 +18,7 @@ from cluster.client.election import Elector
 from cluster.client.informer import InformerSet
 from cluster.client.metadata_informer import MetadataInformer
 from cluster.client.queue import WorkQueue
+from cluster.client.workload import TimeSlice, rest_after
 from cluster.config import Timing
 from cluster.controllers import (
     attachdetach,
@@ -158,6 +159,7 @@ class Runner:
         self._executor = PlanExecutor(client, informers.cache, _Recorder(client, controller))
         self._memory = controller.memory()
         self._failures: dict[str, Failure] = {}
+        self._observes = controller.observes
         self._leading = False
         self._takeover_revision = 0
         self._wake = asyncio.Event()
@@ -177,14 +179,15 @@ class Runner:
         rest.on_change(self._changed)
 
     def _changed(self, kind: str, old: Object | None, new: Object | None) -> None:
-        self.controller.observe(self._memory, kind, old, new, self._host.clock.monotonic())
+        if self._observes:
+            self.controller.observe(self._memory, kind, old, new, self._host.clock.monotonic())
         if self._leading:
             self._enqueue(kind, old, new)
 
     def _enqueue(self, kind: str, old: Object | None, new: Object | None) -> None:
         for key in self.controller.keys(self._cache, kind, old, new):
             self._queue.add(key)
-        self._wake.set()
+            self._wake.set()
 
     async def take_over(self, revision: int) -> None:
         """`lead`, once the cache has all that earlier leaders wrote of this controller's kinds (KEP-5647)."""
@@ -224,15 +227,21 @@ class Runner:
         """Plans of different keys are executed concurrently; an empty plan needs no task."""
         loop = asyncio.get_running_loop()
         free = asyncio.Semaphore(self.controller.workers)
-        turn = 0
+        turn, working = 0, TimeSlice(self._host.clock.monotonic)
         while True:
+            if working.is_over():
+                await asyncio.sleep(0)
             await free.acquire()  # first, so that no plan is old when a worker executes it
             key = self._queue.get(loop.time())
             if key is None:
                 free.release()
                 await self._wait(loop)
                 continue
-            plan = self._reconcile(key)
+            read = self._cache.objects_read
+            with working:
+                plan = self._reconcile(key)
+            if self.controller.paced and (rest := rest_after(self._cache.objects_read - read)):
+                self._queue.hold(key, loop.time() + rest)
             if plan is not None and plan.actions:
                 group.create_task(self._work(key, plan, free))
                 continue

@@ -33,6 +33,9 @@ from cluster.controllers.plan import (
 )
 from cluster.errors import StatusError
 
+MAX_BATCH = 32
+"""More requests at once would only wait in the apiserver, until their time is over."""
+
 
 class PlanFailed(Exception):
     """An action failed, and those after it were not executed. `error` None: a live read did not confirm the cache."""
@@ -72,7 +75,7 @@ def batch_actions(actions: Sequence[Action]) -> Iterator[list[_Step]]:
             end += 1
         yield steps[at:end]
         continues = bool(group) and end < len(steps) and _batch_group(steps[end].action) == group
-        size = 2 * size if continues else 1
+        size = min(2 * size, MAX_BATCH) if continues else 1
         at = end
 
 

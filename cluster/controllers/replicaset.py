@@ -178,4 +178,5 @@ CONTROLLER = Controller(
     kinds=("ReplicaSet", "Pod"),
     keys=workload_keys("ReplicaSet"),
     reconcile=reconcile,
+    paced=True,
 )

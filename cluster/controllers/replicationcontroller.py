@@ -14,4 +14,5 @@ CONTROLLER = Controller(
     kinds=(KIND, "Pod"),
     keys=workload_keys(KIND),
     reconcile=partial(replicaset.reconcile, kind=KIND),
+    paced=True,
 )

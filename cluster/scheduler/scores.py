@@ -56,8 +56,9 @@ def balanced_allocation(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snaps
         if not node.cpu or not node.memory:
             result.append(0)
             continue
-        first = min(1.0, (node.scored_cpu + cpu) / node.cpu)
-        second = min(1.0, (node.scored_memory + memory) / node.memory)
+        first, second = (node.scored_cpu + cpu) / node.cpu, (node.scored_memory + memory) / node.memory
+        if first > 1 or second > 1:
+            first, second = min(1.0, first), min(1.0, second)
         result.append(int((1 - abs(first - second) / 2) * MAX))
     return result
 

@@ -116,10 +116,15 @@ def node_status(config: Config, node: Object, machine: Machine, now: float) -> O
 
 def differs(wanted: Mapping[str, Any], written: Mapping[str, Any]) -> bool:
     """Whether more than heartbeats has changed. Fields that others have added do not count."""
-    return any(_without_times(value) != _without_times(written.get(key)) for key, value in wanted.items())
+    return any(
+        value != written.get(key) and _without_times(value) != _without_times(written.get(key))
+        for key, value in wanted.items()
+    )
 
 
 def _without_times(value: Any) -> Any:
+    if type(value) is str:
+        return value or None
     if isinstance(value, list):
         return [_without_times(item) for item in value]
     if isinstance(value, Mapping):

@@ -82,8 +82,11 @@ class PodWorker:
             for name, facts in self.facts.containers.items():
                 if facts.start_failure is not None and _images(pod) != _images(self.pod):  # no back-off for a new image
                     self.facts = self.facts.put(name, replace(facts, start_failure=None))
+            before = self._view()
             self.pod = self._resizer.observe(pod)
             self._status_manager.observe(pod)
+            if _unversioned(self._view()) == _unversioned(before):
+                return  # the echo of our own status
         self.schedule_sync()
 
     def on_container_exit(self, container: Container) -> None:
@@ -349,6 +352,10 @@ class PodWorker:
             prober.close()
         self._probers.clear()
         self._schedule_wake(NEVER)
+
+
+def _unversioned(pod: Object) -> Object:
+    return {**pod, "metadata": {**pod["metadata"], "resourceVersion": "", "managedFields": None}}
 
 
 def _images(pod: Object) -> list[str]:

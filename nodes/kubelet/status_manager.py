@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
 from cluster.api import meta
 from cluster.backoff import Backoff
+from cluster.client.workload import deferral
 from cluster.errors import StatusError
 from nodes.kubelet.context import KubeletContext
 from nodes.kubelet.observed_state import RESTARTING_CONDITION, Object
@@ -38,9 +40,12 @@ class StatusManager:
         self._written: Mapping[str, Any] = pod.get("status") or {}
         self._revision = meta.revision_of(pod)
         self._task: asyncio.Task[None] | None = None
+        self._started = asyncio.Event()
 
     def put(self, status: Object) -> None:
         self._status = status
+        if status.get("phase") != "Pending":
+            self._started.set()
         self._start_writing()
 
     def observe(self, pod: Object) -> None:
@@ -72,6 +77,11 @@ class StatusManager:
     async def _write(self) -> None:
         backoff, rng = Backoff(FIRST_PAUSE, LONGEST_PAUSE), self._context.host.rng
         delays = backoff.delays(rng)
+        if not self._started.is_set() and (seconds := deferral(self._context.client.servers.latency)):
+            # A busy apiserver is spared "ContainerCreating" if "Running" follows at once.
+            with suppress(TimeoutError):
+                async with asyncio.timeout(seconds):
+                    await self._started.wait()
         while self._differs() and self._wanted():
             status = self._status
             patch = {"metadata": {"uid": self._uid}, "status": status}

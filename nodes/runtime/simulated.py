@@ -11,7 +11,7 @@ from collections.abc import AsyncIterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from cluster.wire import pack, unpack
+from cluster.wire import WireError, pack, unpack
 from cluster.world.host import VOLATILE, Host
 from nodes.kubelet.runtime import (
     Container,
@@ -94,7 +94,11 @@ class SimulatedRuntime:
     async def open(self, on_exit: OnExit) -> list[Container]:
         self._on_exit = on_exit
         for name in self._host.disk.names(VOLATILE):
-            id, image, argv, ip, started, termed, killed = unpack(self._host.disk.read(name))
+            try:
+                id, image, argv, ip, started, termed, killed = unpack(self._host.disk.read(name))
+            except WireError:  # torn by a real loss of power, which no container outlives
+                await self._host.disk.remove(name)
+                continue
             behaviour = find_behaviour(self._stages, image, argv)
             record = _Record(ContainerKey.parse(id), image, tuple(argv), ip, behaviour, started, termed, killed)
             self._records[record.key] = record

@@ -9,6 +9,7 @@ from cluster.api import meta as m
 from cluster.api.core.pod_validation import pod_resize
 from cluster.api.field_errors import ROOT, Errors, FieldError, at
 from cluster.api.kinds import Kind
+from cluster.api.schema import REGISTRY
 from cluster.api.selectors import from_workload_selector
 from cluster.apiserver import errors
 from cluster.apiserver import errors as apiserver_errors
@@ -36,7 +37,18 @@ def set_status(kind: Kind, old: Object, given: Object) -> PreparedWrite:
         new.pop("status", None)
     else:
         new["status"] = given["status"]
+        if kind.key == "Pod" and (status := _valid_pod_status(given["status"])) is not None:
+            return finish_update(old, {**old, "status": status})
     return finish_update(old, default_and_validate(kind, new, old, subresource="status"))
+
+
+def _valid_pod_status(given: Object) -> Object | None:
+    """With its defaults. The most frequent write leaves the rest of the pod alone: no rule relates the two."""
+    struct, errors = REGISTRY.struct("PodStatus"), Errors()
+    assert struct.fill is not None  # structs always have one
+    status: Object = struct.fill(given)
+    struct.check(status, ROOT, errors)
+    return None if errors.found else status
 
 
 def reapply_after_admission(kind: Kind, old: Object, new: Object, subresource: str) -> PreparedWrite | None:

@@ -188,7 +188,7 @@ class WriteVerbs:
             config = conversion.convert_to(given, applied.version)
             entries = await self._offload.run(call.size, managed_fields.entries_for_apply, config, applied)
             obj = managed_fields.with_entries(obj, entries)
-        else:
+        elif call.args.text("fieldManager"):
             manager = field_manager.manager_of_call(kind, call, self._host.clock.now())
             obj = await self._offload.run(call.size, field_manager.add_owner, obj, call, manager)
         if review is not None:
@@ -417,6 +417,8 @@ class WriteVerbs:
             shown = conversion.from_storage(kind, old)
             if type == "json" and _over_https(call) and not kind.custom:  # its paths are those that the client has read
                 shown = deep_copy(with_zero_values(shown))
+            elif type == "merge" and owned == "status" and kind.key == "Pod" and not _over_https(call):
+                shown = {**shown, "spec": {}}  # it would be copied only to be dropped
             patched = apply(shown, patch, type)
             new = decode(kind, patched, call, patch)
             if _key(kind, new) != key_of(old):

@@ -85,7 +85,7 @@ class ObjectStorage:
 
     def _put(self, write: ObjectWrite, key: bytes, obj: Object) -> Put:
         value = self._encoded(write.kind, key, obj)
-        if not write.kind.custom and (not write.expected or len(value) >= LARGE):
+        if not write.kind.custom and (not write.expected or write.kind.key == "Pod" or len(value) >= LARGE):
             if self._sent_bytes > MAX_SENT_BYTES:  # of writes that have failed
                 self._sent, self._sent_bytes = {}, 0
             stored = {**obj, "metadata": stored_metadata(obj)}

@@ -2,6 +2,7 @@
 one durable write where that is possible (direct_io.py).
 
 A SIGKILL loses what was not synced, because it never left the process (but for what exceeds SPILL bytes per file).
+VOLATILE files stay in the page cache, which lasts just as long as they must.
 
 A reserved file has zeros up to its reserved size. They are written, not only allocated: so fdatasync of an overwrite
 changes no metadata, and the tail can hold nothing else.
@@ -19,6 +20,7 @@ from pathlib import Path
 from random import Random
 
 from cluster.world.disk_faults import NO_DISK_FAULT, DiskFaultEffect, DiskFaultInjector
+from cluster.world.host import VOLATILE
 from cluster.world.proc.disk.direct_io import DirectFile
 from cluster.world.proc.disk.open_file import OpenFile, Write, pread, pwrite
 from cluster.world.proc.disk.paths import DiskPaths
@@ -231,20 +233,23 @@ class ProcDisk:
     async def replace(self, name: str, data: bytes) -> None:
         path = self._folder.path_of(name)
         effect = NO_DISK_FAULT if self._rules is None else self._rules.effect_on_sync(name)
-        data = bytes(data)
+        data, lasting = bytes(data), not name.startswith(VOLATILE)
 
         def work() -> None:
             aside = self._folder.aside_of(name)
             for folder in (path.parent, aside.parent):
                 folder.mkdir(parents=True, exist_ok=True)
-            time.sleep(effect.seconds)
+            if effect.seconds:
+                time.sleep(effect.seconds)
             with open(aside, "wb") as out:
                 out.write(effect.apply_to(data, self._rng))
                 out.flush()
                 effect.check()
-                os.fsync(out.fileno())
+                if lasting:
+                    os.fsync(out.fileno())
             os.rename(aside, path)
-            self._folder.sync(path.parent)
+            if lasting:
+                self._folder.sync(path.parent)
 
         self._forget(name)
         await self._do(work, in_thread=len(data) > BULK or bool(effect.seconds))
@@ -279,7 +284,8 @@ class ProcDisk:
                 path.unlink()
             except FileNotFoundError:
                 return
-            self._folder.sync(path.parent)
+            if not name.startswith(VOLATILE):
+                self._folder.sync(path.parent)
 
         if file is not None:
             await self._wait_idle(file)
