@@ -1,25 +1,33 @@
 # make tour: the main job. make test: all tests. make coverage: of the raft core. make check: what must hold before a commit.
+# make cores: compile the store and the simulator, if there is a C compiler.
 # Everything is installed into .venv and nowhere else; needs Python >= 3.11 and a package registry.
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 SEEDS ?= 200
 JOBS ?= $(shell n=$$(nproc); echo $$((n < 8 ? n : 8)))
+CORES = $(if $(shell $(BIN)/python -m cluster.compiled.build --list),compiled,plain)
 PYTEST := $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 20
 # Tests start hundreds of commands, and each would compile its modules anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: tour test pure check coverage sim proc bench bytecode clean
+.PHONY: tour test pure plain cores check coverage sim proc bench bytecode clean
 
 tour: $(VENV)/.installed bytecode
 	$(BIN)/python launch.py tour
 
 # Tests on real processes mostly wait, so the others run beside them, at a lower priority.
-test: $(VENV)/.installed bytecode
-	$(MAKE) --no-print-directory --jobs 4 --keep-going --output-sync=target check coverage pure proc
+test: $(VENV)/.installed bytecode cores
+	$(MAKE) --no-print-directory --jobs 2 --keep-going --output-sync=target proc check coverage pure plain
 
-pure: $(VENV)/.installed
-	nice $(PYTEST) -n $(JOBS) --dist worksteal -m "not proc" --ignore tests/test_architecture.py tests
+pure: cores
+	CAPSTAN_CORES=$(CORES) nice $(PYTEST) -n $(JOBS) --dist worksteal -m "not proc and not plain" --ignore tests/test_architecture.py tests
+
+plain: $(VENV)/.installed
+	nice $(PYTEST) -n $(JOBS) --dist worksteal -m "not proc and (plain or core)" --ignore tests/test_architecture.py tests
+
+cores: $(VENV)/.installed
+	$(BIN)/python -m cluster.compiled.build
 
 # The raft core's own tests run every line and branch of it, without the help of chance; what they no longer do is named.
 coverage: $(VENV)/.installed
@@ -39,7 +47,7 @@ sim: $(VENV)/.installed
 proc: $(VENV)/.installed
 	$(PYTEST) -n $$((($(JOBS) + 1) / 2)) --dist loadfile -m proc tests
 
-bench: $(VENV)/.installed bytecode
+bench: bytecode cores
 	$(BIN)/python launch.py bench all
 
 # Byte code once, also where PYTHONDONTWRITEBYTECODE is set: 125 modules compiled anew cost each start 0.4 s.
@@ -50,10 +58,10 @@ bytecode: $(VENV)/.installed
 # a setuptools that still has pkg_resources (docs/raftos.md).
 $(VENV)/.installed: pyproject.toml
 	$(PYTHON) -m venv $(VENV)
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check "setuptools<81" wheel
+	$(BIN)/python -m pip install --quiet --disable-pip-version-check "setuptools>=70.1,<81" wheel
 	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-build-isolation --editable ".[dev]"
 	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-build-isolation --no-deps "raftos==0.2.6"
 	touch $@
 
 clean:
-	rm -rf $(VENV) .pytest_cache .mypy_cache .ruff_cache .hypothesis build *.egg-info
+	rm -rf $(VENV) .pytest_cache .mypy_cache .ruff_cache .hypothesis cluster/compiled/lib build *.egg-info

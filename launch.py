@@ -15,6 +15,8 @@ def main() -> None:
     from cluster import compiled
     from cluster.program import called_as
 
+    if warning := compiled.unmet_wish():
+        print(f"warning: {warning}", file=sys.stderr)
     if sys.argv[1:2] in (["lab"], ["zoo"]):  # they patch and extend the cores
         os.environ[compiled.VARIABLE] = compiled.PLAIN
         if compiled.in_use():

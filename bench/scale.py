@@ -16,6 +16,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Any
 
+from bench import sim
 from bench.boot import NAME, launch, memory
 from bench.processes import cpu
 from bench.rows import Options, Row, row
@@ -190,4 +191,5 @@ def run(options: Options) -> list[Row]:
                 launch("down", "--wipe")
     rows = [row("scale", what, [v for v, _ in found], unit, found[-1][1]) for (what, unit), found in figures.items()]
     order = [each.what.rpartition(",")[0] for each in rows]
-    return sorted(rows, key=lambda each: order.index(each.what.rpartition(",")[0]))
+    rows.sort(key=lambda each: order.index(each.what.rpartition(",")[0]))
+    return rows if options.only else [*rows, *sim.compiled_rows(options.times(3)), *sim.large_rows(options.times(3))]

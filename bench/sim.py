@@ -10,7 +10,9 @@ from collections.abc import Callable
 from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass
 
-from bench.rows import Options, Row, row
+from bench.rows import Options, Row, missing, row
+from bench.sim_cores import play_on_both
+from cluster import compiled
 from cluster.campaign import scenario_job
 from cluster.campaign.job import Task, TaskResult
 from cluster.campaign.pool import WorkerPool
@@ -23,6 +25,7 @@ from cluster.world.sim import SimWorld
 
 VIRTUAL = 300.0
 """Seconds that the whole cluster runs after its nodes are Ready."""
+WORKERS, LARGE_SECONDS = 300, 4.0
 RUNS = 80
 LIGHT = Plan(clients=2, seconds=3.0)
 """A smaller run, about as large as the one whose rate simloop publishes: without a bar."""
@@ -135,11 +138,49 @@ def run(options: Options) -> list[Row]:
         rows += _cluster_rows(rounds)
     if not options.only or "runs" in options.only:
         rows += _store_rows(rounds, cores)
+    if not options.only or "compiled" in options.only:
+        rows += compiled_rows(rounds)
+    if not options.only or "large" in options.only:
+        rows += large_rows(rounds)
     if not options.only or "replays" in options.only:
         found, same = replays(FAILING, REPLAYS, cores)
         what = f"failing seeds of {FAILING} whose {REPLAYS} replays have one digest"
         rows.append(row("sim", what, [float(same)], "seeds", f"{found} failing seeds found, engine eventual"))
     return rows
+
+
+def compiled_rows(rounds: int) -> list[Row]:
+    what = "store runs, compiled against plain"
+    if why := compiled.obstacle():
+        return [missing(what, f"{why}: run `make cores`")]
+    pairs = list(play_on_both(range(rounds * RUNS)))
+    parts = [pairs[first : first + RUNS] for first in range(0, len(pairs), RUNS)]
+    ratios = [sum(plain.cpu for plain, _ in part) / sum(fast.cpu for _, fast in part) for part in parts]
+    detail = f"a plain run takes {1000 * _mean([plain.cpu for plain, _ in pairs]):.0f} ms of CPU"
+    different = sum(plain.digest != fast.digest for plain, fast in pairs)
+    return [
+        row("sim", what, ratios, "x", detail),
+        row("sim", "of them with different digests", [different], "runs", f"of {len(pairs)}"),
+    ]
+
+
+def large_rows(rounds: int) -> list[Row]:
+    what = f"CPU of a simulated cluster of {WORKERS} workers, first {LARGE_SECONDS:g} s"
+    return [row("sim", what, [_large_cluster(seed) for seed in range(rounds)], "s", "profile fast")]
+
+
+def _large_cluster(seed: int) -> float:
+    spec = ClusterSpec(workers=WORKERS, profile="fast", timing=PROFILES["fast"])
+    with SimWorld(seed, keep_records=False) as world:
+
+        async def scenario() -> float:
+            began = time.process_time()
+            await start_cluster_hosts(world, spec)
+            await wait_nodes_ready(await connect_client(world, spec), workers(spec))
+            await asyncio.sleep(LARGE_SECONDS - world.time())
+            return time.process_time() - began
+
+        return world.run(scenario())
 
 
 def _cluster_rows(rounds: int) -> list[Row]:

@@ -21,7 +21,7 @@ from cluster.world.host import Host
 from store.client.client import Compare, Put, Range
 from store.client.requests import put_request, txn_request, update_request, update_result, with_term
 from store.config import Config
-from store.raft.node import Node, Role
+from store.raft.node import Role
 from store.server.interface import RaftMember
 from store.server.kv_service import KVService
 from store.server.pending import PendingEntry as Entry
@@ -52,7 +52,7 @@ class Bench:
         member = Fake(
             machine=self.machines[0],
             node=node,
-            term_guard=TermGuard("store-0", cast(Node, node), 0),
+            term_guard=TermGuard("store-0", node, 0),
             propose=self._proposals.append,
         )
         member.term_guard.start_term(TERM)

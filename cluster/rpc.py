@@ -290,13 +290,14 @@ class Rpc:
     def _dispatch_batch(self, envelope: Envelope, batched: BatchHandler | None, deadline: float) -> None:
         kind, body = envelope.kind, envelope.body
         many = kind.endswith(BATCH_SUFFIX)
-        batch = RequestBatch(self.host, kind, (envelope.src, envelope.boot, envelope.id), body if many else [body])
-        batch.deadline = deadline
-        if type(batch.bodies) is not list:
+        if many and type(body) is not list:
             Responder(self.host, envelope.src, kind, envelope.id).error(
                 StatusError("BadRequest", f"{kind}: a batch is an array of requests")
             )
-        elif batched is not None:
+            return
+        batch = RequestBatch(self.host, kind, (envelope.src, envelope.boot, envelope.id), body if many else [body])
+        batch.deadline = deadline
+        if batched is not None:
             try:
                 batched(batch)
             except StatusError as error:

@@ -43,14 +43,14 @@ from store.snapshot.format import SnapshotError
 __all__ = ["Config", "Member", "run"]
 
 
-async def run(host: Host, config: Config) -> None:
+async def run(host: Host, config: Config, subclass: type[Member] | None = None) -> None:
     """Runs until the disk fails or cannot be trusted; then raises DiskFailedError, WalError, SnapshotError or
     LostLogError."""
     machine = StateMachine(config.watch_chunk, config.quota_bytes)
     watches = WatchService(machine)
     with halt_on_disk_error(host, "refused-to-start"):
         storage, recovered = await Storage.open(host.disk, config.wal_segment_bytes)
-        member = Member(host, config, storage, recovered, machine, watches.publish)
+        member = (subclass or Member)(host, config, storage, recovered, machine, watches.publish)
     if config.trace:
         LogPositionTrace(host, config.trace, member.node, storage.snapshots).start()
     host.note(
@@ -100,7 +100,7 @@ class Member:
         self.applied = meta.index
         self._applied_bytes = 0
         stored = Stored(recovered.hard, meta, recovered.entries, recovered.partial)
-        self.node = Node(_raft_config(host.name, config), stored, host.rng, self._now())
+        self.node = Node(self._raft_config(), stored, host.rng, self._now())
         self._duties = Duties(recovered.hard, meta, recovered.entries, self._on_broken_duty)
         self._leads = 0
         """The term in which it leads, or 0."""
@@ -122,6 +122,9 @@ class Member:
         self._syncing: asyncio.Task[None] | None = None
         self._installing: asyncio.Task[None] | None = None
         self._over: asyncio.Future[None] = self._loop.create_future()
+
+    def _raft_config(self) -> RaftConfig:
+        return _raft_config(self.host.name, self.config)
 
     # ── what comes in ────────────────────────────────────────────────────────────────────────────────────────
 

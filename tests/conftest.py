@@ -16,6 +16,20 @@ from hypothesis import HealthCheck, settings
 settings.register_profile("capstan", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("capstan")
 
+PLAIN = ("tests/cluster/labs/", "tests/store/bugs/", "tests/store/raft/test_bugs.py", "tests/test_moved.py")
+CORE = (
+    "tests/store/test_",
+    "tests/store/mvcc/",
+    "tests/store/proof/",
+    "tests/conformance/",
+    "tests/sim/test_drift",
+    "tests/sim/test_killed",
+    "tests/sim/test_world",
+    "tests/cluster/test_rpc",
+    "tests/cluster/test_wire",
+)
+"""`make coverage` runs raft's own tests on plain Python."""
+
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--seeds", type=int, default=10, help="how many seeds randomized tests run")
@@ -26,6 +40,17 @@ def pytest_configure(config: pytest.Config) -> None:
     """A shell has what it starts in the background ignore Ctrl-C, and so would the commands that are tried here."""
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Further seeds of a core's test run on compiled cores only: tests/sim/test_compiled.py shows that both agree."""
+    for item in items:
+        seed = getattr(getattr(item, "callspec", None), "params", {}).get("seed", 0)
+        if item.nodeid.startswith(PLAIN):
+            item.add_marker("plain")
+        elif item.nodeid.startswith(CORE) and not seed:
+            item.add_marker("core")
 
 
 def pytest_collection_finish() -> None:

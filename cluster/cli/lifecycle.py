@@ -98,6 +98,7 @@ def proc_config(spec: ClusterSpec) -> ProcConfig:
         subnet=spec.subnet,
         curve=spec.bus_curve,
         pack=spec.pack,
+        batch=bool(spec.pack) and spec.profile == "kubernetes",
     )
 
 

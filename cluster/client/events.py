@@ -68,7 +68,7 @@ class EventRecorder:
         """`source`: the component; "": the one that runs on this host."""
         now, source = self._host.clock.now(), source or self._component()
         similar = (about.get("kind", ""), uid_of(about) or name_of(about), type, reason, source)
-        key = (*similar, message)
+        key: Key = (*similar, message)
         if key not in self._queue and key not in self._correlated and self._is_one_of_many(similar):
             key, message = similar, COMBINED + message
         if (queued := self._queue.get(key)) is not None:

@@ -69,6 +69,16 @@ def select(default: str) -> None:
             sys.meta_path.insert(0, finder)
 
 
+def unmet_wish() -> str:
+    """What is wrong with CAPSTAN_CORES; "" if nothing."""
+    wish = os.environ.get(VARIABLE) or PLAIN
+    if wish not in (PLAIN, COMPILED):
+        return f"{VARIABLE}: {wish!r} is taken for {PLAIN}; use {PLAIN} or {COMPILED}"
+    if wish == COMPILED and not in_use():
+        return f"{VARIABLE}: {obstacle()}, so they run as plain Python; run `python -m cluster.compiled.build`"
+    return ""
+
+
 def environment() -> dict[str, str]:
     """For a process that is to run the same cores as this one."""
     return {VARIABLE: COMPILED if in_use() else PLAIN}

@@ -39,7 +39,7 @@ CORES = {
 }
 SOURCES = [f"{folder}/{name}.py" for folder, names in CORES.items() for name in names.split()]
 MYPY = ("--config-file=", "--explicit-package-bases", "--ignore-missing-imports", "--follow-imports=silent")
-FLAGS = ("-O2", "-g0", "-w", "-DNDEBUG", "-fwrapv", "-fvisibility=hidden", "-ffp-contract=off")
+FLAGS = ("-O2", "-g0", "-w", "-DNDEBUG", "-fwrapv", "-fno-plt", "-fvisibility=hidden", "-ffp-contract=off")
 """The last keeps floats as the interpreter's to the bit, also on processors that multiply and add in one step."""
 
 
@@ -95,7 +95,14 @@ def _run(command: str, arguments: Sequence[str]) -> None:
 
 
 def main() -> None:
-    if os.environ.get(VARIABLE) == PLAIN or not obstacle():
+    """With `--list`: only print the files of a library that is up to date."""
+    if os.environ.get(VARIABLE) == PLAIN:
+        return
+    if sys.argv[1:] == ["--list"]:
+        for path in () if obstacle() else (ROOT / LIBRARY).glob(f"*{SUFFIX}*"):
+            print(LIBRARY / path.name)
+        return
+    if not obstacle():
         return
     if why := missing_tool():
         print(f"The cores stay plain Python: {why}.")

@@ -85,7 +85,7 @@ class PodWorker:
             before = self._view()
             self.pod = self._resizer.observe(pod)
             self._status_manager.observe(pod)
-            if _unversioned(self._view()) == _unversioned(before):
+            if self._resizer.settled and _unversioned(self._view()) == _unversioned(before):
                 return  # the echo of our own status
         self.schedule_sync()
 

@@ -51,6 +51,10 @@ class PodResizer:
         """It waits for room on the node."""
         return self._refusal is not None and self._refusal.reason == "Deferred"
 
+    @property
+    def settled(self) -> bool:
+        return self._desired == self._allocated == self._actual and self._refusal is None
+
     def observe(self, pod: Object) -> Object:
         """The apiserver's pod, with the resources that are allocated."""
         self._desired = views.desired_resources(pod)

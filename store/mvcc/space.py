@@ -172,7 +172,7 @@ class Space:
         self.size += len(key) + len(value)
         prev = self._live.get(key)
         if prev is None:
-            kv = (key, value, revision, revision, 1, lease)
+            kv: Row = (key, value, revision, revision, 1, lease)
             self._keys.add(key)
             if lease:
                 self.leases.move(key, 0, lease)
@@ -287,7 +287,7 @@ class Space:
             last = kv[3]
             if kv[4]:
                 if prev is not None:
-                    kv = (prev[0], *kv[1:])
+                    kv = prev[:1] + kv[1:]
                 live[kv[0]] = kv
             else:
                 live.pop(key, None)

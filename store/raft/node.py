@@ -16,7 +16,7 @@ node costs nothing:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from math import inf
 from random import Random
@@ -63,7 +63,7 @@ __all__ = [
     "Stored",
 ]
 
-HANDLERS: Mapping[type[Message], Callable[[State, Any], None]] = {
+HANDLERS: dict[type[Message], Callable[[State, Any], None]] = {
     PreVote: election.on_prevote,
     PreVoteReply: election.on_prevote_reply,
     Vote: election.on_vote,
@@ -105,10 +105,10 @@ class RoleChange:
     leader: str
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, init=False)
 class Ready:
-    """Work for the shell, which may get the next one before this one is durable. Not frozen, since one is built every
-    turn."""
+    """Work for the shell, which may get the next one before this one is durable. One is built every turn: so it is
+    not frozen, and has an `__init__` that can be compiled."""
 
     number: int
     """They count up."""
@@ -142,6 +142,28 @@ class Ready:
     """The cluster has no place for this member. `disk_id` 0: it was removed, and may be deleted. Else another disk is
     known under its name: remove the member and add it again, or return the old disk. `lost` not 0: this disk has lost
     entries that it had acknowledged, and perhaps a vote too; the member must stop and be replaced."""
+
+    def __init__(
+        self,
+        number: int,
+        hard: HardState | None,
+        entries: Sequence[Entry],
+        immediate: Sequence[Message],
+        messages: Sequence[Message],
+        committed: Sequence[Entry],
+        read_states: Sequence[ReadState],
+        must_sync: bool,
+        changed: RoleChange | None,
+        snapshot_wanted: bool,
+        chunks: Sequence[tuple[SnapshotMeta, int, bytes]],
+        install: SnapshotMeta | None,
+        refused: Refused | None,
+    ) -> None:
+        self.number, self.changed, self.refused = number, changed, refused
+        self.hard, self.entries, self.must_sync = hard, entries, must_sync
+        self.immediate, self.messages = immediate, messages
+        self.committed, self.read_states = committed, read_states
+        self.snapshot_wanted, self.chunks, self.install = snapshot_wanted, chunks, install
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,8 +14,10 @@ and about those before its last term as leader. Then the refusal is indefinite, 
 
 from __future__ import annotations
 
+from typing import Protocol
+
 from cluster.errors import StatusError
-from store.raft.node import Node, NotLeaderError, Role
+from store.raft.node import NotLeaderError, Role
 from store.server.sessions import Session
 
 
@@ -30,11 +32,20 @@ def not_leader(name: str, leader: str, term: int) -> StatusError:
     return StatusError("NotLeader", f"{name} does not lead, {leader} does", details)
 
 
+class NodeView(Protocol):
+    @property
+    def role(self) -> Role: ...
+    @property
+    def term(self) -> int: ...
+    @property
+    def leader(self) -> str: ...
+
+
 class TermGuard:
     """`forgotten_term`: up to this term it is not known which writes were accepted. `term`: the last in which this
     member became leader; 0: none since its start."""
 
-    def __init__(self, name: str, node: Node, recovered: int) -> None:
+    def __init__(self, name: str, node: NodeView, recovered: int) -> None:
         self.forgotten_term = recovered
         self.term = 0
         self._name = name

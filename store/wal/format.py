@@ -31,6 +31,7 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from google_crc32c import extend
+from mypy_extensions import mypyc_attr
 
 from cluster.errors import HaltError
 
@@ -57,6 +58,7 @@ HEADER_SIZE = _HEADER.size + _CHECK.size
 OVERHEAD = HEADER_SIZE + 1
 
 
+@mypyc_attr(native_class=False)  # mypyc would lay its attributes over the weak references of a plain base
 class WalError(HaltError):
     """The log cannot be trusted. The message names the file, the offset and the remedy."""
 

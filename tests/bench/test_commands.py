@@ -22,7 +22,7 @@ SMALL = {
     bench.memory: {"KEYS": 200, "MEMBER_OPTIONS": {"snapshot_entries": 100, "retain_entries": 10}},
     bench.workloads: {"SET_PODS": 4, "JOB_PODS": 6, "JOB_PARALLELISM": 3, "CRON_JOBS": 2},
     bench.ui: {"PODS": 4, "HISTORY_SECONDS": 30.0},
-    bench.sim: {"VIRTUAL": 5.0, "RUNS": 2, "FAILING": 1, "REPLAYS": 2},
+    bench.sim: {"VIRTUAL": 5.0, "RUNS": 2, "WORKERS": 4, "FAILING": 1, "REPLAYS": 2},
     bench.scale: {"PODS_PER_NODE": 2},
 }
 OPTIONS = {

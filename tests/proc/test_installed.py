@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 
+from cluster import compiled
 from cluster.experiments.run_directory import load
 from cluster.experiments.runner import simulate
 from cluster.scenario import files
@@ -43,6 +44,7 @@ class Installed:
 
 def _done(command: Sequence[str], folder: Path) -> subprocess.CompletedProcess[str]:
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTHON")}
+    environment[compiled.VARIABLE] = compiled.PLAIN if compiled.obstacle() else ""  # compiling takes minutes
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
 
 
@@ -139,3 +141,9 @@ def test_the_tour_passes(installed: Installed) -> None:
 )
 def test_missing_parts_are_reported(words: tuple[str, ...], told: str, installed: Installed) -> None:
     assert told in installed.run(*words, status=2)
+
+
+def test_the_wheel_has_the_compiled_cores_of_its_checkout(installed):
+    ask = "from cluster import compiled; compiled.select('compiled'); import store.member; print(compiled.in_use())"
+    done = _done([str(installed.programs / "python"), "-c", ask], installed.folder)
+    assert done.stdout.strip() == str(not compiled.obstacle()), done.stderr

@@ -1,4 +1,4 @@
-"""The same seed gives the same journal in two interpreters with different hash seeds."""
+"""The same seed gives the same journal in two interpreters with different hash seeds, plain and compiled."""
 
 from __future__ import annotations
 
@@ -15,7 +15,11 @@ ROOT = Path(__file__).resolve().parents[2]
 
 def start(seed: int, what: str, hash_seed: str) -> subprocess.Popen[str]:
     command = [sys.executable, "-m", "tests.sim.faulty_cluster", str(seed), what]
-    environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
+    environment = {
+        **os.environ,
+        "PYTHONHASHSEED": hash_seed,
+        "CAPSTAN_CORES": "plain" if hash_seed == "1" else "compiled",
+    }
     return subprocess.Popen(command, cwd=ROOT, env=environment, text=True, stdout=subprocess.PIPE)
 
 

@@ -23,6 +23,7 @@ from tests.store.raft.bugs import BUGS
         ("old-log-elected", "vote-for-current-log"),
     ],
 )
+@pytest.mark.plain
 def test_a_random_run_of_the_store_names_the_cause(bug, duty, monkeypatch):
     BUGS[bug].install(monkeypatch)
     with pytest.raises(Violation) as found:
@@ -41,12 +42,14 @@ def test_a_snapshot_makes_entries_durable_before_the_log_does():
     assert found == ["acknowledged entry 3, but its disk has 2"]
 
 
+@pytest.mark.plain
 def test_the_tests_of_the_core_are_watched(monkeypatch):
     BUGS["vote-twice"].install(monkeypatch)
     with pytest.raises(AssertionError, match="one-vote-per-term"):
         test_bugs.play(test_bugs.DICE["vote-twice"])
 
 
+@pytest.mark.plain
 def test_a_plain_member_stops_at_a_broken_duty(monkeypatch):
     BUGS["ack-before-sync"].install(monkeypatch)
     with pytest.raises(InvariantViolation, match=r"ack-durable: store-\d acknowledged entry 1, but its disk has 0"):

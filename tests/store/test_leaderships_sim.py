@@ -172,6 +172,7 @@ def test_what_was_refused_within_a_leadership_stays_refused_in_it() -> None:
     play(scenario)
 
 
+@pytest.mark.plain
 def test_a_write_that_was_taken_is_not_handed_to_the_next_leadership(monkeypatch: pytest.MonkeyPatch) -> None:
     """Between its arrival and the end of the turn its member may have lost one leadership and won another."""
 
@@ -250,6 +251,7 @@ def test_a_write_to_a_leader_that_was_restarted_is_made_once() -> None:
     play(scenario)
 
 
+@pytest.mark.plain
 def test_without_the_rule_the_copy_happens(monkeypatch: pytest.MonkeyPatch) -> None:
     ALL["any-term-taken"].install(monkeypatch)
     with pytest.raises(AssertionError):

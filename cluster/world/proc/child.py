@@ -15,7 +15,7 @@ from cluster.world.interface import Spec, resolve
 from cluster.world.proc import drifting_loop
 from cluster.world.proc.host import HostHandle, build_host
 from cluster.world.proc.os_errors import explain
-from cluster.world.proc.supervisor.os_process import set_process_name
+from cluster.world.proc.supervisor.os_process import schedule_as_batch, set_process_name
 from cluster.world.proc.text_log import EventHook, configure, logger
 from cluster.world.proc.transport.curve_auth import CurveAuth
 from cluster.world.proc.transport.network_state import NetworkState
@@ -31,6 +31,8 @@ def main(control: socket.socket, name: str) -> None:
     network = NetworkState(control, on_end=lambda: os._exit(1))
     settings = network.receive_settings()
     log_event = configure(name, settings["log_level"], settings["log"])
+    if settings.get("batch"):
+        schedule_as_batch()
     if settings["drifting"]:
         network.drifting_loop = drifting_loop.DriftingLoop(settings["drift"])
         drifting_loop.run(_run_component(network, settings, log_event), network.drifting_loop)

@@ -25,6 +25,7 @@ class SimFile:
     """After a crash there are zeros up to here."""
 
 
+@mypyc_attr(serializable=True)
 class DiskState:
     """The files of one host, over all its boots."""
 

@@ -81,6 +81,10 @@ class FakeApi:
             selector = parse_field_selector(body.get("fields", ""))
             found = [obj for obj in self.list(kind) if selector.matches(obj)]
             return {"metadata": {"resourceVersion": str(self.revision)}, "items": [pack(obj) for obj in found]}
+        if verb == "create" and body["object"]["kind"] == "EventList":
+            for event in body["object"]["items"]:
+                self.put(event)
+            return {"reasons": [""] * len(body["object"]["items"])}
         if verb in ("create", "update", "renew"):
             key = meta.key_of(body["object"])
         if verb not in ("get", "create") and kind != "Event":

@@ -10,6 +10,7 @@ import asyncio
 from collections import Counter
 from collections.abc import Callable, Sequence
 from contextvars import copy_context
+from dataclasses import replace
 from typing import Any
 
 from store.member import Member
@@ -195,6 +196,10 @@ class ObservedMember(Member):
         self.observer.members[self.host.name] = self
         self.observer.counts["boots"] += 1
 
+    def _raft_config(self):
+        config = super()._raft_config()
+        return replace(config, members=()) if self.host.name in self.joining else config
+
     def _process_ready(self, ready: Ready) -> None:
         self.observer.ready(self, ready)
         super()._process_ready(ready)
@@ -216,5 +221,5 @@ class ObservedMember(Member):
         self.observer.counts["snapshots installed"] += 1
 
 
-def observed_member(observer: Observer) -> type[ObservedMember]:
-    return type("ObservedMember", (ObservedMember,), {"observer": observer})
+def observed_member(observer: Observer, joining=()) -> type[ObservedMember]:
+    return type("ObservedMember", (ObservedMember,), {"observer": observer, "joining": joining})

@@ -7,15 +7,13 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
-from dataclasses import dataclass, field, replace
-from typing import Any
+from collections.abc import Callable
+from dataclasses import dataclass, field
 
 import store.member
+from cluster.config import parse
 from cluster.errors import InvariantViolation, StatusError
 from cluster.rpc import Rpc
-from cluster.world.interface import Spec, resolve
 from cluster.world.sim import SimWorld
 from cluster.world.sim.loop import Deadlock, Livelock
 from store.client.client import StoreClient
@@ -47,8 +45,7 @@ def run_seed(seed: int) -> Outcome:
     with SimWorld(seed, keep_records=False, tolerate_exits=True) as world:
         random_run = RandomRun(world, plan)
         try:
-            with random_run.watched_members():
-                world.run(random_run.run())
+            world.run(random_run.run())
         except Exception as error:
             raise _as_violation(_first(error), f"[seed {seed}, {plan.theme}]") from error
         return Outcome(plan, random_run.observer.counts, world.time(), random_run.observer.revision)
@@ -85,22 +82,6 @@ class RandomRun:
     def _stop(self, violation: Violation) -> None:
         self.world.loop.fail(violation)
 
-    @contextmanager
-    def watched_members(self) -> Iterator[None]:
-        """Let the observer see all members that start in this context."""
-        member, raft_config = store.member.Member, store.member._raft_config
-        joining = self._joining
-
-        def config_of(name: str, config: Any) -> Any:
-            found = raft_config(name, config)
-            return replace(found, members=()) if name in joining else found
-
-        store.member.Member, store.member._raft_config = observed_member(self.observer), config_of  # type: ignore[misc]
-        try:
-            yield
-        finally:
-            store.member.Member, store.member._raft_config = member, raft_config  # type: ignore[misc]
-
     async def _start(self, name: str, joins: bool) -> None:
         number = int(name.removeprefix("store-"))
         if joins:
@@ -109,9 +90,9 @@ class RandomRun:
         if name not in members:
             members.append(name)
         await self.world.drift(f"master-{number}", self.plan.rates[number])
-        self.world.add(
-            name, f"master-{number}", resolve(Spec("store.member:run", {**self.plan.options, "members": members}))
-        )
+        config = parse(store.member.Config, {**self.plan.options, "members": members})
+        kind = observed_member(self.observer, self._joining)
+        self.world.add(name, f"master-{number}", lambda host: store.member.run(host, config, kind))
         for client in self._clients:
             roster = client.router
             roster.members = tuple(dict.fromkeys((*roster.members, name)))

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import fields
 from pathlib import Path
 
 import pytest
 
 from store.raft.confchange import decode
+from store.raft.config import Config
 from store.raft.messages import (
     CONFIGURATION,
     Append,
@@ -46,6 +48,7 @@ class Script:
         """cluster a b c [spare=d] [option=number ...]"""
         options = {key: float(value) for key, value in command.options.items() if key != "spare"}
         options = {key: int(value) if value == int(value) else value for key, value in options.items()}
+        options |= {f.name: bool(options[f.name]) for f in fields(Config) if f.name in options and f.default is True}
         spares = command.options.get("spare", "").split()
         self.network = Network(command.words, seed=1, spares=spares, **options)
 

@@ -48,7 +48,7 @@ def test_6_4_1_the_lease_is_shorter_than_the_election_timeout_by_the_bound_on_cl
         assert node.lease_read(10.0 + 1.0 / (1 + error) + 0.001) is None
 
 
-@pytest.mark.parametrize("options", [{"lease_clock_error": 0.0}, {"check_quorum": 0}])
+@pytest.mark.parametrize("options", [{"lease_clock_error": 0.0}, {"check_quorum": False}])
 def test_6_4_1_without_a_clock_bound_or_promises_there_is_no_lease(options: dict[str, float]) -> None:
     assert leased(**options).lease_read(10.05) is None
 

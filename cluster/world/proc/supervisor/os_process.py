@@ -10,6 +10,7 @@ import os
 import resource
 import signal
 import sys
+from contextlib import suppress
 from pathlib import Path
 
 _PR_SET_PDEATHSIG, _PR_SET_NAME, _PR_SET_CHILD_SUBREAPER = 1, 15, 36
@@ -30,6 +31,13 @@ def set_process_name(name: str) -> None:
     """The name that `ps` and `top` show (15 bytes)."""
     if _libc is not None:
         _libc.prctl(_PR_SET_NAME, name.encode()[:15], 0, 0, 0)
+
+
+def schedule_as_batch() -> None:
+    """A message no longer lets this process interrupt its sender, so each works on more at a time. That saves CPU when
+    all cores are busy, and adds milliseconds to each hop then: too much for the profile `fast`."""
+    with suppress(AttributeError, OSError):
+        os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
 
 
 def adopt_orphans() -> None:

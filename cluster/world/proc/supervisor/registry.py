@@ -51,6 +51,8 @@ class ProcConfig:
     """Of the text logs: debug | info | warning | error"""
     pack: int = 0
     """Workers whose hosts share one process; 0: each host has its own."""
+    batch: bool = False
+    """See `os_process.schedule_as_batch`."""
 
 
 @dataclass(slots=True)

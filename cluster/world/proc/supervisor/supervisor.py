@@ -159,6 +159,7 @@ class Supervisor:
                 "numbered": self.config.retention,
             },
             "sync_in_thread": self.config.sync_in_thread,
+            "batch": self.config.batch,
         }
 
     async def crash(self, name: str) -> None:

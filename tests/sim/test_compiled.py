@@ -1,0 +1,86 @@
+"""Compiled cores do what plain ones do, and are used only where they may be."""
+
+import os
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from bench.sim_cores import play_on_both
+from cluster import compiled
+from cluster.compiled.build import SOURCES
+
+needs_library = pytest.mark.skipif(
+    bool(compiled.obstacle()) and not os.environ.get("CAPSTAN_REQUIRE_CORES"), reason="run `make cores`"
+)
+WHICH = "import store.raft.log as m; print('plain' if m.__file__.endswith('.py') else 'compiled')"
+LAYOUT = """
+import importlib, sys
+for name in sys.argv[1:]:
+    module = importlib.import_module(name.removesuffix(".py").replace("/", "."))
+    assert not module.__file__.endswith(".py"), name
+    for each in vars(module).values():
+        if isinstance(each, type) and 0 < each.__weakrefoffset__ == each.__dictoffset__:
+            print(each)
+"""
+
+
+def python(*words, cwd=compiled.ROOT, cores="", **variables):
+    environment = os.environ | {compiled.VARIABLE: cores} | variables
+    done = subprocess.run([sys.executable, *words], cwd=cwd, env=environment, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    return (done.stderr + done.stdout).strip()
+
+
+@pytest.fixture
+def copy(tmp_path):
+    for name in ("cluster", "store"):
+        shutil.copytree(compiled.ROOT / name, tmp_path / name, symlinks=True, ignore=lambda *_: ["__pycache__"])
+    return tmp_path
+
+
+@needs_library
+def test_store_runs_have_the_same_digests(request):
+    pairs = list(play_on_both(range(4 * request.config.getoption("--seeds"))))
+    assert {(plain.is_compiled, fast.is_compiled) for plain, fast in pairs} == {(False, True)}
+    assert [seed for seed, (plain, fast) in enumerate(pairs) if plain.digest != fast.digest] == []
+    assert len({plain.digest for plain, _ in pairs}) == len(pairs)
+
+
+@needs_library
+def test_no_class_keeps_attributes_where_the_collector_looks_for_weak_references():
+    assert python("-c", LAYOUT, *SOURCES, cores="compiled") == ""
+
+
+@needs_library
+@pytest.mark.parametrize(
+    ("command", "cores", "used"),
+    [("run", "", "compiled"), ("run", "plain", "plain"), ("lab", "", "plain"), ("zoo", "compiled", "plain")],
+)
+def test_which_cores_a_command_gets(command, cores, used):
+    program = f"import atexit, launch; atexit.register(exec, {WHICH!r}, {{}}); launch.main()"
+    assert python("-c", program, command, "--help", cores=cores).split()[-1] == used
+
+
+def test_a_program_gets_plain_cores():
+    assert python("-c", WHICH) == "plain"
+
+
+@needs_library
+def test_an_edit_of_the_source_counts_at_once(copy):
+    assert python("-c", WHICH, cwd=copy, cores="compiled") == "compiled"
+    with (copy / "store/raft/quorum.py").open("a") as file:
+        file.write("EDITED = True\n")
+    assert python("-c", WHICH, cwd=copy, cores="compiled") == "plain"
+    assert "store/raft/quorum.py has changed" in compiled.obstacle(copy)
+
+
+def test_without_a_compiler_the_cores_stay_plain(copy):
+    shutil.rmtree(copy / compiled.LIBRARY, ignore_errors=True)
+    assert "no C compiler 'absent-cc'" in python("-m", "cluster.compiled.build", cwd=copy, CC="absent-cc")
+    assert python("-c", WHICH, cwd=copy, cores="compiled") == "plain"
+
+
+def test_a_misspelt_choice_is_named():
+    assert "'fast' is taken for plain; use plain or compiled" in python("launch.py", "--help", cores="fast")
