@@ -5,7 +5,7 @@ Each field of a received body is checked: StatusError BadRequest.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any, Final
 
 from store.raft.messages import (
@@ -32,6 +32,9 @@ _ENTRY: Final = ArraySchema("an entry", term=int, kind=int, data=bytes)
 _APPEND: Final = ArraySchema(
     "raft.append", term=int, prev_index=int, prev_term=int, commit=int, round=int, entries=list
 )
+_APPEND_REPLY: Final = ArraySchema(
+    "AppendReply", term=int, index=int, rejected=bool, hint_index=int, hint_term=int, round=int, src_id=int
+)
 _CONFIGURATION = ArraySchema("a configuration", voters=list, learners=list, outgoing=list, ids=list)
 _CHUNK = ArraySchema(
     "raft.snapshot", term=int, index=int, snap_term=int, configuration=list, offset=int, data=bytes, done=bool
@@ -46,7 +49,7 @@ def _entries(first: int, rows: list[Any]) -> tuple[Entry, ...]:
     return tuple(entries)
 
 
-def _rows(entries: Sequence[Entry]) -> list[tuple[int, int, bytes]]:
+def _rows(entries: tuple[Entry, ...]) -> list[tuple[int, int, bytes]]:
     return [(entry.term, entry.kind, entry.data) for entry in entries]
 
 
@@ -59,8 +62,22 @@ def configuration_of(body: Any) -> Configuration:
     *groups, ids = body
     if not all(type(name) is str for group in groups for name in group) or not all(type(id) is int for id in ids):
         raise bad_request("a configuration names members and their ids")
-    voters, learners, outgoing = (tuple(group) for group in groups)
+    voters, learners, outgoing = [tuple(group) for group in groups]
     return Configuration(voters, learners, outgoing, tuple(ids))
+
+
+def _encode_append(m: Append) -> Any:
+    return (m.term, m.prev_index, m.prev_term, m.commit, m.round, _rows(m.entries))
+
+
+def _encode_append_reply(m: AppendReply) -> Any:
+    return (m.term, m.index, m.rejected, m.hint_index, m.hint_term, m.round, m.src_id)
+
+
+def _decode_append_reply(src: str, dst: str, body: Any) -> AppendReply:
+    _APPEND_REPLY.check(body)
+    term, index, rejected, hint_index, hint_term, round, src_id = body
+    return AppendReply(src, dst, term, index, rejected, hint_index, hint_term, round, src_id)
 
 
 def _decode_append(src: str, dst: str, body: Any) -> Append:
@@ -89,18 +106,8 @@ def _plain(cls: Any, **types: type) -> Callable[[str, str, Any], Message]:
 
 _Encode = Callable[[Any], Any]
 _RAFT: tuple[tuple[type[Message], str, _Encode, Callable[[str, str, Any], Message]], ...] = (
-    (
-        Append,
-        "raft.append",
-        lambda m: (m.term, m.prev_index, m.prev_term, m.commit, m.round, _rows(m.entries)),
-        _decode_append,
-    ),
-    (
-        AppendReply,
-        "raft.append-reply",
-        lambda m: (m.term, m.index, m.rejected, m.hint_index, m.hint_term, m.round, m.src_id),
-        _plain(AppendReply, term=int, index=int, rejected=bool, hint_index=int, hint_term=int, round=int, src_id=int),
-    ),
+    (Append, "raft.append", _encode_append, _decode_append),
+    (AppendReply, "raft.append-reply", _encode_append_reply, _decode_append_reply),
     (
         PreVote,
         "raft.prevote",

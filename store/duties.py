@@ -81,7 +81,7 @@ class Duties:
         self._last: int = snapshot.index
         self._stable = snapshot.index
         self._applied = snapshot.index
-        self._syncing = deque((number, hard, snapshot.index) for number, hard, _ in self._syncing)
+        self._syncing = deque([(number, hard, snapshot.index) for number, hard, _ in self._syncing])
 
     def saved(self, snapshot: SnapshotMeta) -> None:
         """The member's own snapshot is durable. It may have entries that a slow log has not synced yet."""
@@ -148,7 +148,7 @@ class Duties:
         if entries and entries[0].index <= self._last:
             kept = next((e.index - 1 for e in entries if self._term_at(e.index) != e.term), entries[-1].index)
             self._stable = min(self._stable, kept)
-            self._syncing = deque((number, hard, min(last, kept)) for number, hard, last in self._syncing)
+            self._syncing = deque([(number, hard, min(last, kept)) for number, hard, last in self._syncing])
             while len(terms) > 1 and terms[-1][0] >= entries[0].index:
                 terms.pop()
         for entry in entries:

@@ -303,7 +303,7 @@ class Member:
             self._storage.append(ready.hard, ready.entries)
         if ready.must_sync or ready.install is not None or self._awaiting_sync:
             self._awaiting_sync.append((ready, ready.messages))
-        else:
+        elif ready.messages:
             self._send(ready.messages)
         if self._awaiting_sync and self.node.role is not Role.LEADER and ready.install is None:
             self._start_sync()  # before applying: the leader waits for this acknowledgement
@@ -338,16 +338,16 @@ class Member:
 
     def _apply(self, committed: Sequence[Entry]) -> None:
         """Apply each entry, and answer the requests that it came from if they were made here."""
-        waiting, apply = self._waiting, self.machine.apply
+        waiting, machine = self._waiting, self.machine
         for entry in committed:
             self._applied_bytes += len(entry.data)
             batch = waiting.pop(entry.index)
             if entry.kind or not entry.data:
                 results = []
             elif batch is not None and batch.term == entry.term:
-                results = apply(batch.operations)
+                results = machine.apply(batch.operations)
             else:
-                results = apply(unpack(entry.data))
+                results = machine.apply(unpack(entry.data))
             if batch is None:
                 continue
             if batch.term == entry.term:
@@ -358,12 +358,12 @@ class Member:
         self.node.applied_to(self.applied)
 
     def _send(self, messages: Iterable[Message]) -> None:
-        send = self.host.bus.send
+        bus = self.host.bus
         for message in messages:
             if type(message) is InstallSnapshot:
                 message.data = self._storage.snapshots.chunk(message.meta, message.offset, message.size)
             kind, body = codec.message_body(message)
-            send(message.dst, kind, body)
+            bus.send(message.dst, kind, body)
 
     # ── durability ───────────────────────────────────────────────────────────────────────────────────────────
 

@@ -120,7 +120,7 @@ class Router:
         if set(new) == set(old):
             return
         watched, following = old[self.watch_index], old[self._next]
-        self.members = members = (*(name for name in old if name in new), *(name for name in new if name not in old))
+        self.members = members = (*[name for name in old if name in new], *[name for name in new if name not in old])
         self._near = members.index(self._prefer) if self._prefer in members else 0
         self.watch_index = members.index(watched) if watched in members else self._near
         self._next = members.index(following) if following in members else self._near

@@ -205,7 +205,7 @@ class Watchers:
             progress = group_key[3]
             if batch.events or (progress and batch.revision >= start):
                 result.batches.append((tuple(ids), batch))
-        starts = (watcher.next for watcher in self._unsynced.values())
+        starts = [watcher.next for watcher in self._unsynced.values()]
         self._later = min(starts, default=inf)
 
     # ── progress ─────────────────────────────────────────────────────────────────────────────────────────────

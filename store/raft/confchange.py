@@ -72,7 +72,7 @@ def encode(configuration: Configuration) -> bytes:
 
 
 def decode(data: bytes) -> Configuration:
-    voters, learners, outgoing, ids = (tuple(line.split()) for line in data.decode().split("\n"))
+    voters, learners, outgoing, ids = [tuple(line.split()) for line in data.decode().split("\n")]
     return Configuration(voters, learners, outgoing, tuple(map(int, ids)))
 
 
@@ -101,7 +101,7 @@ def with_learner_promoted(current: Configuration, name: str) -> Configuration:
 def without_member(current: Configuration, name: str) -> Configuration:
     if name not in current.members:
         raise ChangeRefusedError(f"{name} is no member")
-    voters, learners = (tuple([n for n in group if n != name]) for group in (current.voters, current.learners))
+    voters, learners = [tuple([n for n in group if n != name]) for group in (current.voters, current.learners)]
     return Configuration(voters, learners)
 
 

@@ -23,7 +23,7 @@ class Snapshotter:
         self.task: asyncio.Task[SnapshotMeta] | None = None
         """Saves a snapshot."""
         self._host = host
-        self._config = config
+        self._most_entries, self._most_bytes = config.snapshot_entries, config.snapshot_bytes
         self._storage = storage
         self._machine = machine
         self._node = node
@@ -52,9 +52,9 @@ class Snapshotter:
 
     def _log_is_long(self, applied: int, applied_bytes: int) -> bool:
         """Since the last snapshot. A large state is saved only after as many bytes of log."""
-        if applied - self._saved >= self._config.snapshot_entries:
+        if applied - self._saved >= self._most_entries:
             return True
-        return applied_bytes - self._saved_bytes >= max(self._config.snapshot_bytes, self._saved_size)
+        return applied_bytes - self._saved_bytes >= max(self._most_bytes, self._saved_size)
 
     async def _save(self, meta: SnapshotMeta, parts: Iterator[bytes]) -> SnapshotMeta:
         await self._storage.save_snapshot(meta, parts)

@@ -61,10 +61,10 @@ class StateMachine:
     def apply(self, ops: Sequence[Any]) -> list[Any]:
         """For each operation, in order, the body of its answer, or a StatusError. They are the same on every member."""
         results: list[Any] = []
-        space, session_of = self.space, self._sessions.get_or_create
+        space, sessions = self.space, self._sessions
         for op in ops:
             code, src = op[0], op[1]
-            if src and not session_of(src).mark_seen(op[2]):
+            if src and not sessions.get_or_create(src).mark_seen(op[2]):
                 results.append(StatusError("Dropped", f"operation {op[2]} of {src} has been seen before"))
                 continue
             try:

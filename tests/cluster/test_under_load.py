@@ -42,6 +42,7 @@ def test_a_lease_overtakes_the_requests_that_arrive_with_it():
         client = await real.client()
         lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": {"name": "mine"}, "spec": {}}
         before = await client.create(lease)
+        await asyncio.sleep(0.1)
         boot, arrived = real.world.network.hosts[client.server].boot, []
         receive, boot.receiver = boot.receiver, arrived.append  # the simulator would deliver one in each turn
         writes = asyncio.gather(

@@ -194,6 +194,8 @@ class SimNetwork:
         return (low + (high - low) * self.random()) * wire.length
 
     def _arrive(self, message: InFlightMessage) -> None:
+        host: SimHost
+        lamport: int
         link, host, kind, src_boot, id, corr, timeout, lamport, data = message
         boot = host.boot
         if boot is None:

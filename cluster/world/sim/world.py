@@ -64,13 +64,20 @@ class SimWorld:
         self._boots: dict[Address, int] = {}
         """Of hosts that were removed: a later host of that name counts on."""
         self._rule_number = 0
+        self._collecting = False
         self._ends: dict[Address, asyncio.Future[None]] = {}
 
     def __enter__(self) -> SimWorld:
+        self._collecting = gc.isenabled()
+        gc.disable()  # a collection before `close` would go through the whole world and free little
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, _: TracebackType | None) -> None:
-        self.close()
+        try:
+            self.close()
+        finally:
+            if self._collecting:
+                gc.enable()
 
     def run(self, scenario: Coroutine[Any, Any, T]) -> T:
         """Run the scenario to its end; raises what it raises, or the first failure of a component."""
