@@ -14,6 +14,8 @@ import time
 from collections import Counter
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from bench import sim
@@ -21,9 +23,12 @@ from bench.boot import NAME, launch, memory
 from bench.processes import cpu
 from bench.rows import Options, Row, row
 from cluster.api import views
+from cluster.checkers.failover_timeline import FailoverTimeline, last_renewal
 from cluster.cli.session import Session
 from cluster.client.client import Client
+from cluster.client.informer import InformerSet
 from cluster.errors import StatusError, UsageError
+from cluster.report.failover_clocks import compare_to_prediction
 
 SMALL, SMALL_PODS = "3x3", 300
 """The cluster of a plain `up`, but for its simulated containers; only its pods are measured."""
@@ -31,6 +36,7 @@ SHAPES = (SMALL, "1x100", "1x300", "1x1000", "3x1000")
 PARTS = ("idle", "pods", "lost")
 PACK, PROFILE = 250, "kubernetes"
 PODS_PER_NODE, REPLICAS = 10, 200
+WITNESS = "witness"
 TOLERATION = 5
 """Seconds that the pods stay on a lost node, in place of five minutes."""
 WITHIN, EVERY = 600.0, 0.5
@@ -95,37 +101,49 @@ class ScaleBench:
         self._add("memory with pods", memory(list(self._components)), "MB")
 
     async def lost(self) -> None:
-        await self._client.create(deployment("witness", 1))
-        node, timing = "", self._spec.timing
+        pod = await self._start_witness()
+        node, timing = views.pod_node(pod), replace(self._spec.timing, default_toleration=TOLERATION)
+        timeline = FailoverTimeline(node, {"app": WITNESS}, WITNESS)
+        timeline.start([pod])
 
-        async def runs_elsewhere() -> bool:
-            nonlocal node
-            for pod in (await self._client.list("Pod", "default", labels="app=witness"))["items"]:
-                if views.pod_ready(pod) and views.pod_node(pod) != node:
-                    node = views.pod_node(pod)
-                    return True
-            return False
+        def feed(kind: str, old: Object | None, new: Object | None) -> None:
+            timeline.feed(kind, "MODIFIED" if new else "DELETED", new or old or {}, time.time())
 
-        async def noticed() -> bool:
-            return not views.node_ready(await self._client.get("Node", node))
+        async def over() -> bool:
+            return timeline.done()
 
-        began = await _until(runs_elsewhere, "a pod ready")
-        await self._session.world.poweroff(node)
-        seen = await _until(noticed, f"{node} NotReady")
-        grace, period = timing.node_monitor_grace, timing.node_monitor_period
+        informers = InformerSet(self._client, timing)
+        informers.add("Node", fields=f"metadata.name={node}").on_change(partial(feed, "Node"))
+        informers.add("Pod", labels=f"app={WITNESS}").on_change(partial(feed, "Pod"))
+        informers.add("EndpointSlice").on_change(partial(feed, "EndpointSlice"))
+        watching = asyncio.create_task(informers.run())
+        try:
+            await self._session.world.poweroff(node)
+            await _until(over, f"the pod of {node} replaced")
+        finally:
+            watching.cancel()
+        steps = timeline.steps(last_renewal(await self._client.get("Lease", node, "kube-node-lease")), timing)
+        seconds = {step.name: step.seconds or 0.0 for step in steps}
+        self._add("a lost node is NotReady", seconds["detected"], "s", "after the last renewal of its Lease")
         self._add(
-            "a lost node is NotReady",
-            seen - began,
-            "s",
-            f"by the profile: {grace - timing.node_lease_renew:g} to {grace + period:g}",
+            "then its pod is replaced", seconds["running"] - seconds["detected"], "s", f"tolerates {TOLERATION} s"
         )
-        replaced = await _until(runs_elsewhere, "its pod replaced")
-        self._add(
-            "then its pod is replaced",
-            replaced - seen,
-            "s",
-            f"by the profile: {TOLERATION} to {TOLERATION + period:g}, and a start",
-        )
+        off = [f"{step.name} {how}" for step in steps if (how := compare_to_prediction(step)) != "as predicted"]
+        self._add("steps outside the prediction", len(off), "", "; ".join(off) or f"of {len(steps)}")
+
+    async def _start_witness(self) -> Object:
+        """A pod that is ready behind a Service."""
+        spec = {"selector": {"app": WITNESS}, "ports": [{"port": 80}]}
+        await self._client.create({"apiVersion": "v1", "kind": "Service", "metadata": {"name": WITNESS}, "spec": spec})
+        await self._client.create(deployment(WITNESS, 1))
+
+        async def serves() -> bool:
+            slices = await self._client.list("EndpointSlice", labels=f"kubernetes.io/service-name={WITNESS}")
+            return any(each["conditions"]["ready"] for item in slices["items"] for each in item.get("endpoints") or ())
+
+        await _until(serves, "a pod ready")
+        pod: Object = (await self._client.list("Pod", "default", labels=f"app={WITNESS}"))["items"][0]
+        return pod
 
     def _terms(self) -> int:
         """By the logs: leaseTransitions does not count a Lease that its holder loses and takes again."""

@@ -33,6 +33,7 @@ from cluster.controllers.controller import Context, Controller, View
 from cluster.controllers.plan import DONE, Emit, Object, Patch, Plan, PlanBuilder, Verify
 
 CLAIM, VOLUME, CLASS = "PersistentVolumeClaim", "PersistentVolume", "StorageClass"
+_FREE = ""
 NO_CLASS = "no persistent volumes available for this claim and no storage class is set"
 LOST_REFERENCE = "Bound claim has lost reference to PersistentVolume. Data on the volume is lost!"
 LOST_VOLUME = "Bound claim has lost its PersistentVolume. Data on the volume is lost!"
@@ -76,9 +77,8 @@ def _unbound_claim(plan: PlanBuilder, view: View, claim: Object, ctx: Context) -
     storage_class = view.get(CLASS, "", views.storage_class_name(claim))
     selected = meta.annotations_of(claim).get(SELECTED_NODE, "")
     node = view.get("Node", "", selected) if selected else None
-    volumes = view.list(VOLUME)
-    if waits_for_consumer(storage_class) and node is None:  # only a volume that was made for this claim
-        volumes = [volume for volume in volumes if volume["spec"].get("claimRef")]
+    only_reserved = waits_for_consumer(storage_class) and node is None
+    volumes = view.by_index(VOLUME, _claimed_by, meta.key_of(claim), *(() if only_reserved else (_FREE,)))
     found = best_volume(volumes, claim, node)
     if found is not None:
         _bind(plan, dict(found), claim, ctx)
@@ -252,7 +252,7 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
         if obj["spec"].get("volumeName"):
             yield obj["spec"]["volumeName"]
         if new is None or (old is not None and old["spec"].get("volumeName") != new["spec"].get("volumeName")):
-            for volume in view.list(VOLUME):
+            for volume in view.by_index(VOLUME, _claimed_by, meta.key_of(obj)):
                 if (volume["spec"].get("claimRef") or {}).get("uid") == meta.uid_of(obj):
                     yield meta.name_of(volume)
     elif kind == VOLUME:
@@ -278,9 +278,15 @@ def claim_keys(*volumes: Object | None) -> Iterator[str]:
 
 
 def unbound_claims(view: View) -> Iterator[str]:
-    for claim in view.list(CLAIM):
-        if BIND_COMPLETED not in meta.annotations_of(claim):
-            yield meta.key_of(claim)
+    return map(meta.key_of, view.by_index(CLAIM, _unbound, True))
+
+
+def _unbound(claim: Object) -> list[bool]:
+    return [] if BIND_COMPLETED in meta.annotations_of(claim) else [True]
+
+
+def _claimed_by(volume: Object) -> list[str]:
+    return [*claim_keys(volume)] if volume["spec"].get("claimRef") else [_FREE]
 
 
 CONTROLLER = Controller(

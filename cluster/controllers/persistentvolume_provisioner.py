@@ -165,7 +165,7 @@ def _remove(view: View, volume: Object, ctx: Context) -> Plan:
         return DONE
     if phase != "Released" or volume["spec"].get("persistentVolumeReclaimPolicy") != "Delete":
         return Plan(_let_go(volume)) if meta.deleting(volume) else DONE
-    if any((a["spec"]["source"].get("persistentVolumeName")) == name for a in view.list(ATTACHMENT)):
+    if view.count_by_index(ATTACHMENT, _attached_volume, name):
         return DONE  # the deletion of the VolumeAttachment brings the volume here again
     plan = PlanBuilder([verify_unchanged(volume)])  # its policy may have become Retain
     if driver == LOCAL_DRIVER:  # a machine that is gone took its disks along
@@ -179,6 +179,10 @@ def _remove(view: View, volume: Object, ctx: Context) -> Plan:
         if name not in names:
             plan.add(guarded_patch(node, {"metadata": {"annotations": {DISCARD: ",".join([*names, name])}}}))
     return Plan((*plan.actions, *_let_go(volume), Delete(VOLUME, "", name, uid=meta.uid_of(volume))))
+
+
+def _attached_volume(attachment: Object) -> list[str]:
+    return [attachment["spec"]["source"].get("persistentVolumeName") or ""]
 
 
 def _let_go(volume: Object) -> tuple[Patch, ...]:

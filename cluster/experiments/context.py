@@ -67,7 +67,7 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
     if shape.profile not in PROFILES:
         remedy = f"one of {', '.join(PROFILES)}"
         raise UsageError(f"unknown profile {shape.profile!r}", place=scenario.place, remedy=remedy)
-    pack = default_pack(shape.workers)
+    pack = default_pack(shape.workers) if shape.pack is None else shape.pack
     try:
         return ClusterSpec(
             masters=shape.masters,

@@ -19,6 +19,7 @@ from cluster.history.record import Operation, freeze
 from cluster.history.run import Run
 from cluster.quantiles import quantile
 from cluster.report.fault_bands import Band, fault_bands
+from cluster.report.templates import some_of
 
 NO_PARTITION = "no partition"
 ALL_CLIENTS = "all clients"
@@ -180,12 +181,8 @@ def layout(band: Band, run: Run) -> dict[str, tuple[str, ...]]:
     named: dict[str, tuple[str, ...]] = {}
     for group, count in zip(groups, counts, strict=True):
         word = "majority" if 2 * count > len(members) > 0 else "minority" if count else "without the store"
-        named[f"{word}: {_names(group)}"] = group
+        named[f"{word}: {some_of(group)}"] = group
     return named
-
-
-def _names(group: Sequence[str]) -> str:
-    return ", ".join(group) if len(group) <= 4 else f"{', '.join(group[:3])} and {len(group) - 3} more"
 
 
 def _side(site: str, groups: Mapping[str, Sequence[str]], machines: Mapping[str, str]) -> str:

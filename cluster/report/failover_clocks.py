@@ -21,6 +21,7 @@ from cluster.report.messages import Message
 NODE_LOSS_ACTIONS = ("poweroff", "kill", "pause", "isolate", "partition", "crashLoop")
 """Actions that can stop a node or disconnect it from the apiservers."""
 RENEWALS = ("lease.renew", "lease.update", "lease.patch")
+_Objects = dict[str, dict[str, Mapping[str, Any]]]
 _ENDPOINT = "endpoint"
 _REPLACING = STEPS[STEPS.index("evicted") + 1 :]
 """Steps that follow an eviction, also if the node is back."""
@@ -71,8 +72,9 @@ def node_failovers(run: Run, messages: Sequence[Message] = ()) -> list[NodeFailo
     found: list[NodeFailover] = []
     for band in fault_bands(run):
         if band.strike.action in NODE_LOSS_ACTIONS and not band.strike.error:
+            objects = _as_of(run, band.since)
             for node in _nodes(band, run):
-                found.extend(_of_node(node, band, run, timing, messages))
+                found.extend(_of_node(node, objects, band, run, timing, messages))
     return found
 
 
@@ -91,8 +93,9 @@ def _nodes(band: Band, run: Run) -> list[str]:
     return sorted({machines.get(t, t) for t in named if t in nodes or t.startswith("kubelet-")} & nodes)
 
 
-def _of_node(node: str, band: Band, run: Run, timing: Timing, messages: Sequence[Message]) -> Iterable[NodeFailover]:
-    objects = _as_of(run, band.since)
+def _of_node(
+    node: str, objects: _Objects, band: Band, run: Run, timing: Timing, messages: Sequence[Message]
+) -> Iterable[NodeFailover]:
     pods = [pod for pod in objects["Pod"].values() if pod_node(pod) == node and not pod_terminal(pod)]
     staying = [pod for pod in pods if (controller_of(pod) or {}).get("kind") == "DaemonSet"]
     leaving = [pod for pod in pods if pod not in staying]
@@ -136,9 +139,9 @@ def _is_back(node: Mapping[str, Any]) -> bool:
     return not evicting and (condition(node, "Ready") or {}).get("status") == "True"
 
 
-def _as_of(run: Run, time: float) -> dict[str, dict[str, Mapping[str, Any]]]:
+def _as_of(run: Run, time: float) -> _Objects:
     """Pods by uid and Services by key, as observed until `time`."""
-    found: dict[str, dict[str, Mapping[str, Any]]] = {"Pod": {}, "Service": {}}
+    found: _Objects = {"Pod": {}, "Service": {}}
     for event in run.events:
         if event.kind not in found or event.time > time:
             continue

@@ -25,6 +25,7 @@ SCRIPTS = (
     "spacetime.js",
     "details.js",
     "state.js",
+    "crowd.js",
     "map.js",
     "network.js",
     "player.js",
@@ -76,6 +77,7 @@ def _environment() -> jinja2.Environment:
         figure_name=figure_name,
         shorten=shorten,
         signed=signed,
+        some_of=some_of,
     )
     return environment
 
@@ -128,6 +130,10 @@ def signed(value: float | None) -> str:
 
 def shorten(text: str, most: int) -> str:
     return text if len(text) <= most else f"{text[: most - 2]}.."
+
+
+def some_of(names: Sequence[str]) -> str:
+    return ", ".join(names) if len(names) <= 4 else f"{', '.join(names[:3])} and {len(names) - 3} more"
 
 
 def ticks(until: float, count: int = 5) -> Sequence[float]:

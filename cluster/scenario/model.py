@@ -104,6 +104,7 @@ class ClusterShape:
     options: Mapping[str, Any] = field(default_factory=dict)
     journal: Literal["messages", "events"] = "messages"
     addons: tuple[str, ...] = ()
+    pack: int | None = None
 
 
 @dataclass(frozen=True, slots=True)

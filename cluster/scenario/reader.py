@@ -112,7 +112,7 @@ def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
         return ClusterShape()
     found = fields.parse_mapping(CLUSTER, part, reading)
     given = part.fields()
-    for name, low, high in (("masters", 1, 9), ("workers", 0, 2000)):
+    for name, low, high in (("masters", 1, 9), ("workers", 0, 2000), ("pack", 0, 1000)):
         if name in found and not low <= found[name] <= high:
             reading.problems.add(given[name], f"{found.pop(name)} {name} are not possible", f"{low} to {high}")
     zones = found.get("zones", ())

@@ -58,6 +58,7 @@ CLUSTER: Mapping[str, FieldSpec] = {
         choices=("messages", "events"),
     ),
     "addons": FieldSpec("words", "as the options of `up`; dns and ingress need real processes", (), choices=ADDONS),
+    "pack": FieldSpec("integer", "as `up --pack`; 0 keeps real containers beyond 200 workers"),
 }
 
 WORKLOAD: Mapping[str, FieldSpec] = {

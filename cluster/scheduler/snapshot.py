@@ -199,6 +199,8 @@ class Snapshot:
         """Nodes by zone; "" for those without one."""
         self.zone_pods: dict[tuple[str, str], int] = {}
         """`NodeInfo.owners`, summed by owner and zone."""
+        self.domains: dict[tuple[Any, ...], dict[str, int]] = {}
+        """The domains of spread constraints, each with 0 pods; forgotten when a node changes."""
         self._nodes: dict[str, NodeInfo] | None = None
         self._labels = LabelIndex()
         self.anti_affinity_pods: dict[str, PodInfo] = {}
@@ -362,6 +364,7 @@ class Snapshot:
             _tally(self.zone_pods, (pod.owner, node.zone), sign)
 
     def _count_node(self, info: NodeInfo, sign: int) -> None:
+        self.domains.clear()
         _tally(self.zone_sizes, info.zone, sign)
         for owner, count in info.owners.items():
             _tally(self.zone_pods, (owner, info.zone), sign * count)

@@ -17,6 +17,7 @@ from cluster.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
 from cluster.scheduler.terms import with_label_keys
 
 SPREAD_LABEL: Reasons = ("node(s) didn't match pod topology spread constraints (missing required label)",)
+MAX_DOMAIN_LISTS = 64
 DEFAULT_NODE_SKEW, DEFAULT_ZONE_SKEW = 3, 5
 """maxSkew of the constraints, ScheduleAnyway, for pods that have none (Kubernetes: defaultingType System)."""
 
@@ -89,20 +90,28 @@ def constraints_of(pod: PodInfo, when: str) -> list[Constraint]:
 def required_spreads(pod: PodInfo, snapshot: Snapshot) -> list[Spread]:
     """Nodes without the labels of all these constraints count for none of them."""
     constraints = constraints_of(pod, "DoNotSchedule")
-    if not constraints:
-        return []
-    nodes = _with_labels(constraints, snapshot.nodes.values())
-    return [_required(constraint, pod, nodes, snapshot) for constraint in constraints]
+    return [_required(constraint, constraints, pod, snapshot) for constraint in constraints]
 
 
-def _required(constraint: Constraint, pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> Spread:
-    occupied = constraint.occupied(snapshot)
-    spread = Spread(constraint.key, constraint.max_skew, 1 if constraint.selector.matches(pod.labels) else 0)
-    for node in nodes:
-        if constraint.counts_node(pod, node):
-            value = node.labels[constraint.key]
-            here = constraint.count(pod, node) if node.name in occupied else 0
-            spread.counts[value] = spread.counts.get(value, 0) + here
+def _required(constraint: Constraint, among: Sequence[Constraint], pod: PodInfo, snapshot: Snapshot) -> Spread:
+    def counted(nodes: Iterable[NodeInfo]) -> list[NodeInfo]:
+        return [node for node in _with_labels(among, nodes) if constraint.counts_node(pod, node)]
+
+    key = (
+        pod.static_filter_key,
+        constraint.key,
+        constraint.honor_affinity,
+        constraint.honor_taints,
+        *(c.key for c in among),
+    )
+    if key not in snapshot.domains:
+        if len(snapshot.domains) >= MAX_DOMAIN_LISTS:
+            snapshot.domains.clear()
+        snapshot.domains[key] = {node.labels[constraint.key]: 0 for node in counted(snapshot.nodes.values())}
+    self_match = 1 if constraint.selector.matches(pod.labels) else 0
+    spread = Spread(constraint.key, constraint.max_skew, self_match, snapshot.domains[key].copy())
+    for node in counted(constraint.occupied(snapshot).values()):
+        spread.counts[node.labels[constraint.key]] += constraint.count(pod, node)
     enough = len(spread.counts) >= constraint.min_domains
     spread.min_match = min(spread.counts.values(), default=0) if enough else 0
     return spread

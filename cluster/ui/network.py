@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import permutations
+from itertools import permutations, product
 
 from cluster.world.faults import Link, Rule
 
@@ -17,6 +17,8 @@ EFFECTS = {
     **dict.fromkeys(("duplicate", "reorder", "reset", "halfOpen", "half-open"), "faulty"),
 }
 """By action of a timeline, or type of a rule."""
+MOST_WORKERS = 40
+"""Of more, the links between each other are left out: a thousand have a million."""
 WORST_FIRST = (CUT, "partly cut", "lossy", "slow", "faulty")
 
 
@@ -48,7 +50,7 @@ def link_states(machine_of: Mapping[str, str], faults: Sequence[Fault]) -> dict[
         hosts.setdefault(machine, []).append(host)
     rules = [(fault.effect, rule) for fault in faults if fault.effect for rule in fault.rules]
     states = {}
-    for a, b in permutations(hosts, 2) if rules else ():
+    for a, b in _pairs(list(hosts)) if rules else ():
         links = [Link(src, a, dst, b) for src in hosts[a] for dst in hosts[b]]
         found = []
         for effect, rule in rules:
@@ -57,6 +59,14 @@ def link_states(machine_of: Mapping[str, str], faults: Sequence[Fault]) -> dict[
         if found:
             states[f"{a} {b}"] = min(found, key=WORST_FIRST.index)
     return states
+
+
+def _pairs(machines: Sequence[str]) -> list[tuple[str, str]]:
+    workers = [name for name in machines if name.startswith("worker")]
+    if len(workers) <= MOST_WORKERS:
+        return list(permutations(machines, 2))
+    others = [name for name in machines if not name.startswith("worker")]
+    return [*permutations(others, 2), *product(others, workers), *product(workers, others)]
 
 
 def sides(machine_of: Mapping[str, str], members: Sequence[str], faults: Sequence[Fault]) -> list[Side]:

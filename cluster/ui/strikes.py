@@ -12,7 +12,7 @@ from typing import Any
 
 from cluster.errors import StatusError, UsageError
 from cluster.experiments.context import RunContext
-from cluster.experiments.nemesis.action import ActionContext, ActionResult
+from cluster.experiments.nemesis.action import ActionContext, ActionResult, abridged
 from cluster.experiments.nemesis.registry import ACTION_FUNCTIONS
 from cluster.experiments.observer import Observer
 from cluster.experiments.targets import TargetResolver
@@ -124,7 +124,7 @@ class Strikes:
             if strike.action == "drain":
                 hit = f"pods evicted: {sum(row[2] for row in strike.result.hits)}"
             elif own or hosts:
-                hit = _hits(own) if own else f"{state}: {', '.join(hosts)}"
+                hit = _hits(own) if own else f"{state}: {', '.join(abridged(hosts))}"
             else:
                 self._end(id)
                 continue
@@ -132,7 +132,7 @@ class Strikes:
             faults.append(Fault(id, strike.result.name, effect, tuple(map(_rule, own)), hit, strike.until, OWN))
         for id, data in rules.items():
             rule, effect = _rule(data), EFFECTS.get(data["type"], "")
-            ends = (", ".join(names) or "all" for names in ((rule.src, rule.dst) if effect else (rule.src,)))
+            ends = (", ".join(abridged(names)) or "all" for names in ((rule.src, rule.dst) if effect else (rule.src,)))
             text = f"{rule.TYPE} {(' <-> ' if rule.both else ' -> ').join(ends)}"
             faults.append(Fault(f"rule:{id}", text, effect, (rule,), _hits([data]), rule.expires, "a command"))
         for name, state in stopped.items():

@@ -54,6 +54,7 @@ def test_a_benchmark_gives_rows_with_figures(name, tmp_path, monkeypatch, capsys
     assert all(row["value"] is not None or row["detail"] for row in rows), rows
 
 
+@pytest.mark.plain
 def test_what_a_write_costs_by_kind(monkeypatch):
     monkeypatch.setattr(bench.store_turn, "TURNS", 2)
     for kind in bench.store_turn.KINDS:

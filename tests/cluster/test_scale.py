@@ -25,6 +25,7 @@ SPECS = {
     "daemon": {"affinity": {"nodeAffinity": {REQUIRED: NAMED}}},
     "apart": {"affinity": {"podAntiAffinity": {REQUIRED: [TERM]}}},
     "spread": {"topologySpreadConstraints": [{**TERM, "maxSkew": 1, "whenUnsatisfiable": "ScheduleAnyway"}]},
+    "strict": {"topologySpreadConstraints": [{**TERM, "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}]},
 }
 
 
@@ -42,6 +43,7 @@ def test_a_decision_looks_at_no_more_among_1000_nodes_than_among_100(spec):
             snapshot.set_node(node(f"n{i:04}", labels={ZONE: "abc"[i % 3]}))
             snapshot.set_pod(pod(f"p{i}", owner="rs", nodeName=f"n{i:04}", labels={"app": "many" if i else "few"}))
         wanted = PodInfo.of(pod("new", owner="rs", **SPECS[spec]))
+        SchedulingCycle(snapshot, Random(0)).filters(wanted)  # the first pod of a kind finds its domains
         with pytest.MonkeyPatch.context() as patch:
             nodes, pods = calls(patch, NodeInfo, "__getattribute__"), calls(patch, Selector, "matches")
             assert SchedulingCycle(snapshot, Random(0), percentage=5).schedule(wanted).node

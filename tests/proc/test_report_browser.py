@@ -471,3 +471,36 @@ def test_the_page_of_cap_explains_its_words_and_fits_a_phone(browser: Browser, t
     assert browser.ask(right) <= 390
     terms = browser.ask("[...document.querySelectorAll('dt')].map((n) => n.innerText.split(' ')[0])")
     assert terms == ["C:", "A:", "P:", "Linearizable", "Serializable", "Lease"]
+
+
+CROWDED = """
+capstan: 1
+name: crowded
+cluster: {masters: 1, workers: 30, zones: [a, b, c], journal: events}
+timeline:
+- {partition: "zone:b | masters", for: 4s}
+settle: 0s
+checks: [faults-hit]
+"""
+
+
+def test_a_large_cluster_has_counts_and_a_few_chosen_workers(browser, tmp_path):
+    (tmp_path / "crowded.yaml").write_text(CROWDED)
+    assert main(["run", str(tmp_path / "crowded.yaml"), "--world", "sim", "--out", str(tmp_path / "run")]) == 0
+    browser.open(tmp_path / "run" / "report.html", READY)
+    browser.ask("capstan.View.point(capstan.head.bands[0].until - 0.1)")
+    show(browser, "#crowd-squares")
+
+    def texts(selector):
+        browser.settle()
+        return browser.ask(f"[...document.querySelectorAll('{selector}')].map((each) => each.textContent)")
+
+    assert texts("#crowd-counts > span") == ["20 Ready=True, up", "10 Ready=Unknown, cut off"]
+    assert texts("#state-nodes-body th") == ["worker-0", "worker-1"]
+    lanes = browser.ask("capstan.SpaceTime.lanes().length")
+    assert lanes < 12
+    browser.click_on("#crowd-squares i:nth-child(8)")
+    assert texts("#state-nodes-body th") == ["worker-0", "worker-1", "worker-7"]
+    assert sorted(name for name in texts(".map-head b") if "worker" in name) == texts("#state-nodes-body th")
+    assert browser.ask("capstan.SpaceTime.lanes().length") == lanes + 2
+    assert sum("Ready=Unknown" in text for at, text in browser.ask("capstan.State.events") if at > 1) == 1

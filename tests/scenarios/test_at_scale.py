@@ -5,8 +5,10 @@ import re
 import pytest
 
 from cluster.checkers.registry import CHECKS
+from cluster.experiments.context import RunEnvironment, cluster_spec
 from cluster.scenario import files
 from cluster.scenario.parse_context import SHIPPED
+from cluster.topology import ClusterPaths
 from tests.scenarios.twins import objection, twin
 
 
@@ -18,3 +20,13 @@ def test_it_holds_unless_its_fault_misses(name):
     assert scenario.shape.workers == 6
     assert objection(scenario, 0) == ""
     assert objection(twin(scenario, "too_short"), 0)
+
+
+@pytest.mark.parametrize(
+    ("shape", "chosen"),
+    [("workers: 300", (250, "simulated")), ("workers: 300, pack: 0", (0, "process")), ("pack: 2", (2, "simulated"))],
+)
+def test_a_scenario_may_choose_its_packs(shape, chosen):
+    scenario = files.parse(f"{{capstan: 1, name: x, checks: [bound-once], cluster: {{{shape}}}}}", "x", SHIPPED, CHECKS)
+    spec = cluster_spec(scenario, RunEnvironment("proc", folders=ClusterPaths()))
+    assert (spec.pack, spec.runtime) == chosen

@@ -135,4 +135,9 @@ def change(thing: str, changed: bool, effect: str, otherwise: str) -> tuple[str,
 
 
 def join_names(words: Sequence[str]) -> str:
-    return ", ".join(words)
+    return ", ".join(abridged(list(words)))
+
+
+def abridged(names: Sequence[str]) -> Sequence[str]:
+    """For the name of a fault that strikes a crowd."""
+    return names if len(names) <= 24 else [*names[:2], f"{names[2]} and {len(names) - 3} more"]

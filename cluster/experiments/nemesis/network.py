@@ -9,7 +9,7 @@ from random import Random
 from typing import Any
 
 from cluster.experiments.nemesis import partitions
-from cluster.experiments.nemesis.action import ActionContext, ActionFunction, ActionResult, join_names
+from cluster.experiments.nemesis.action import ActionContext, ActionFunction, ActionResult, abridged, join_names
 from cluster.units import format_duration, format_share, format_size
 from cluster.world.faults import (
     Bandwidth,
@@ -47,7 +47,7 @@ async def partition(act: ActionContext) -> ActionResult:
             raise act.usage_error("a partition of one group divides nothing", "two or more groups, or a shape")
         cut = partitions.divide(groups, one_way=act.arg("oneWay"))
     rules = await act.install_rules(partitions.limited(cut, kinds=kinds).rules)
-    sides = " | ".join(",".join(group) for group in cut.groups)
+    sides = " | ".join(",".join(abridged(group)) for group in cut.groups)
     how = f"{_of(kinds)}{' (one way)' if act.arg('oneWay') else ''}"
     return ActionResult(
         f"partition {f'{shape}: ' if shape else ''}{sides}{how}",

@@ -14,6 +14,11 @@ function el(tag, props, ...children) {
   return node;
 }
 
+function append(lists, key, value) {
+  if (lists.has(key)) lists.get(key).push(value);
+  else lists.set(key, [value]);
+}
+
 async function unpack(text) {
   const packed = atob(text.trim());
   const bytes = new Uint8Array(packed.length);

@@ -13,6 +13,7 @@ async function begin() {
   Causes.begin(tables.messages, head);
   Raft.begin(head);
   State.begin(head);
+  Crowd.begin();
   Operations.begin(tables.operations, head.operations);
   Charts.begin(head.series);
   if (tables.messages.rows || head.hosts.length) SpaceTime.begin(tables.messages, head);
@@ -50,6 +51,7 @@ function tools(head) {
   });
   $("object-only").addEventListener("change", () => Objects.list($("object-pick").value));
   hosts(head, filter, apply);
+  Crowd.followers.push(() => hosts(head, filter, apply));
   legend(head, filter, apply);
   const [from, to] = [$("filter-from"), $("filter-to")];
   const window_ = () => {
@@ -76,7 +78,7 @@ function tools(head) {
 function hosts(head, filter, apply) {
   const boxes = new Map();
   const changed = () => {
-    const on = head.hostNames.filter((name) => boxes.get(name).checked);
+    const on = head.hostNames.filter((name) => boxes.get(name)?.checked);
     filter.hosts = on.length === head.hostNames.length ? null : new Set(on);
     $("filter-hosts-count").textContent = filter.hosts ? `${on.length} of ${head.hostNames.length} hosts` : "all hosts";
     apply();
@@ -87,16 +89,17 @@ function hosts(head, filter, apply) {
   };
   const place = $("filter-hosts");
   const components = [...new Set(head.hosts.map((host) => host.component))];
-  place.append(
+  place.replaceChildren(
     el("button", { type: "button", onclick: () => all(() => true) }, "all"),
     ...components.slice(0, 12).map((component) => el("button", { type: "button", onclick: () => all((name) => (head.hosts.find((host) => host.name === name) || {}).component === component) }, `only ${component}`)),
   );
-  for (const name of head.hostNames) {
+  for (const name of head.hostNames.filter((name) => Crowd.shows(State.machineOf.get(name)))) {
     const box = el("input", { type: "checkbox", checked: true, onchange: changed });
     boxes.set(name, box);
     place.append(el("label", {}, box, ` ${name}`));
   }
   $("filter-hosts-count").textContent = "all hosts";
+  if (Crowd.chosen) changed();
 }
 
 function legend(head, filter, apply) {

@@ -13,7 +13,7 @@ const Network = {
   draw() {
     const time = View.cursor;
     const cuts = State.cuts(time);
-    const machines = State.machines.map((machine) => this.machine(machine, time));
+    const machines = State.machines.filter(({ name, hosts }) => Crowd.shows(name) && hosts[0].component !== "pack").map((machine) => this.machine(machine, time));
     machines.sort((a, b) => !a.processes.length - !b.processes.length);
     const links = machines.flatMap(({ name: a }, n) => machines.slice(n + 1).map(({ name: b }) => {
       const effect = State.severed(a, b, cuts) ? "cut" : "";
@@ -30,7 +30,7 @@ const Network = {
     const dots = [];
     for (let i = lowerBound(m.sent, at + 1) - 1; i >= 0 && dots.length < this.MOST && m.sent[i] > since - 2e6; i--) {
       const [from, to] = [this.machineOf[m.src[i]], this.machineOf[m.dst[i]]];
-      if (m.took[i] < 0 || m.sent[i] + m.took[i] < since || from === to) continue;
+      if (m.took[i] < 0 || m.sent[i] + m.took[i] < since || from === to || !Crowd.shows(from) || !Crowd.shows(to)) continue;
       const share = at - m.sent[i] < m.took[i] ? (at - m.sent[i]) / m.took[i] : 0.5;
       dots.push({ from, to, share: m.fate[i] ? Math.min(share, 0.5) : share, colour: SpaceTime.colour(i) });
     }

@@ -101,7 +101,8 @@ const Player = {
   nodes(time) {
     const nodes = State.nodesAt(time);
     $("state-nodes").hidden = !nodes.length;
-    const rows = nodes.map((node) => {
+    Crowd.draw(nodes);
+    const rows = nodes.filter(({ name }) => Crowd.shows(name)).map((node) => {
       const agree = (node.ready === "True") === (node.really === "up" || node.really === "partly cut off");
       const pods = node.pods.map((pod) => el("span", { class: `pod ${pod.leaving ? "leaving" : pod.ready ? "ready" : "waiting"}`, title: `${pod.phase}${pod.leaving ? ", terminating" : ""}` }, pod.key.split("/").pop()));
       const containers = node.containers === null ? "not recorded" : node.containers.length ? node.containers.map((name) => el("span", { class: "pod real" }, name.split("/").pop())) : "none";

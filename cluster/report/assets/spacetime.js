@@ -52,7 +52,10 @@ const SpaceTime = {
   lanes() {
     const { hosts } = this.filter;
     if (!this._lanes) {
-      this._lanes = this.head.hostNames.map((_, n) => n).filter((n) => !hosts || hosts.has(this.head.hostNames[n]));
+      this._lanes = this.head.hostNames.map((_, n) => n).filter((n) => {
+        const name = this.head.hostNames[n];
+        return hosts ? hosts.has(name) : Crowd.shows(State.machineOf.get(name));
+      });
       this._places = new Int32Array(this.head.hostNames.length).fill(-1);
       this._lanes.forEach((host, place) => (this._places[host] = place));
     }

@@ -3,15 +3,17 @@
 const State = {
   begin(head) {
     this.head = head;
-    this.machines = [];
-    for (const host of head.hosts) {
-      let machine = this.machines.find((m) => m.name === host.machine);
-      if (!machine) this.machines.push((machine = { name: host.machine, hosts: [] }));
-      machine.hosts.push(host);
-    }
+    [this.hostsOn, this.podsOn, this.containersOn, this.podNames, this.machinesIn] = Array.from({ length: 5 }, () => new Map());
+    for (const host of head.hosts) append(this.hostsOn, host.machine, host);
+    this.machines = [...this.hostsOn].map(([name, hosts]) => ({ name, hosts }));
     this.machineOf = new Map(head.hosts.map((host) => [host.name, host.machine]));
     this.nodes = head.objects.filter((object) => object.kind === "Node");
     this.pods = head.objects.filter((object) => object.kind === "Pod");
+    for (const pod of this.pods) {
+      for (const [, , what] of pod.changes) if (what) this.podNames.set(what.uid, pod.key);
+      for (const node of new Set(pod.changes.map(([, , what]) => what?.node))) append(this.podsOn, node, pod);
+    }
+    for (const container of head.containers) append(this.containersOn, container[2], container);
     const events = [];
     for (const band of head.bands) events.push([band.since, `fault ${band.name} begins`], [band.until, `fault ${band.name} ends`]);
     for (const host of head.hosts) {
@@ -28,6 +30,18 @@ const State = {
     }
     for (const [time, text] of head.moments) events.push([time, text]);
     this.events = events.filter(([time]) => time >= 0 && time <= View.longest).sort((a, b) => a[0] - b[0]);
+  },
+
+  // What happens to many workers without a pause of a second is one event, at its end.
+  mergeEvents() {
+    const [merged, latest] = [[], new Map()];
+    for (const [time, text] of this.events) {
+      const kind = text.replace(/(worker|kubelet|proxy)-\d+/, "$1");
+      const run = latest.get(kind);
+      if (kind !== text && run && time - run.time < 1) Object.assign(run, { time, more: run.more + 1 });
+      else merged.push(latest.set(kind, { time, text, more: 0 }).get(kind));
+    }
+    this.events = merged.map(({ time, text, more }) => [time, more ? `${text}, and ${more} more` : text]).sort((a, b) => a[0] - b[0]);
   },
 
   life(host, time) {
@@ -54,7 +68,8 @@ const State = {
   },
 
   named(group, machine) {
-    return group.some((name) => name === machine || this.machineOf.get(name) === machine);
+    if (!this.machinesIn.has(group)) this.machinesIn.set(group, new Set(group.flatMap((name) => [name, this.machineOf.get(name)])));
+    return this.machinesIn.get(group).has(machine);
   },
 
   members(time) {
@@ -83,8 +98,7 @@ const State = {
     const masters = this.machines.filter((m) => m.hosts.some((host) => host.component === "apiserver"));
     return this.nodes.filter((node) => lastBefore(node.changes, time)).map((node) => {
       const status = lastBefore(node.changes, time)[2];
-      const machine = this.machines.find((m) => m.name === node.key);
-      const hosts = machine ? machine.hosts : [];
+      const hosts = this.hostsOn.get(node.key) || [];
       const kubelet = hosts.find((host) => host.component === "kubelet");
       const reachable = masters.filter((master) => !this.severed(master.name, node.key, cuts));
       const life = kubelet ? this.life(kubelet, time) : "unknown";
@@ -105,7 +119,7 @@ const State = {
 
   podsAt(time, node) {
     const found = [];
-    for (const pod of this.pods) {
+    for (const pod of this.podsOn.get(node) || []) {
       const entry = lastBefore(pod.changes, time);
       if (entry && entry[2] && entry[2].node === node) found.push({ key: pod.key, ...entry[2] });
     }
@@ -118,11 +132,9 @@ const State = {
     // A loss of power ends containers too, and then no kubelet is there to record it.
     const dark = this.head.bands.some((band) => band.action === "poweroff" && band.since <= time && time < band.until && band.targets.includes(node));
     if (dark) return [];
-    const names = new Map();
-    for (const pod of this.pods) for (const [, , what] of pod.changes) if (what) names.set(what.uid, pod.key);
-    return this.head.containers
-      .filter(([, , where, since, until]) => where === node && since <= time && (until === null || time < until))
-      .map(([uid, container]) => `${names.get(uid) || uid} ${container}`);
+    return (this.containersOn.get(node) || [])
+      .filter(([, , , since, until]) => since <= time && (until === null || time < until))
+      .map(([uid, container]) => `${this.podNames.get(uid) || uid} ${container}`);
   },
 
   elections(time) {

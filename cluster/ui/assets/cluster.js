@@ -2,7 +2,7 @@
 
 import { act, all, mayChange, model, now, shown, travel } from "./model.js";
 import { Card, Filter, Memo, Strike, Table, clock, empty, html, matches, name, sign } from "./parts.js";
-import { LiveMap } from "./topology.js";
+import { Census, LiveMap } from "./topology.js";
 
 const OUTCOMES = { answered: "ok", stale: "unknown", refused: "fail", "no answer": "fail" };
 const MOST_EVENTS = 60;
@@ -22,9 +22,11 @@ function Store() {
   <//>`;
 }
 
+const listed = (names) => (names.length > 16 ? `${names.slice(0, 8).join(", ")} and ${names.length - 8} more` : names.join(", "));
+
 const Side = ({ side, alone }) => html`<div class="side tone-${side.tone}">
   <h3>${sign(side.tone)} ${side.title}</h3>
-  ${!alone && html`<p class="names">${name((side.machines.length ? side.machines : side.members).join(", "))}</p>`}
+  ${!alone && html`<p class="names">${name(listed(side.machines.length ? side.machines : side.members))}</p>`}
   <p>${side.text}</p>
   ${Object.keys(side.ledger).length > 0 && html`<table class="ledger">
     <thead><tr><th scope="col">Clients</th>${Object.keys(OUTCOMES).map((outcome) => html`<th scope="col">${outcome}</th>`)}</tr></thead>
@@ -82,7 +84,7 @@ export function Events() {
 export const Cluster = () => html`<div class="columns overview">
   <div class="stack">
     <${Card} id="network" title="Machines and links"
-      tools=${html`<span class="muted">Numbers: messages a second. Gold: elected.${mayChange() ? " Click a machine or a link." : ""}</span>`}><${LiveMap} /><//>
+      tools=${html`<span class="muted">Numbers: messages a second. Gold: elected.${mayChange() ? " Click a machine or a link." : ""}</span>`}><${Census} /><${LiveMap} /><//>
     <${Store} /><${LastCut} />
   </div>
   <div class="stack"><${Sides} /><${Faults} /><${Events} /></div>

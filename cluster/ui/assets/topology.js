@@ -6,6 +6,7 @@ import { Card, Filter, Lasting, Strike, Table, choose, empty, html, matches, sho
 
 const MOST_LINKS = 100;
 const FEW_MACHINES = 8;
+const MOST_MACHINES = 40;
 const CALM = matchMedia("(prefers-reduced-motion: reduce)");
 
 // Without the balancer, which no timeline can name. If it stops, that is among the faults.
@@ -33,6 +34,24 @@ export function machines() {
   return [...found.values()].sort((a, b) => byName(a.name, b.name));
 }
 
+// Of a large cluster: the masters, and workers that the filter finds, those in trouble first.
+function some(known) {
+  if (known.length <= MOST_MACHINES) return known;
+  const rank = (one) => (!one.name.startsWith("worker") ? 0 : one.note !== "Ready" || one.tone === "fail" ? 1 : 2);
+  const found = known.filter((one) => !rank(one) || matches("machines", `${one.name} ${one.note}`));
+  const kept = new Set(found.sort((a, b) => rank(a) - rank(b)).slice(0, 12));
+  return known.filter((one) => kept.has(one));
+}
+
+export function Census() {
+  const known = machines();
+  if (known.length <= MOST_MACHINES) return null;
+  const counts = new Map();
+  for (const { name, note } of known) if (name.startsWith("worker")) counts.set(note, (counts.get(note) || 0) + 1);
+  return html`<div class="row" id="census"><p>Workers: ${[...counts].map(([note, count]) => `${count} ${note || "not registered"}`).join(", ")}.
+    ${" "}A few are shown, those in trouble first.</p><${Filter} what="machines" /></div>`;
+}
+
 export function link(a, b) {
   const { links = {}, traffic, cluster } = shown();
   const [up, down, lost] = traffic?.links[[a, b].sort().join(" ")] || [0, 0, 0];
@@ -42,7 +61,12 @@ export function link(a, b) {
   return { a, b, forth, back, lost, rate: up + down, rates: a < b ? [up, down] : [down, up], state };
 }
 
-const linksOf = (some) => some.flatMap((a, n) => some.slice(n + 1).map((b) => link(a.name, b.name)));
+// In a large cluster the server does not follow the links between workers (network.py).
+function linksOf(drawn) {
+  const small = machines().length <= MOST_MACHINES;
+  const links = drawn.flatMap((a, n) => drawn.slice(n + 1).map((b) => link(a.name, b.name)));
+  return links.filter(({ a, b }) => small || !a.startsWith("worker") || !b.startsWith("worker"));
+}
 
 export class LiveMap extends Component {
   componentDidMount() {
@@ -51,7 +75,7 @@ export class LiveMap extends Component {
   }
 
   componentDidUpdate() {
-    const drawn = machines();
+    const drawn = some(machines());
     const needed = (one) => drawn.length <= FEW_MACHINES || one.rate || one.forth || one.back || one.b.startsWith("master");
     const links = linksOf(drawn).filter(needed).map((one) => {
       const effect = (one.forth || one.back) + (one.forth === one.back ? "" : " 1-way");
@@ -114,9 +138,9 @@ export const Processes = ({ machine }) => html`
   <//>`;
 
 export function Tables() {
-  const known = machines();
+  const known = some(machines());
   const links = linksOf(known).filter((one) => matches("links", `${one.a} ${one.b} ${one.state}`));
-  return html`<div class="columns even">
+  return html`<${Census} /><div class="columns even">
     <${Card} id="links" title="Links" tools=${html`<${Lasting} /><${Filter} what="links" />`}>
       <${Table} label="Links" columns=${["Between", "State", "Messages/s", "Actions"]}>
         ${links.slice(0, MOST_LINKS).map(({ a, b, state, rate, lost }) => html`<tr key=${a + b}>

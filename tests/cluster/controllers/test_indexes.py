@@ -22,6 +22,9 @@ def share(number):
     replicas = workload("ReplicaSet", name, replicas=1, selector=selector, template=template(**labels))
     user = owned(pod(name, name, ready=True, labels=labels), replicas)
     user["spec"]["volumes"] = [{"name": "v", "persistentVolumeClaim": {"claimName": name}}]
+    reserved = {"capacity": {"storage": "1"}, "claimRef": {"namespace": "default", "name": name}}
+    volume = make("PersistentVolume", name, reserved)
+    volume["metadata"].pop("namespace", None)
     return [
         node(name, "Unknown", **{"topology.kubernetes.io/zone": "a"}),
         replicas,
@@ -29,6 +32,8 @@ def share(number):
         pod(f"orphan-{name}", name, labels=labels),
         make("Service", name, {"selector": labels, "ports": [{"port": 80, "targetPort": 80}]}),
         make("PodDisruptionBudget", name, {"selector": selector, "minAvailable": 1}),
+        make("PersistentVolumeClaim", name, {"resources": {"requests": {"storage": "1"}}}),
+        volume,
     ]
 
 
