@@ -2,6 +2,7 @@
 
 From lower to higher layers. No layer imports a higher one (tests/test_architecture.py):
 
+    compiled                                                                  builds and finds extension modules
     errors, config, addresses, wire, world/{host,faults,journal,interface}    foundations
     world/sim, world/proc                                                     run hosts in a simulator or as processes
     stream, rpc                                                               requests and streams over the bus

@@ -6,7 +6,7 @@ Components are named by strings and not imported: each world loads them from a `
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, fields
 from typing import Any
 
 from cluster.addresses import (
@@ -262,7 +262,7 @@ def store_config(spec: ClusterSpec) -> dict[str, Any]:
 def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None = None) -> list[Placement]:
     """A worker's two hosts; also for a worker that joins a running cluster."""
     _, i = split_machine(machine)
-    timing = asdict(spec.timing)
+    timing = {each.name: getattr(spec.timing, each.name) for each in fields(spec.timing)}  # asdict is slow
     real = folders is not None and spec.runtime == "process"
     kubelet: dict[str, Any] = {
         "apiservers": apiservers(spec, i),

@@ -20,6 +20,7 @@ from cluster.apiserver.audit.policy import AuditRecord
 from cluster.apiserver.auth.attributes import UserInfo
 from cluster.apiserver.auth.bus_users import user_of_host
 from cluster.apiserver.call import SHARE, Call
+from cluster.apiserver.flowcontrol import too_many_requests
 from cluster.apiserver.pipeline import ApiRequest
 from cluster.apiserver.registry.reads import WatchSink
 from cluster.apiserver.rest.review_kinds import METRIC_KINDS, ReviewKind
@@ -39,6 +40,8 @@ CUSTOM_VERBS = ("get", "list", "table", "create", "update", "patch", "delete", "
 """What may be done with objects of a kind that was defined at run time."""
 ANY_KIND = Kind("Object", "", "", "objects", "object")
 """The kind of requests for all kinds."""
+URGENT_KINDS = ("Lease", "Node")
+"""Kubernetes: the priority levels leader-election and node-high."""
 AUDIT_VERBS: Mapping[str, tuple[str, str]] = {
     "renew": ("update", ""),
     "delete-collection": ("deletecollection", ""),
@@ -161,8 +164,10 @@ class BusHandlers:
             rpc.serve_stream(f"{kind.key.lower()}.watch", partial(self._watch, kind))
 
     async def _serve(self, kind: RequestKind, handler: Handler, message: Request) -> Any:
-        if kind.kind != "Lease":
+        if kind.kind not in URGENT_KINDS:
             await self._turnstile.enter()
+            if 0 < message.deadline < asyncio.get_running_loop().time():  # its client has given up
+                raise too_many_requests()
         return await self._server.pipeline.serve(BusRequest(self._server, kind, message, handler))
 
     async def _ready(self, kind: Kind, call: Call) -> bool:

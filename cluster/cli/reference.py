@@ -47,8 +47,7 @@ def _sections(command: click.Command, context: click.Context) -> Iterator[str]:
     common = [COMMON[text] for option in command.params if (text := getattr(option, "help", None)) in COMMON]
     pieces = [piece for piece in command.collect_usage_pieces(context) if piece != "[OPTIONS]"]
     usage = " ".join(filter(None, [*pieces, *common]))
-    yield f"## {' '.join(context.command_path.split()[1:])}\n"
-    yield f"`{context.command_path} {usage}`".replace(" `", "`") + "\n"
+    yield f"## {' '.join(context.command_path.split()[1:])}" + (f" `{usage}`\n" if usage else "\n")
     text = command.help or ""
     yield _text(text if context.info_name == "kill" else text.replace(TARGETS, "\n\nTARGET: as for `kill`.")) + "\n"
     options = [_option(option, context) for option in command.params if _is_shown(option)]

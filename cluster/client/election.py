@@ -115,21 +115,28 @@ async def lead(
     timing: Timing,
     work: Callable[[], Awaitable[None]],
     pods: Callable[[], int] = lambda: 0,
+    nodes: Callable[[], int] = lambda: 0,
 ) -> None:
     """Runs `work` whenever this host leads, and cancels it when leadership is lost. If `work` returns or raises, this
     releases the Lease and does the same. The journal gets "role" {"name", "role": leader or standby, "holder"}.
 
     From now on `client` writes only while this host leads (rule 4): use another client for other writes."""
-    await Elector(client, host, name, timing, pods).run(work)
+    await Elector(client, host, name, timing, pods, nodes).run(work)
 
 
 class Elector:
     """Tries to take or renew the Lease every `leader_retry` seconds."""
 
     def __init__(
-        self, client: Client, host: Host, name: str, timing: Timing, pods: Callable[[], int] = lambda: 0
+        self,
+        client: Client,
+        host: Host,
+        name: str,
+        timing: Timing,
+        pods: Callable[[], int] = lambda: 0,
+        nodes: Callable[[], int] = lambda: 0,
     ) -> None:
-        self._pods = pods
+        self._pods, self._nodes = pods, nodes
         self._patience = Patience(timing.leader_lease, timing.leader_renew_deadline)
         self.candidate = Candidate(host.name, timing.leader_lease, timing.leader_renew_deadline)
         self._client = client.with_timeout(timing.leader_renew_deadline / 3)
@@ -206,7 +213,9 @@ class Elector:
     async def _try_acquire_or_renew(self) -> bool:
         """One attempt to take or renew the Lease; False if another candidate holds it, or the request failed."""
         loop = asyncio.get_running_loop()
-        candidate = self.candidate
+        candidate, began = self.candidate, loop.time()
+        stretch = self._patience.stretch(self._pods(), self._nodes())
+        self._client.timeout = self._timing.leader_renew_deadline * stretch / 3
         try:
             # A leader knows what it wrote, and needs no read.
             if candidate.leading_since is None:
@@ -214,17 +223,16 @@ class Elector:
                 if not candidate.may_take(loop.time()):
                     return False
             sent = loop.time()
-            stretch = self._patience.stretch(self._pods())
-            self._client.timeout = self._timing.leader_renew_deadline * stretch / 3
             lease = candidate.next_lease(self._name, self._host.clock.now(), stretch)
             write = self._client.update if candidate.observed else self._client.create
             candidate.record_renewal(await write(lease), sent, loop.time())
-            self._patience.observe(loop.time() - sent)
             return True
         except StatusError as error:
             if candidate.leading_since is not None and error.reason in ("Conflict", "NotFound", "Timeout"):
                 await self._refresh_lease()
             return False
+        finally:
+            self._patience.observe(loop.time() - began)
 
     async def _refresh_lease(self) -> None:
         """After a write that failed, or whose outcome is unknown."""

@@ -9,7 +9,8 @@ from cluster.config import PROFILES
 SLICE = 0.005
 """Seconds of work after which other tasks get their turn."""
 FEW_PODS, PODS_PER_LEASE = 300, 100
-PODS_FOR_PATIENCE, MARGIN, FADING = 30, 15, 0.97
+PODS_FOR_PATIENCE, NODES_FOR_PATIENCE = 30, 10
+MARGIN, FADING = 15, 0.97
 BUSY, LONGEST_DEFERRAL = 0.02, 0.5
 FEW_OBJECTS, REST_PER_OBJECT, LONGEST_REST = 64, 0.002, 0.5
 
@@ -55,7 +56,7 @@ def lease_stretch(pods: int, lease: float) -> float:
 
 class Patience:
     """Learns the same factor from how long renewals take, and forgets it within some tens of quick ones. A leader of
-    few pods learns nothing: its delays are faults, under which the profile's times are to hold."""
+    a small cluster learns nothing: its delays are faults, under which the profile's times are to hold."""
 
     def __init__(self, lease: float, deadline: float) -> None:
         self._lease, self._deadline = lease, deadline
@@ -64,6 +65,8 @@ class Patience:
     def observe(self, seconds: float) -> None:
         self._longest = max(seconds, FADING * self._longest)
 
-    def stretch(self, pods: int) -> float:
-        most = min(pods / PODS_FOR_PATIENCE, PROFILES["kubernetes"].leader_lease / self._lease)
+    def stretch(self, pods: int, nodes: int = 0) -> float:
+        most = min(
+            max(pods / PODS_FOR_PATIENCE, nodes / NODES_FOR_PATIENCE), PROFILES["kubernetes"].leader_lease / self._lease
+        )
         return max(lease_stretch(pods, self._lease), min(most, MARGIN * self._longest / self._deadline))

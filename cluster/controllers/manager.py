@@ -117,7 +117,9 @@ async def run(host: Host, config: Config) -> None:
         for runner in runners:
             runner.watch_other_kinds(informers, rest)
 
-    elector = Elector(client, host, LEASE, timing, partial(informers.cache.count, "Pod"))
+    elector = Elector(
+        client, host, LEASE, timing, partial(informers.cache.count, "Pod"), partial(informers.cache.count, "Node")
+    )
 
     async def work() -> None:
         await informers.wait_synced()

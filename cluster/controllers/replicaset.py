@@ -12,7 +12,9 @@ from cluster.controllers.controller_ref import claim_objects
 from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Plan, PlanBuilder, Update
 
 BURST = 500
-"""Pods created or deleted by one plan (Kubernetes: BurstReplicas)."""
+"""Pods deleted by one plan (Kubernetes: BurstReplicas)."""
+CREATE_BURST = 127
+"""Fewer are created: the status is written between two plans."""
 DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
 _PHASES = {"Pending": 0, "Unknown": 1, "Running": 2}
 
@@ -48,7 +50,7 @@ def desired_replicas(rs: Object) -> int:
 def _scale(plan: PlanBuilder, view: View, rs: Object, active: list[Object], ctx: Context) -> None:
     difference = len(active) - desired_replicas(rs)
     if difference < 0:
-        for _ in range(min(-difference, BURST)):
+        for _ in range(min(-difference, CREATE_BURST)):
             pod = new_pod(rs, _prefix(rs) + meta.random_suffix(ctx.rng))
             plan.add(Create(pod))
             plan.add(Emit(rs, "Normal", "SuccessfulCreate", f"Created pod: {meta.name_of(pod)}"))

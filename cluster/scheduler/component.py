@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Coroutine, Iterable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
 from cluster.api import meta, views
@@ -81,9 +82,8 @@ async def run(host: Host, config: Config) -> None:
     scheduler = Scheduler(host, config, client, informers)
     async with asyncio.TaskGroup() as group:
         group.create_task(informers.run())
-        group.create_task(
-            lead(client, host, LEASE, config.timing, scheduler.work, lambda: informers.cache.count("Pod"))
-        )
+        pods, nodes = (partial(informers.cache.count, kind) for kind in ("Pod", "Node"))
+        group.create_task(lead(client, host, LEASE, config.timing, scheduler.work, pods, nodes))
 
 
 class Scheduler:

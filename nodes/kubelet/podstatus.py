@@ -119,10 +119,11 @@ def _conditions(
     pod: Object, facts: PodFacts, outcome: PodActions, init: list[Object], mains: list[Object], now: str
 ) -> list[Object]:
     conditions: list[Object] = list((pod.get("status") or {}).get("conditions") or ())
+    places = {entry.get("type"): at for at, entry in enumerate(conditions)}
 
     def put(type: str, holds: bool, reason: str = "", message: str = "") -> None:
-        nonlocal conditions
-        conditions = meta.set_condition(conditions, type, "True" if holds else "False", reason, message, now)
+        at, status = places.setdefault(type, len(conditions)), "True" if holds else "False"
+        conditions[at : at + 1] = meta.set_condition(conditions[at : at + 1], type, status, reason, message, now)
 
     waiting_for = [entry["name"] for entry in init if not entry["ready"]]
     unready = [entry["name"] for entry in mains if not entry["ready"]]

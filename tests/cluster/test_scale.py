@@ -14,6 +14,8 @@ from cluster.client.workload import TimeSlice, lease_stretch
 from cluster.errors import StatusError
 from cluster.scheduler.cycle import SchedulingCycle
 from cluster.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
+from cluster.ui.network import Fault, link_states
+from cluster.world.faults import Partition
 from tests.cluster.scheduler.objects import node, pod
 
 ZONE = "topology.kubernetes.io/zone"
@@ -139,3 +141,9 @@ def test_a_time_slice_counts_work_and_not_waiting():
 def test_up_chooses_packs_by_size_and_keeps_what_was_given(given, chosen):
     flags = with_packs({"pack": 0, "runtime": "process", "profile": "fast", **given}, given)
     assert (flags["pack"], flags["runtime"], flags["profile"]) == chosen
+
+
+def test_the_live_page_follows_the_masters_links_of_a_large_cluster():
+    machines = {"store-0": "master-0", **{f"kubelet-{i}": f"worker-{i}" for i in range(1000)}}
+    cut = Fault("f1", "isolate", "cut", (Partition(src=("worker-7",)),))
+    assert link_states(machines, [cut]) == {"master-0 worker-7": "cut", "worker-7 master-0": "cut"}

@@ -59,12 +59,26 @@ def test_a_lease_overtakes_the_requests_that_arrive_with_it():
     on_real_store(scenario)
 
 
+def test_a_request_whose_time_ran_out_in_the_queue_is_not_carried_out(monkeypatch):
+    async def scenario(real):
+        client = await real.client()
+        with monkeypatch.context() as patch:
+            patch.setattr(Turnstile, "enter", lambda turnstile: asyncio.sleep(client.timeout + 0.1))
+            with pytest.raises(StatusError, match="Timeout"):
+                await client.create(config_map("late"))
+        await asyncio.sleep(1)
+        assert (await client.list("ConfigMap", fields="metadata.name=late"))["items"] == []
+
+    on_real_store(scenario)
+
+
 def test_patience_grows_with_slow_renewals_of_a_loaded_leader_and_fades():
     patience = Patience(0.75, 0.5)
     patience.observe(0.005)
     assert patience.stretch(300) == 1
     patience.observe(0.2)
     assert [patience.stretch(pods) for pods in (30, 60, 300, 10**5)] == [1, 2, 6, 20]
+    assert [patience.stretch(0, nodes) for nodes in (10, 30)] == [1, 3]
     for _ in range(60):
         patience.observe(0.005)
     assert patience.stretch(300) == 1

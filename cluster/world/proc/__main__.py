@@ -24,9 +24,9 @@ from cluster.world.proc.supervisor.os_process import many_files, set_process_nam
 from cluster.world.proc.supervisor.registry import ProcConfig
 from cluster.world.proc.supervisor.supervisor import SupervisorContext
 
-COLLECT = (20_000, 20, 50)
+COLLECT = (4_000, 1, 200)
 """The garbage collector's thresholds. Messages are freed by reference counts, so there is little for it to find, and
-the default of 700 objects costs time for nothing."""
+the default of 700 objects costs time for nothing. A middle generation of 400,000 held the loop for 0.4 s."""
 
 
 def main() -> None:

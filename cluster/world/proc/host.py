@@ -89,7 +89,7 @@ def build_host(
         on_error=lambda error: network.send({"op": "journal-failed", "error": error}),
     )
     keys = KeyPair.read(Path(settings["key"])) if settings.get("key") else None
-    bus = ZmqBus(auth, BusOptions(name, boot, seed, keys), network, journal)
+    bus = ZmqBus(auth, BusOptions(name, boot, seed, keys, settings.get("batch", False)), network, journal)
     network.attach(bus.loop)
     journal.attach(bus.loop)
     scope = (network.rules, name, settings["machine"], network.time)

@@ -210,4 +210,4 @@ def test_keys() -> None:
 
 
 def test_one_plan_creates_at_most_a_burst() -> None:
-    assert len(of(reconcile(view(rs(2000)), "default/web", ctx(NOW)), Create)) == 500
+    assert len(of(reconcile(view(rs(2000)), "default/web", ctx(NOW)), Create)) == 127

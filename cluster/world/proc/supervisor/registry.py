@@ -52,7 +52,7 @@ class ProcConfig:
     pack: int = 0
     """Workers whose hosts share one process; 0: each host has its own."""
     batch: bool = False
-    """See `os_process.schedule_as_batch`."""
+    """Under load, throughput counts more than latency (`os_process.schedule_as_batch`, `bus.GATHER`)."""
 
 
 @dataclass(slots=True)

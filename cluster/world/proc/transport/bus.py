@@ -35,6 +35,8 @@ BATCH = 1000
 """Most deliveries in one turn of the loop."""
 SEND_EVERY = 64
 """After so many deliveries, what their receiver has sent goes out."""
+BACKLOG, GATHER = 2, 0.01
+"""With `batch`: after so many messages at once, the next gather for so many seconds. Together they cost less."""
 MAX_LAMPORT = 1 << 62
 EVENTS, POLLIN = int(zmq.EVENTS), int(zmq.POLLIN)
 KILL_LINGER = 300
@@ -50,6 +52,7 @@ class BusOptions:
     boot: int
     seed: str
     keys: KeyPair | None = None
+    batch: bool = False
 
 
 class ZmqBus:
@@ -78,6 +81,7 @@ class ZmqBus:
         self._socket_auth: SocketAuth | None = None
         self._name = options.name
         self._boot = options.boot
+        self._batch = options.batch
         self._ids = options.boot << 32
         self._rng = Random(f"{options.seed}/network/{options.name}/{options.boot}")
         self._network = network
@@ -276,6 +280,13 @@ class ZmqBus:
             self._end_turn()
             if more:
                 self.loop.call_soon(self._drain)
+            elif self._batch and n > BACKLOG and not self._closed and self.loop.remove_reader(self._fd):
+                self.loop.call_later(GATHER, self._read_again)
+
+    def _read_again(self) -> None:
+        if not self._closed:
+            self.loop.add_reader(self._fd, self._drain)
+            self._drain()
 
     def _receive(self, frame: bytes) -> None:
         network = self._network
