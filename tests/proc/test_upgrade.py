@@ -73,7 +73,8 @@ def releases(tmp_path_factory):
         pytest.skip(f"the history of this checkout does not reach back to {RELEASE}")
     folder = tmp_path_factory.mktemp("upgrade")
     with tarfile.open(fileobj=io.BytesIO(packed.stdout)) as archive:
-        archive.extractall(folder / "earlier", filter="data")
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # from Python 3.11.4 on
+        archive.extractall(folder / "earlier")
     (folder / "work").mkdir()
     return Release(folder / "earlier", folder / "work"), Release(ROOT, folder / "work")
 

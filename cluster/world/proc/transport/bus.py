@@ -280,7 +280,8 @@ class ZmqBus:
             self._end_turn()
             if more:
                 self.loop.call_soon(self._drain)
-            elif self._batch and n > BACKLOG and not self._closed and self.loop.remove_reader(self._fd):
+            elif self._batch and n > BACKLOG and not self._closed:
+                self.loop.remove_reader(self._fd)
                 self.loop.call_later(GATHER, self._read_again)
 
     def _read_again(self) -> None:
