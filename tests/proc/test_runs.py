@@ -50,7 +50,7 @@ timeline:
   for: 1s
 - await: kubelet-1 is down
   within: 5s
-- killAfter: {targets: holder:kube-scheduler, kinds: [lease.renew], n: 2}
+- killAfter: {targets: holder:kube-scheduler, kinds: [lease.renew], n: 2, restart: 0}
 - api: {way: error, probability: 20%}
   for: 1s
 - clockJump: {targets: [master-0], by: 3s}
