@@ -81,7 +81,8 @@ class EventRecorder:
     def _is_one_of_many(self, similar: Key) -> bool:
         now = self._host.clock.monotonic()
         count, since = self._similar.pop(similar, (0, now))
-        self._similar[similar] = count, _ = (count + 1, since) if now - since < SIMILAR_SECONDS else (1, now)
+        count, since = (count + 1, since) if now - since < SIMILAR_SECONDS else (1, now)
+        self._similar[similar] = count, since
         if len(self._similar) > MAX_CORRELATED:
             self._similar.popitem(last=False)
         return count > MAX_SIMILAR
