@@ -45,7 +45,8 @@ def test_a_decision_looks_at_no_more_among_1000_nodes_than_among_100(spec):
             snapshot.set_node(node(f"n{i:04}", labels={ZONE: "abc"[i % 3]}))
             snapshot.set_pod(pod(f"p{i}", owner="rs", nodeName=f"n{i:04}", labels={"app": "many" if i else "few"}))
         wanted = PodInfo.of(pod("new", owner="rs", **SPECS[spec]))
-        SchedulingCycle(snapshot, Random(0)).filters(wanted)  # the first pod of a kind finds its domains
+        if spec == "strict":
+            SchedulingCycle(snapshot, Random(0)).filters(wanted)  # the first pod of a kind finds its domains
         with pytest.MonkeyPatch.context() as patch:
             nodes, pods = calls(patch, NodeInfo, "__getattribute__"), calls(patch, Selector, "matches")
             assert SchedulingCycle(snapshot, Random(0), percentage=5).schedule(wanted).node
