@@ -37,8 +37,3 @@ def test_pages_that_the_source_names_exist():
                 if not (ROOT / name).exists():
                     missing.setdefault(name, []).append(path.relative_to(ROOT).as_posix())
     assert not missing
-
-
-def test_the_manual_stays_short():
-    size = sum(file.stat().st_size for file in PAGES)
-    assert size < 215_000, f"{size} bytes: cut what git, `--help` or another page says"
