@@ -39,6 +39,7 @@ CORES = {
 }
 SOURCES = [f"{folder}/{name}.py" for folder, names in CORES.items() for name in names.split()]
 MYPY = ("--config-file=", "--explicit-package-bases", "--ignore-missing-imports", "--follow-imports=silent")
+_PYTHONS = ("3.11", "3.12", "3.13", "3.14")
 FLAGS = ("-O2", "-g0", "-w", "-DNDEBUG", "-fwrapv", "-fno-plt", "-fvisibility=hidden", "-ffp-contract=off")
 """The last keeps floats as the interpreter's to the bit, also on processors that multiply and add in one step."""
 
@@ -94,8 +95,24 @@ def _run(command: str, arguments: Sequence[str]) -> None:
     subprocess.run([*_command(command), *arguments], check=True)
 
 
+def _type_errors(python: str) -> str:
+    """Returns what mypy finds in the cores under the stubs of that Python; mypyc compiles nothing if it finds any."""
+    command = [sys.executable, "-m", "mypy", f"--python-version={python}", *MYPY, f"--cache-dir={os.devnull}", *SOURCES]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    return f"Python {python}:\n{done.stdout}{done.stderr}" if done.returncode else ""
+
+
 def main() -> None:
-    """With `--list`: only print the files of a library that is up to date."""
+    """Compiles the cores, unless they are up to date.
+
+    `--list` only prints the files of a library that is up to date. `--check` only type-checks the cores for each
+    supported Python.
+    """
+    if sys.argv[1:] == ["--check"]:
+        if errors := "".join(map(_type_errors, _PYTHONS)):
+            sys.exit(errors)
+        print(f"The cores type-check for Python {', '.join(_PYTHONS)}.")
+        return
     if os.environ.get(VARIABLE) == PLAIN:
         return
     if sys.argv[1:] == ["--list"]:

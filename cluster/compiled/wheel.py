@@ -1,9 +1,14 @@
-"""The commands of setuptools that put compiled cores into a wheel. Where that fails the wheel is plain Python."""
+"""The commands of setuptools that put compiled cores into a wheel.
+
+Where the cores cannot be compiled, the build warns and the wheel is plain Python; with CAPSTAN_CORES=compiled it fails.
+"""
 
 from __future__ import annotations
 
+import os
 import subprocess
 import sys
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
@@ -15,9 +20,24 @@ from setuptools.command.build_py import build_py
 def _library() -> list[Path]:
     """In another process: mypyc ends its own when it fails, and setuptools loads this file outside its package."""
     command = [sys.executable, "-m", "cluster.compiled.build"]
-    subprocess.run(command, check=False)
+    built = subprocess.run(command, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    print(built.stdout, end="")
     listed = subprocess.run([*command, "--list"], check=False, stdout=subprocess.PIPE, text=True)
+    wish = os.environ.get("CAPSTAN_CORES")
+    if not listed.stdout and wish != "plain":
+        why = "\n".join(built.stdout.splitlines()[-10:])
+        if wish == "compiled":
+            sys.exit(f"error: CAPSTAN_CORES is {wish}, but the cores were not compiled:\n{why}")
+        _warn(f"WARNING: Capstan is built without compiled cores. It works, but its store is slower.\n{why}")
     return [Path(line) for line in listed.stdout.splitlines()]
+
+
+def _warn(text: str) -> None:
+    """Prints a warning, on the terminal too, because pip and uv hide the output of a build that succeeds."""
+    print(text, file=sys.stderr)
+    if not sys.stderr.isatty():
+        with suppress(OSError), open("/dev/tty", "w") as terminal:
+            print(f"\n{text}", file=terminal)
 
 
 class BuildPy(build_py):  # type: ignore[misc]

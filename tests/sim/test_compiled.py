@@ -82,5 +82,19 @@ def test_without_a_compiler_the_cores_stay_plain(copy):
     assert python("-c", WHICH, cwd=copy, cores="compiled") == "plain"
 
 
+@pytest.mark.parametrize(
+    ("cores", "status", "said"),
+    [("", 0, "WARNING: Capstan is built without compiled cores"), ("compiled", 1, "error: CAPSTAN_CORES is compiled")],
+)
+def test_the_build_of_a_wheel_says_why_it_has_no_cores(cores, status, said, copy):
+    shutil.rmtree(copy / compiled.LIBRARY, ignore_errors=True)
+    command = [sys.executable, "-c", "from cluster.compiled.wheel import _library; assert _library() == []"]
+    environment = os.environ | {compiled.VARIABLE: cores, "CC": "absent-cc"}
+    done = subprocess.run(command, cwd=copy, env=environment, capture_output=True, text=True, start_new_session=True)
+    assert done.returncode == status
+    assert said in done.stderr
+    assert "no C compiler 'absent-cc'" in done.stderr
+
+
 def test_a_misspelt_choice_is_named():
     assert "'fast' is taken for plain; use plain or compiled" in python("launch.py", "--help", cores="fast")

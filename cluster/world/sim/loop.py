@@ -73,10 +73,16 @@ def _is_dead(owner: Owner | None) -> bool:
     return owner is not None and owner.dead
 
 
+def _close_coroutine(task: SimTask) -> None:
+    coroutine = task.get_coro()
+    if coroutine is not None:  # since Python 3.12, a task that ended eagerly has none
+        coroutine.close()
+
+
 def _close(tasks: list[SimTask]) -> None:
     for task in tasks:
         with suppress(Exception, BaseExceptionGroup, asyncio.CancelledError):  # a `finally` may raise anything
-            task.get_coro().close()
+            _close_coroutine(task)
 
 
 def set_rate(loop: SimLoop, owner: Owner, rate: float) -> None:
@@ -319,7 +325,7 @@ class SimLoop(asyncio.AbstractEventLoop):
             if not task.done():
                 # Its next step was dropped with its owner, so it could not be cancelled.
                 with suppress(RuntimeError, BaseExceptionGroup):  # a `finally` that awaits; a task group that ends
-                    task.get_coro().close()
+                    _close_coroutine(task)
             elif not task.cancelled():
                 task.exception()  # retrieved, so that asyncio does not report it
 
