@@ -17,6 +17,7 @@ from cluster.addresses import CLUSTER_DOMAIN, dns_ip
 from cluster.cli.session import folder, load_spec
 from cluster.errors import UsageError
 from cluster.program import program
+from cluster.world.proc._syscalls import pidfd_open
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.network import seccomp
 from cluster.world.proc.network.interceptor import Interceptor, Origin
@@ -99,7 +100,7 @@ def _serve(layout: Layout, origin: Origin, child: subprocess.Popen[bytes], liste
     signal.signal(signal.SIGTERM, lambda number, frame: child.terminate())
     with selectors.DefaultSelector() as selector:
         Interceptor(selector, layout.network).add(origin, listener)
-        selector.register(os.pidfd_open(child.pid), selectors.EVENT_READ, lambda events: None)
+        selector.register(pidfd_open(child.pid), selectors.EVENT_READ, lambda events: None)
         checked = time.monotonic()
         while child.poll() is None:
             for key, events in selector.select(POWER_CHECK_SECONDS):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import ssl
 from base64 import b64decode
 from datetime import UTC, datetime
@@ -10,6 +9,7 @@ from functools import lru_cache
 from typing import Any
 
 from cluster.pki.ca import create_ca
+from cluster.world.proc._syscalls import memfd_create
 from nodes.ingress.table import IngressTable
 
 
@@ -33,7 +33,7 @@ def server_context(table: IngressTable) -> ssl.SSLContext:
 @lru_cache(maxsize=256)
 def _context(cert: bytes, key: bytes) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    with open(os.memfd_create("certificate"), "wb", 0) as file:  # OpenSSL wants a file, and a key belongs on no disk
+    with open(memfd_create("certificate"), "wb", 0) as file:  # OpenSSL wants a file, and a key belongs on no disk
         file.write(cert + b"\n" + key)
         context.load_cert_chain(f"/proc/self/fd/{file.fileno()}", password="")
     return context

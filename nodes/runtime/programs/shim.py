@@ -21,6 +21,7 @@ import sys
 import termios
 from typing import Any, NoReturn
 
+from cluster.world.proc._syscalls import pidfd_open
 from cluster.world.proc.supervisor.os_process import command_signals, die_with
 
 SOCKET = "console"
@@ -107,7 +108,7 @@ class Shim:
         """Run until the command has ended and its output is in the log. Returns its wait status."""
         signal.signal(signal.SIGTERM, lambda number, frame: self._signalled(number))
         os.set_blocking(self._own, False)
-        end = os.pidfd_open(self._child)
+        end = pidfd_open(self._child)
         self._selector.register(end, selectors.EVENT_READ, lambda events: self._on_exit())
         self._selector.register(listener, selectors.EVENT_READ, lambda events: self._accept(listener))
         if self._terminal:

@@ -21,6 +21,8 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
+from cluster.world.proc._syscalls import libc, pidfd_open, syscall
+
 
 class _Numbers(NamedTuple):
     architecture: int
@@ -33,21 +35,13 @@ class _Numbers(NamedTuple):
 _MACHINES = {"x86_64": _Numbers(0xC000003E, 317, 49, 42, 44), "aarch64": _Numbers(0xC00000B7, 277, 200, 203, 206)}
 _NUMBERS = _MACHINES.get(os.uname().machine, _Numbers(0, 0, 0, 0, 0))
 _NAMES = {_NUMBERS.bind: "bind", _NUMBERS.connect: "connect", _NUMBERS.sendto: "sendto"}
-_PIDFD_OPEN, _PIDFD_GETFD = 434, 438
+_PIDFD_GETFD = 438
 _PR_SET_NO_NEW_PRIVS = 38
 _SET_MODE_FILTER, _GET_ACTION_AVAIL = 1, 2
 _SPEC_ALLOW, _NEW_LISTENER, _WAIT_KILLABLE_RECV = 4, 8, 32
 _ALLOW, _USER_NOTIF = 0x7FFF0000, 0x7FC00000
 _RECEIVE, _SEND, _CONTINUE = 0xC0502100, 0xC0182101, 1
 _NOTIFICATION = struct.Struct("QIIiIQ6Q")
-_libc = ctypes.CDLL(None, use_errno=True)
-
-
-def _syscall(*arguments: int | bytes) -> int:
-    result = int(_libc.syscall(*(ctypes.c_long(a) if isinstance(a, int) else a for a in arguments)))
-    if result < 0:
-        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
-    return result
 
 
 @cache
@@ -63,7 +57,7 @@ def unavailable() -> str:
         if scope > (1 if os.geteuid() else 2):
             return f"kernel.yama.ptrace_scope is {scope}, and has to be 0 or 1"
     try:
-        _syscall(_NUMBERS.seccomp, _GET_ACTION_AVAIL, 0, struct.pack("I", _USER_NOTIF))
+        syscall(_NUMBERS.seccomp, _GET_ACTION_AVAIL, 0, struct.pack("I", _USER_NOTIF))
         with socket.socket(socket.AF_UNIX) as own:
             os.close(_copy_descriptor(os.getpid(), own.fileno()))
     except OSError as error:
@@ -90,20 +84,20 @@ def install() -> int:
     )
     code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *line) for line in program))
     header = struct.pack("HP", len(program), ctypes.addressof(code))
-    _libc.prctl(_PR_SET_NO_NEW_PRIVS, *(ctypes.c_ulong(n) for n in (1, 0, 0, 0)))
+    libc.prctl(_PR_SET_NO_NEW_PRIVS, *(ctypes.c_ulong(n) for n in (1, 0, 0, 0)))
     flags = _NEW_LISTENER | _SPEC_ALLOW
     try:
-        return _syscall(_NUMBERS.seccomp, _SET_MODE_FILTER, flags | _WAIT_KILLABLE_RECV, header)
+        return syscall(_NUMBERS.seccomp, _SET_MODE_FILTER, flags | _WAIT_KILLABLE_RECV, header)
     except OSError as error:
         if error.errno != errno.EINVAL:
             raise
-        return _syscall(_NUMBERS.seccomp, _SET_MODE_FILTER, flags, header)  # before Linux 5.19
+        return syscall(_NUMBERS.seccomp, _SET_MODE_FILTER, flags, header)  # before Linux 5.19
 
 
 def _copy_descriptor(pid: int, fd: int) -> int:
-    process = _syscall(_PIDFD_OPEN, pid, 0)
+    process = pidfd_open(pid)
     try:
-        return _syscall(_PIDFD_GETFD, process, fd, 0)
+        return syscall(_PIDFD_GETFD, process, fd, 0)
     finally:
         os.close(process)
 

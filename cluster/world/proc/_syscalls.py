@@ -1,0 +1,36 @@
+"""Linux's system calls that `os` offers only if Python was built against recent headers.
+
+conda-forge's and uv's builds lack them, so they are made through the C library on every Python.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import os
+
+_PIDFD_OPEN = 434
+"""The number is the same on all architectures; glibc has had a function for it only since 2.36."""
+_MFD_CLOEXEC = 1
+
+libc = ctypes.CDLL(None, use_errno=True)
+
+
+def syscall(*arguments: int | bytes) -> int:
+    """Makes the system call whose number is the first argument; raises OSError."""
+    return _checked(libc.syscall(*(ctypes.c_long(a) if isinstance(a, int) else a for a in arguments)))
+
+
+def pidfd_open(pid: int) -> int:
+    """Returns a descriptor that becomes readable when the process ends."""
+    return syscall(_PIDFD_OPEN, pid, 0)
+
+
+def memfd_create(name: str) -> int:
+    """Returns the descriptor of a new file that lies in memory only."""
+    return _checked(libc.memfd_create(os.fsencode(name), _MFD_CLOEXEC))
+
+
+def _checked(result: int) -> int:
+    if result < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return result
