@@ -64,6 +64,10 @@ async def _scenario(session: Session, text: str, lasting: str) -> Scenario:
     if len(scenario.timeline) != 1:
         raise UsageError(f"{len(scenario.timeline)} entries", place="entry", remedy="one, or `parallel`, or `sequence`")
     step = scenario.timeline[0]
+    for inner in semantics.walk_steps((step,)):
+        if inner.action in ("grow", "shrink", "replaceMember", "join", "leave"):
+            text = f"{inner.action} would change the members or workers that the cluster's file lists"
+            raise UsageError(text, place=inner.place, remedy="use `store member` or `node`")
     if lasting:
         if not ACTIONS[step.action].reversible or step.lasting:
             text = "says it already" if step.lasting else "is over at once"
