@@ -102,7 +102,7 @@ USERS_TESTS = """
 import os, sys, pytest
 
 def test_nothing_is_imported_before_it_is_used():
-    assert "cluster.testing.plugin" in sys.modules and not {"cluster.api", "zmq", "yaml"} & set(sys.modules)
+    assert "capstan._pytest_plugin" in sys.modules and not {"cluster", "zmq", "yaml"} & set(sys.modules)
 
 @pytest.mark.parametrize("again", [0, 1])
 def test_each_begins_anew(capstan_cluster, again):
@@ -121,6 +121,16 @@ def test_the_plugin_in_another_project(tmp_path):
         done = subprocess.run(words, cwd=tmp_path, env=env, text=True, capture_output=True)
     assert (done.returncode, "3 passed" in done.stdout) == (0, True), done.stdout + done.stderr
     assert not list(tmp_path.glob("temp/*/.capstan/dev"))
+
+
+@pytest.mark.parametrize("program", [["-m", "pytest"], ["-Pm", "pytest"]], ids=["python -m pytest", "pytest"])
+def test_a_project_with_its_own_module_cluster(tmp_path, program):
+    (tmp_path / "cluster.py").write_text("SIZE = 3")
+    (tmp_path / "test_mine.py").write_text("import cluster\ndef test_size(): assert cluster.SIZE == 3")
+    env = {**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_ADDOPTS": ""}
+    words = [sys.executable, *program, "-p", "capstan", "-Werror"]
+    done = subprocess.run(words, cwd=tmp_path, env=env, text=True, capture_output=True)
+    assert (done.returncode, "1 passed" in done.stdout) == (0, True), done.stdout + done.stderr
 
 
 def small(mistake):

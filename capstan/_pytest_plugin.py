@@ -1,0 +1,37 @@
+"""The pytest plugin with the fixture `capstan_cluster` (docs/controllers.md).
+
+pytest loads it in every project that has Capstan installed, so it imports nothing of `cluster`, `store` or `nodes`
+until a test asks for a fixture: the project may have modules of these names.
+"""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+import pytest
+
+if TYPE_CHECKING:
+    from cluster.testing.cluster import Cluster
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addini("capstan_up", "options of `capstan up` for the fixture capstan_cluster")
+
+
+@pytest.fixture(scope="session")
+def capstan_session(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    """The cluster of all tests, for fixtures that prepare it: what is there at `keep()` outlasts resets."""
+    from cluster.testing.cluster import Cluster
+
+    with Cluster(tmp_path_factory.mktemp("capstan"), shlex.split(pytestconfig.getini("capstan_up"))) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def capstan_cluster(capstan_session: Cluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[Cluster]:
+    """A Kubernetes cluster with controllers and nodes, named by KUBECONFIG; healed and emptied after the test."""
+    monkeypatch.setenv("KUBECONFIG", capstan_session.kubeconfig)
+    yield capstan_session
+    capstan_session.reset()
