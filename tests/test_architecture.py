@@ -2,13 +2,17 @@
 
 import ast
 import sys
+from importlib.util import resolve_name
 from pathlib import Path
 
 import pytest
 
 ROOT = Path(__file__).resolve().parents[1]
-OURS = ("cluster", "store", "nodes")
-FILES = sorted(p for folder in OURS for p in (ROOT / folder).rglob("*.py"))
+OURS = ("cluster", "store", "nodes", "capstan")
+LEAVES = (ast.Name, ast.Constant, ast.expr_context, ast.operator, ast.cmpop, ast.alias)
+BRANCHES = {
+    c for c in vars(ast).values() if isinstance(c, type) and issubclass(c, ast.AST) and not issubclass(c, LEAVES)
+}
 
 MAX_FILE, MAX_FUNCTION = 800, 100
 """Lines. Only the absurd is refused: a file has one job, and is split when it has two."""
@@ -34,10 +38,29 @@ GROUND = (
 TALK = ("cluster.rpc", "cluster.rpc_batching", "cluster.stream", "cluster.world", *GROUND)
 API = ("cluster.api",)
 REACH = ("cluster.client", *API, *TALK)
+LIBRARY = (
+    "store",
+    "cluster.addons",
+    "cluster.checkers",
+    "cluster.compiled",
+    "cluster.documents",
+    "cluster.durable",
+    "cluster.experiments",
+    "cluster.history",
+    "cluster.images",
+    "cluster.pki",
+    "cluster.report",
+    "cluster.scenario",
+    "cluster.topology",
+    "cluster.units",
+    *REACH,
+)
+"""What lies below cluster._admin, and so below every entrance: the command line, the page, the gym and the fixture."""
 
 MAY_IMPORT: dict[str, tuple[str, ...]] = {
     # package: what of ours it may import besides itself; the longest matching name counts
-    "cluster._moved": ("cluster._moved_table",),
+    "cluster._moved": ("cluster._moved_table", "cluster._moved_0ca710d"),
+    "cluster._moved_0ca710d": (),
     "cluster._moved_table": (),
     "cluster.backoff": (),
     "cluster.compiled": (),
@@ -138,8 +161,18 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *TALK,
     ),
     "cluster.maelstrom": ("cluster.experiments", "cluster.scenario", "cluster.history", "cluster.checkers", *TALK),
-    "cluster.testing": ("cluster",),
-    "cluster.gym": ("store.client", "cluster.documents", "cluster.experiments", "cluster.topology", *REACH),
+    "cluster._admin": LIBRARY,
+    "cluster.testing": ("cluster._admin", *LIBRARY),
+    "capstan": ("cluster._admin", "cluster.testing", *LIBRARY),
+    "cluster._legacy": ("cluster", "store", "nodes", "bench"),
+    "cluster.gym": (
+        "store.client",
+        "cluster._admin",
+        "cluster.documents",
+        "cluster.experiments",
+        "cluster.topology",
+        *REACH,
+    ),
     "cluster.failures": ("cluster.experiments", "cluster.report", "cluster.topology", *REACH),
     "cluster.labs": (
         "cluster.checkers",
@@ -151,8 +184,8 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "store.raft",
         *REACH,
     ),
-    "cluster.cli": ("store", "cluster", "bench"),
-    "cluster.ui": ("store.engines", "cluster"),
+    "cluster.cli": ("store", "cluster", "bench", "capstan"),
+    "cluster.ui": ("cluster._admin", *LIBRARY),
     "store": TALK,
     "nodes.kubelet": ("nodes.network", "nodes.runtime", *REACH),
     "nodes.runtime": ("nodes.network", "nodes.kubelet", "nodes.dns", "nodes.ingress", "cluster.images", *REACH),
@@ -171,6 +204,30 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "nodes.network": ("cluster.world.proc.network.ports", *GROUND),
     "nodes": REACH,
 }
+STILL_IMPORT_CLI = {
+    "cluster.testing.cluster",
+    "cluster.testing.objects",
+    "cluster.testing.stale_cache.proxy",
+    "cluster.ui.clicks",
+    "cluster.ui.connection",
+    "cluster.ui.live",
+    "cluster.ui.operations",
+    "cluster.ui.runs",
+    "cluster.ui.server",
+    "bench.api_server",
+    "bench.dns",
+    "bench.failover",
+    "bench.idle",
+    "bench.links",
+    "bench.memory",
+    "bench.scale",
+    "bench.soak",
+    "bench.store",
+    "bench.traffic",
+    "bench.ui",
+    "bench.workloads",
+}
+"""Modules that have yet to stop importing the command line."""
 
 REAL = (
     "os",
@@ -185,16 +242,26 @@ REAL = (
     "multiprocessing",
     "selectors",
     "ssl",
+    "aiohttp",
+    "fcntl",
+    "secrets",
+    "shutil",
+    "tempfile",
 )
 REAL_BY_NATURE = (
     "cluster/world/proc/",
+    "capstan/",
+    "cluster/_admin/",
     "cluster/cli/",
     "cluster/campaign/",
     "cluster/compiled/",
     "cluster/durable.py",
     "cluster/maelstrom/",
     "cluster/testing/",
-    *(f"cluster/ui/{name}.py" for name in ("live", "runs", "server")),
+    *(f"cluster/ui/{name}.py" for name in ("clients", "guards", "live", "runs", "server")),
+    "cluster/images/build.py",
+    "cluster/images/registry.py",
+    "cluster/labs/handout.py",
     "cluster/labs/process/",
     "cluster/pki/certificate_store.py",
     "cluster/balancer/",
@@ -204,227 +271,295 @@ REAL_BY_NATURE = (
     "nodes/dns/api_watch.py",
     "nodes/dns/server.py",
     "nodes/ingress/certificates.py",
+    "nodes/ingress/controller.py",
+    "nodes/ingress/forward.py",
     "nodes/runtime/",
     "nodes/proxy/forward.py",
     "nodes/datapath/",
     "store/engines/etcd/channel.py",  # sockets of a real etcd's: for the proc world only
     "store/engines/etcd/transport.py",
 )
-PURE = (
-    "cluster/addresses.py",
-    "cluster/api/",
-    "cluster/apiserver/admission/__init__.py",
-    "cluster/apiserver/admission/cel.py",
-    "cluster/apiserver/admission/celfunctions.py",
-    "cluster/apiserver/admission/certificates.py",
-    "cluster/apiserver/admission/chain.py",
-    "cluster/apiserver/admission/defaultclasses.py",
-    "cluster/apiserver/admission/limitranger.py",
-    "cluster/apiserver/admission/namespacelifecycle.py",
-    "cluster/apiserver/admission/noderestriction.py",
-    "cluster/apiserver/admission/nodetaint.py",
-    "cluster/apiserver/admission/pod_security_checks.py",
-    "cluster/apiserver/admission/podsecurity.py",
-    "cluster/apiserver/admission/policies.py",
-    "cluster/apiserver/admission/priority.py",
-    "cluster/apiserver/admission/quota.py",
-    "cluster/apiserver/admission/review.py",
-    "cluster/apiserver/admission/rolegrants.py",
-    "cluster/apiserver/admission/rules.py",
-    "cluster/apiserver/admission/serviceaccount.py",
-    "cluster/apiserver/admission/tolerationseconds.py",
-    "cluster/apiserver/admission/webhooks.py",
-    "cluster/apiserver/audit/policy.py",
-    "cluster/apiserver/auth/attributes.py",
-    "cluster/apiserver/auth/authentication.py",
-    "cluster/apiserver/auth/bus_users.py",
-    "cluster/apiserver/auth/controllerroles.py",
-    "cluster/apiserver/auth/defaultroles.py",
-    "cluster/apiserver/auth/escalation.py",
-    "cluster/apiserver/auth/node_authorizer.py",
-    "cluster/apiserver/auth/rbac.py",
-    "cluster/apiserver/auth/tokenrequest.py",
-    "cluster/apiserver/auth/tokens.py",
-    "cluster/apiserver/flowcontrol.py",
-    "cluster/apiserver/registry/strategy.py",
-    "cluster/apiserver/rest/openapi.py",
-    "cluster/apiserver/rest/request_attributes.py",
-    "cluster/apiserver/rest/request_info.py",
-    "cluster/apiserver/rest/requests.py",
-    "cluster/apiserver/rest/review_kinds.py",
-    "cluster/apiserver/rest/serialization/",
-    "cluster/apiserver/rest/status.py",
-    "cluster/apiserver/rest/streaming/spdy.py",
-    "cluster/apiserver/storage/watch_cache.py",
-    "cluster/backoff.py",
-    "cluster/checkers/",
-    "cluster/client/queue.py",
-    "cluster/controllers/cronjob.py",
-    "cluster/controllers/daemonset.py",
-    "cluster/controllers/deployment.py",
-    "cluster/controllers/disruption.py",
-    "cluster/controllers/endpoints.py",
-    "cluster/controllers/endpointslice.py",
-    "cluster/controllers/garbage.py",
-    "cluster/controllers/job",
-    "cluster/controllers/namespace.py",
-    "cluster/controllers/nodelifecycle.py",
-    "cluster/controllers/plan.py",
-    "cluster/controllers/podgc.py",
-    "cluster/controllers/replicaset.py",
-    "cluster/controllers/resourcequota.py",
-    "cluster/controllers/ttlafterfinished.py",
-    "cluster/documents/",
-    "cluster/framing.py",
-    "cluster/history/",
-    "cluster/quantiles.py",
-    "cluster/report/",
-    "cluster/scenario/",
-    "cluster/scheduler/affinity.py",
-    "cluster/scheduler/cycle.py",
-    "cluster/scheduler/explain.py",
-    "cluster/scheduler/filters.py",
-    "cluster/scheduler/pod_filters.py",
-    "cluster/scheduler/preemption.py",
-    "cluster/scheduler/queue.py",
-    "cluster/scheduler/remedies.py",
-    "cluster/scheduler/reservations.py",
-    "cluster/scheduler/scores.py",
-    "cluster/scheduler/snapshot.py",
-    "cluster/scheduler/spreading.py",
-    "cluster/scheduler/terms.py",
-    "cluster/scheduler/volumes.py",
-    "cluster/topology.py",
-    *(f"cluster/ui/{name}.py" for name in ("branch", "draft", "explain", "history", "ledger", "network", "picture")),
-    "cluster/units.py",
-    "cluster/world/api_faults.py",
-    "cluster/world/disk_faults.py",
-    "cluster/world/faults.py",
-    "cluster/world/journal_text.py",
-    "cluster/world/proc/transport/handshakes.py",
-    "cluster/world/proc/transport/zap.py",
-    "cluster/world/ruleset.py",
-    "nodes/cloud/balancers.py",
-    "nodes/dns/records.py",
-    "nodes/ingress/gateways.py",
-    "nodes/ingress/ingresses.py",
-    "nodes/ingress/routes.py",
-    "nodes/kubelet/admit.py",
-    "nodes/kubelet/podstate.py",
-    "nodes/kubelet/probes.py",
-    "nodes/runtime/stages.py",
-    "nodes/datapath/routing.py",
-    "nodes/datapath/shaping.py",
-    "nodes/datapath/trace.py",
-    "nodes/network/ipam.py",
-    "nodes/proxy/balance.py",
-    "nodes/proxy/table.py",
-    "nodes/runtime/logtimes.py",
-    "store/client/requests.py",
-    "store/duties.py",
-    "store/engines/etcd/endpoints.py",
-    "store/engines/etcd/errors.py",
-    "store/engines/etcd/http2.py",
-    "store/engines/etcd/messages.py",
-    "store/engines/etcd/protobuf.py",
-    "store/engines/eventual/clock.py",
-    "store/engines/eventual/merkle.py",
-    "store/engines/eventual/replica.py",
-    "store/engines/eventual/rows.py",
-    "store/engines/eventual/values.py",
-    "store/engines/raftos/history.py",
-    "store/engines/raftos/registers.py",
-    "store/mvcc/",
-    "store/raft/",
-    "store/server/commands.py",
-    "store/server/sessions.py",
-    "store/server/state_machine.py",
-    "store/snapshot/format.py",
-    "store/snapshot/state.py",
-    "store/wal/format.py",
-)
-IMPURE = (*REAL, "asyncio", "msgpack", "logging", "uuid")
+EFFECTS = ("asyncio", "msgpack", "logging", "uuid")
+"""What a shell may use besides, and a pure module may not."""
+CLOCKS = ("datetime.datetime.now", "datetime.datetime.utcnow", "datetime.datetime.today", "datetime.date.today")
+SHELLS_BY_FOLDER = {
+    "cluster": "rpc rpc_batching stream wire",
+    "cluster/addons": "install",
+    "cluster/apiserver": "bootstrap bus call component fault_injection offload pipeline turnstile",
+    "cluster/apiserver/admission": "controller quota_accessor",
+    "cluster/apiserver/apiextensions": "crd_controller",
+    "cluster/apiserver/audit": "log",
+    "cluster/apiserver/auth": "authenticator bootstrap_roles",
+    "cluster/apiserver/registry": "all_kinds computed_kinds custom_metrics event_bundles metrics_api reads",
+    "cluster/apiserver/rest": "handlers request_metrics",
+    "cluster/apiserver/rest/streaming": "exec logs port_forward watch",
+    "cluster/apiserver/storage": "cacher coalesced_read encryption health",
+    "cluster/client": "client election events informer reflector",
+    "cluster/controllers": "manager plan_executor",
+    "cluster/controllers/cloud": "manager",
+    "cluster/experiments": "cluster_setup conditions context final_state observer register runner timeline",
+    "cluster/experiments/cap": "clients experiment pacelc",
+    "cluster/experiments/nemesis": "clock disk machine process",
+    "cluster/experiments/workloads": "client http lock objects runner watch",
+    "cluster/failures": "trial",
+    "cluster/gym": "health",
+    "cluster/scheduler": "binding component volume_binding",
+    "cluster/ui": "connection operations runs strikes watches",
+    "cluster/world": "interface",
+    "cluster/world/sim": "disk loop task world",
+    "nodes/cloud": "component",
+    "nodes/kubelet": (
+        "component container_lifecycle context node_disks nodeagent pod_metrics pod_volumes pods podworker "
+        "port_forward prober resize status_manager"
+    ),
+    "nodes/proxy": "component health packed programmer",
+    "store": "member",
+    "store/client": "admin router",
+    "store/engines/etcd": "client compaction router watch",
+    "store/engines/eventual": "member replication service",
+    "store/engines/raftos": "files loader member service",
+    "store/server": "admin_service kv_service maintenance snapshotter trace watch_service",
+    "store/snapshot": "files",
+}
+SHELLS = [f"{folder}/{name}.py" for folder, names in SHELLS_BY_FOLDER.items() for name in names.split()]
+"""Every module is pure unless it is listed here or in REAL_BY_NATURE. A shell does what a pure core returns."""
 REAL_PROCESSES = ("proc", "kubectl", "clients")
 """Folders of tests that start real processes."""
 DRAWERS = ("utils", "common", "helpers", "types", "misc")
 
 
 class Module:
-    """What the tests ask about a file, from one walk through it."""
+    """What the tests ask about a file, from one walk through its text."""
 
-    def __init__(self, path):
-        self.where = path.relative_to(ROOT).as_posix()
-        self.text = path.read_text()
-        self.tree = ast.parse(self.text)
-        parts = path.relative_to(ROOT).with_suffix("").parts
-        self.name = ".".join(parts[:-1] if parts[-1] == "__init__" else parts)
-        self.imports, self.functions, self.attributes = [], [], []
-        for node in ast.walk(self.tree):
+    def __init__(self, where, text):
+        self.where, self.text = where, text
+        tree = ast.parse(text)
+        self.docstring = ast.get_docstring(tree)
+        self.name = where.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
+        self.package = where.rpartition("/")[0].replace("/", ".")
+        self.imports, self.functions = [], []
+        bound, attributes, calls = {"__import__": "importlib.import_module"}, [], []
+        for node in walk(tree):
             kind = type(node)
             if kind is ast.Attribute:
-                if type(node.value) is ast.Name:
-                    self.attributes.append((node.value.id, node.attr, node.lineno))
+                attributes.append(node)
+            elif kind is ast.Call:
+                if node.args and type(node.args[0]) is ast.Constant and type(node.args[0].value) is str:
+                    calls.append(node)
             elif kind is ast.Import:
-                self.imports += [(alias.name, node.lineno) for alias in node.names]
-            elif kind is ast.ImportFrom and node.module:
-                self.imports.append((node.module, node.lineno))
+                for alias in node.names:
+                    self.imports.append((alias.name, node.lineno))
+                    top = alias.name.partition(".")[0]
+                    bound[alias.asname or top] = alias.name if alias.asname else top
+            elif kind is ast.ImportFrom:
+                origin = resolve_name("." * node.level + (node.module or ""), self.package)
+                for alias in node.names:
+                    self.imports.append((f"{origin}.{alias.name}", node.lineno))
+                    bound[alias.asname or alias.name] = f"{origin}.{alias.name}"
             elif kind is ast.FunctionDef or kind is ast.AsyncFunctionDef:
                 self.functions.append((node.name, node.lineno, node.end_lineno - node.lineno + 1))
+        for call in calls:
+            if dotted(call.func, bound) == "importlib.import_module":
+                self.imports.append((resolve_name(call.args[0].value, self.package), call.lineno))
+        self.uses = self.imports + [(name, node.lineno) for node in attributes if (name := dotted(node, bound))]
+        """Imports, and attributes of what was imported, by their full names: `datetime.datetime.now`."""
+
+
+def walk(tree):
+    """Lists the nodes that have children, which is much faster than ast.walk."""
+    nodes = [tree]
+    for node in nodes:
+        for value in node.__dict__.values():
+            if type(value) is list:
+                nodes += [child for child in value if type(child) in BRANCHES]
+            elif type(value) in BRANCHES:
+                nodes.append(value)
+    return nodes
+
+
+def dotted(node, bound):
+    """The full name of `a.b.c` if `a` was imported, or else None."""
+    if type(node) is ast.Attribute:
+        owner = dotted(node.value, bound)
+        return owner and f"{owner}.{node.attr}"
+    return bound.get(node.id) if type(node) is ast.Name else None
+
+
+def read(*folders):
+    paths = sorted(path for folder in folders for path in (ROOT / folder).rglob("*.py"))
+    return [Module(path.relative_to(ROOT).as_posix(), path.read_text()) for path in paths]
 
 
 @pytest.fixture(scope="module")
 def modules():
-    return [Module(path) for path in FILES]
+    return read(*OURS)
+
+
+def planted(where, line):
+    """The file as it would be with one more line."""
+    return Module(where, f"{(ROOT / where).read_text()}\n{line}\n")
 
 
 def within(name, packages):
     return any(name == p or name.startswith(p + ".") for p in packages)
 
 
-def test_layers(modules):
-    wrong = []
-    for module in modules:
-        if module.name in OURS:
-            continue
-        rule = max((p for p in MAY_IMPORT if within(module.name, (p,))), key=len, default="")
-        if not rule:
-            wrong.append(f"{module.name} has no row in MAY_IMPORT")
-            continue
+def layer_faults(module):
+    rule = max((p for p in MAY_IMPORT if within(module.name, (p,))), key=len, default="")
+    if module.name in ("cluster", "store", "nodes"):
+        rule, allowed = module.name, ("cluster._moved", "cluster.compiled")
+    elif rule:
         allowed = (rule, *MAY_IMPORT[rule])
-        wrong += [
-            f"{module.where}:{line}: {module.name} -> {imported}; {rule} may import {MAY_IMPORT[rule]}"
-            for imported, line in module.imports
-            if within(imported, OURS) and imported not in OURS and not within(imported, allowed)
-        ]
-    assert not wrong, "\n".join(wrong)
-
-
-def test_the_real_world_stays_where_it_belongs(modules):
-    wrong = [
-        f"{module.where}:{line} imports {imported}"
-        for module in modules
-        if not module.where.startswith(REAL_BY_NATURE)
-        for imported, line in module.imports
-        if imported.partition(".")[0] in REAL
+    else:
+        return [f"{module.name} has no row in MAY_IMPORT"]
+    if module.name in STILL_IMPORT_CLI:
+        allowed += ("cluster.cli",)
+    # After a bare `import cluster`, only the attributes tell which part is used.
+    bare = any(name in OURS for name, _ in module.imports)
+    return [
+        f"{module.where}:{line}: {module.name} -> {name}; {rule} may import {allowed}"
+        for name, line in (module.uses if bare else module.imports)
+        if within(name, (*OURS, "bench", "launch", "tests")) and not within(name, allowed)
+        if name not in OURS and not name.endswith("__")
     ]
+
+
+def cli_imports(module):
+    if within(module.name, ("cluster.cli", "cluster._legacy")):
+        return []
+    return [f"{module.where}:{line} uses {name}" for name, line in module.uses if within(name, ("cluster.cli",))]
+
+
+def real_uses(module):
+    """Where the module reaches the machine: its files, sockets, processes, clock or unseeded random numbers."""
+    return [
+        f"{module.where}:{line} uses {name}"
+        for name, line in module.uses
+        if name.partition(".")[0] in REAL or name in CLOCKS or is_unseeded(name)
+    ]
+
+
+def is_unseeded(name):
+    return name.startswith("random.") and not within(name, ("random.Random",))
+
+
+def effects(module):
+    return [f"{module.where}:{line} uses {name}" for name, line in module.imports if name.partition(".")[0] in EFFECTS]
+
+
+def purity_faults(module):
+    if module.where.startswith(REAL_BY_NATURE):
+        return []
+    return real_uses(module) + ([] if module.where in SHELLS else effects(module))
+
+
+def stale(exceptions, uses, modules):
+    """The exceptions below which no module needs one."""
+    return [e for e in exceptions if not any(uses(module) for module in modules if module.where.startswith(e))]
+
+
+def terminal_uses(module):
+    return [f"{module.where}:{line} uses {name}" for name, line in module.imports if within(name, ("click",))] + [
+        f"{module.where}:{node.lineno} prints"
+        for node in ast.walk(ast.parse(module.text))
+        if type(node) is ast.Name and node.id == "print"
+    ]
+
+
+def test_layers(modules):
+    wrong = [fault for module in modules for fault in layer_faults(module)]
     assert not wrong, "\n".join(wrong)
 
 
-def test_pure_modules_are_pure(modules):
-    wrong = []
-    for module in modules:
-        if not module.where.startswith(PURE):
-            continue
-        wrong += [f"{module.where}:{n} imports {m}" for m, n in module.imports if m.partition(".")[0] in IMPURE]
-        for owner, attribute, line in module.attributes:
-            draws = owner == "random" and attribute != "Random"
-            if draws or (owner == "datetime" and attribute in ("now", "utcnow")):
-                wrong.append(f"{module.where}:{line} uses {owner}.{attribute}")
+def test_only_the_launcher_imports_the_command_line(modules):
+    found = {module.name: uses for module in modules + read("bench") if (uses := cli_imports(module))}
+    wrong = [use for name, uses in found.items() if name not in STILL_IMPORT_CLI for use in uses]
+    wrong += [f"{name} can leave STILL_IMPORT_CLI" for name in STILL_IMPORT_CLI if name not in found]
     assert not wrong, "\n".join(wrong)
 
 
-def test_every_pure_module_that_is_named_exists(modules):
-    assert [prefix for prefix in PURE if not any(module.where.startswith(prefix) for module in modules)] == []
+@pytest.mark.parametrize(
+    "line",
+    [
+        "from cluster import cli",
+        "from cluster import errors, cli as commands",
+        "from cluster.cli.main import main",
+        "import cluster.cli as x",
+        "import cluster; cluster.cli.main",
+        "def late():\n    from cluster import cli",
+        "import importlib; importlib.import_module('cluster.cli')",
+        "from importlib import import_module as load; load('cluster.cli.main')",
+        "__import__('cluster.cli')",
+    ],
+)
+@pytest.mark.parametrize("where", ["store/raft/log.py", "store/__init__.py", "cluster/ui/explain.py"])
+def test_a_planted_import_of_the_command_line_is_found(where, line):
+    assert layer_faults(planted(where, line))
+    assert cli_imports(planted(where, line))
+
+
+@pytest.mark.parametrize(
+    ("where", "line"),
+    [
+        ("cluster/controllers/statefulset.py", "from .. import cli"),
+        ("cluster/controllers/statefulset.py", "from ..cli.main import main"),
+        ("cluster/controllers/__init__.py", "from .. import cli"),
+        ("cluster/units.py", "from . import cli"),
+        ("cluster/units.py", "import importlib; importlib.import_module('.cli', __package__)"),
+        ("cluster/ui/explain.py", "from cluster import testing"),
+        ("cluster/testing/__init__.py", "from cluster import ui"),
+        ("cluster/scheduler/cycle.py", "from nodes import kubelet"),
+        ("store/raft/log.py", "import bench"),
+    ],
+)
+def test_a_planted_import_of_a_higher_layer_is_found(where, line):
+    assert layer_faults(planted(where, line))
+
+
+def test_the_library_leaves_the_terminal_to_the_command_line(modules):
+    library = [module for module in modules if within(module.name, ("cluster._admin", "capstan"))]
+    wrong = [use for module in library for use in terminal_uses(module)]
+    assert not wrong, "\n".join(wrong)
+    for line in ("import click", "from click import echo", "print('done')"):
+        assert terminal_uses(planted("cluster/units.py", line))
+
+
+def test_every_module_is_pure_unless_it_is_listed(modules):
+    wrong = [fault for module in modules for fault in purity_faults(module)]
+    assert not wrong, "\n".join(wrong)
+
+
+def test_every_exception_to_purity_is_needed(modules):
+    assert stale(SHELLS, effects, modules) == []
+    assert [shell for shell in SHELLS if shell.startswith(REAL_BY_NATURE)] == []
+    assert set(stale(REAL_BY_NATURE, real_uses, modules)) <= {"capstan/", "cluster/_admin/"}
+    assert stale(("store/raft/log.py", "gone.py"), effects, modules) == ["store/raft/log.py", "gone.py"]
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "from datetime import datetime; datetime.now()",
+        "from datetime import datetime as moment; clock = moment.utcnow",
+        "import datetime; datetime.datetime.now()",
+        "from datetime import date; date.today()",
+        "from random import choice",
+        "import random as r; r.random()",
+        "from random import SystemRandom",
+        "from time import monotonic",
+        "def late():\n    import os",
+        "import importlib; importlib.import_module('socket')",
+        "import asyncio",
+        "from uuid import uuid4",
+    ],
+)
+def test_a_planted_impurity_is_found(line):
+    assert purity_faults(planted("cluster/controllers/statefulset.py", line))
+
+
+def test_a_shell_may_wait_but_not_read_the_wall_clock():
+    assert not purity_faults(planted("store/member.py", "import asyncio; from random import Random; Random(1)"))
+    assert purity_faults(planted("store/member.py", "from datetime import datetime; datetime.now()"))
 
 
 def test_sizes(modules):
@@ -438,7 +573,7 @@ def test_sizes(modules):
 
 
 def test_every_module_says_its_job(modules):
-    assert [module.where for module in modules if not ast.get_docstring(module.tree)] == []
+    assert [module.where for module in modules if not module.docstring] == []
     assert [module.where for module in modules if module.name.rpartition(".")[2] in DRAWERS] == []
 
 
