@@ -91,10 +91,10 @@ class Command:
     def __init__(self, folder, words, stdin=""):
         self.words = [str(word) for word in words]
         self._status = None
-        self._error = tempfile.TemporaryFile("w+", encoding="utf-8")  # noqa: SIM115
+        self._error = tempfile.TemporaryFile("w+", encoding="utf-8")
         (out, their_out), (report, their_report) = os.pipe(), os.pipe()
-        self.stdout = open(out, encoding="utf-8")  # noqa: SIM115
-        self._report = open(report, "rb", buffering=0)  # noqa: SIM115
+        self.stdout = open(out, encoding="utf-8")
+        self._report = open(report, "rb", buffering=0)
         with tempfile.TemporaryFile() as given:
             os.pwrite(given.fileno(), stdin.encode(), 0)
             request = json.dumps([self.words, str(folder), dict(os.environ)]).encode()
@@ -108,6 +108,10 @@ class Command:
         return self
 
     def __exit__(self, *error):
+        self.close()
+
+    def close(self):
+        """Kills it, if it still runs."""
         if not self.stdout.closed:
             self.send_signal(signal.SIGKILL)
             self.wait()
