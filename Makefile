@@ -1,5 +1,5 @@
 # make tour: the main job. make test: all tests. make coverage: of the raft core. make check: what must hold before a commit.
-# make cores: compile the store and the simulator, if there is a C compiler.
+# make cores: compile the store and the simulator, if there is a C compiler. make core-types: would they compile on every Python?
 # Everything is installed into .venv and nowhere else; needs Python >= 3.11 and a package registry.
 PYTHON ?= python3
 VENV := .venv
@@ -7,13 +7,14 @@ BIN := $(VENV)/bin
 SEEDS ?= 200
 JOBS ?= $(shell n=$$(nproc); echo $$((n < 8 ? n : 8)))
 CORES = $(if $(shell $(BIN)/python -m cluster.compiled.build --list),compiled,plain)
+PIP := $(BIN)/python -m pip install --disable-pip-version-check
 PYTEST := $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 20
 # Tests start hundreds of commands, and each would compile its modules anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: tour test pure plain cores check coverage sim proc bench bytecode clean
+.PHONY: tour test pure plain cores core-types check coverage sim proc bench bytecode clean
 
-tour: $(VENV)/.installed bytecode
+tour: bytecode
 	$(BIN)/python launch.py tour
 
 # Tests on real processes mostly wait, so the others run beside them, at a lower priority.
@@ -28,6 +29,9 @@ plain: $(VENV)/.installed
 
 cores: $(VENV)/.installed
 	$(BIN)/python -m cluster.compiled.build
+
+core-types: $(VENV)/.installed
+	$(BIN)/python -m cluster.compiled.build --check
 
 # The raft core's own tests run every line and branch of it, without the help of chance; what they no longer do is named.
 coverage: $(VENV)/.installed
@@ -51,17 +55,23 @@ bench: bytecode cores
 	$(BIN)/python launch.py bench all
 
 # Byte code once, also where PYTHONDONTWRITEBYTECODE is set: 125 modules compiled anew cost each start 0.4 s.
-bytecode: $(VENV)/.installed
-	@$(BIN)/python -m compileall -q launch.py bench cluster nodes store
+bytecode: $(VENV)/.product
+	@$(BIN)/python -m compileall -q launch.py bench capstan cluster nodes store
 
 # raftos names exact versions of 2016 that would overwrite msgpack, so it comes without them; its setup script needs
 # a setuptools that still has pkg_resources (docs/raftos.md).
-$(VENV)/.installed: pyproject.toml
+$(VENV)/.product: pyproject.toml
+	@echo "Installing Capstan and its libraries into $(VENV), about 120 MB. This happens once."
 	$(PYTHON) -m venv $(VENV)
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check "setuptools>=70.1,<81" wheel
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-build-isolation --editable ".[dev]"
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-build-isolation --no-deps "raftos==0.2.6"
-	touch $@
+	$(PIP) --quiet "setuptools>=70.1,<81" wheel
+	$(PIP) --no-build-isolation --editable .
+	$(PIP) --quiet --no-build-isolation --no-deps "raftos==0.2.6"
+	@touch $@
+
+$(VENV)/.installed: $(VENV)/.product
+	@echo "Adding what the tests need to $(VENV), about 400 MB. This happens once."
+	$(PIP) --no-build-isolation --editable ".[dev]"
+	@touch $@
 
 clean:
 	rm -rf $(VENV) .pytest_cache .mypy_cache .ruff_cache .hypothesis cluster/compiled/lib build *.egg-info
