@@ -74,6 +74,15 @@ class Kind:
         return f"{self.kind}.{self.group}" if self.custom else self.kind
 
     @property
+    def verbs(self) -> tuple[str, ...]:
+        """The verbs that Kubernetes has for this kind. Discovery announces them, and no other is served."""
+        if self.read_only:
+            return ("get", "list")
+        if self.key == "Namespace":
+            return ("create", "delete", "get", "list", "patch", "update", "watch")
+        return ("create", "delete", "deletecollection", "get", "list", "patch", "update", "watch")
+
+    @property
     def api_version(self) -> str:
         return f"{self.group}/{self.version}" if self.group else self.version
 

@@ -18,7 +18,7 @@ from cluster.apiserver.arguments import Arguments
 from cluster.apiserver.audit.log import AuditLog
 from cluster.apiserver.audit.policy import parse_policy
 from cluster.apiserver.bootstrap import bootstrap
-from cluster.apiserver.bus import BusHandlers
+from cluster.apiserver.bus import BusHandlers, _not_allowed, http_verb
 from cluster.apiserver.call import Call, VerbHandler
 from cluster.apiserver.config import Config, HttpsConfig
 from cluster.apiserver.offload import Offload
@@ -210,8 +210,9 @@ class Apiserver:
             "delete": writes.delete,
             "delete-collection": partial(writes.delete_collection, reads=reads),
         }
-        if kind.read_only:
-            return {verb: handlers[verb] for verb in ("get", "list", "table")}
+        for verb in handlers:
+            if http_verb(verb, {})[0] not in kind.verbs:
+                handlers[verb] = _not_allowed
         if kind.status:
             handlers |= {"update-status": writes.update_status, "patch-status": writes.patch_status}
         if kind.scale:

@@ -258,7 +258,7 @@ class Client:
     async def delete_collection(
         self, kind: str, namespace: str = "", *, labels: str = "", fields: str = "", **options: Unpack[DeleteOptions]
     ) -> Sequence[Object]:
-        """Deletes each matching object; returns them as `delete` does."""
+        """Deletes each matching object; returns them as `delete` does. A namespaced kind needs `namespace`."""
         body = _delete_body(options)
         body = _request_body(namespace=namespace, labels=labels, fields=fields, **body)
         answer = await self._call(*_bus_request(kind, "delete-collection", body))

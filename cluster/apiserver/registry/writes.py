@@ -11,6 +11,7 @@ object is therefore decided again on the store's (Kubernetes: GuaranteedUpdate).
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -24,6 +25,7 @@ from cluster.apiserver import errors
 from cluster.apiserver.admission import namespacelifecycle
 from cluster.apiserver.admission.controller import AdmissionController
 from cluster.apiserver.admission.review import CONNECT, CREATE, DELETE, UPDATE, Review
+from cluster.apiserver.arguments import Arguments
 from cluster.apiserver.call import Call
 from cluster.apiserver.offload import Offload
 from cluster.apiserver.registry import deletion_conditions, field_manager, service_allocator, strategy, subresources
@@ -151,16 +153,30 @@ class WriteVerbs:
         return obj
 
     async def delete_collection(self, kind: Kind, call: Call, reads: ReadVerbs) -> dict[str, Any]:
+        """Deletes the selected objects one by one. A dry run of all comes first, so that an object which admission
+        protects does not leave the request half done. An error after that says how many were deleted."""
+        if kind.namespaced and not call.args.text("namespace"):
+            text = f"{kind.group_resource} cannot be deleted in all namespaces at once: name a namespace"
+            raise StatusError("MethodNotAllowed", text)
+        selected = await reads.list_selected(kind, call)
+        if len(selected) > 1 and not call.args.flag("dryRun"):
+            await self._remove_each(kind, selected, replace(call, args=Arguments({**call.args.body, "dryRun": True})))
+        return {"items": await self._remove_each(kind, selected, call)}
+
+    async def _remove_each(self, kind: Kind, selected: Sequence[Object], call: Call) -> list[Object]:
         options = delete_options(call)
-        items = []
-        for obj in await reads.list_selected(kind, call):
+        items: list[Object] = []
+        for obj in selected:
             try:
                 items.append(await self.remove(kind, key_of(obj), call, options))
             except StatusError as error:
-                if error.reason != "NotFound":
-                    # The objects before it are deleted already, even if this error is definite.
-                    raise StatusError(error.reason, error.message, error.details, definite=not call.wrote) from None
-        return {"items": items}
+                if error.reason == "NotFound":
+                    continue
+                if not items or call.args.flag("dryRun"):
+                    raise
+                text = f"{error.message} ({len(items)} of {len(selected)} {kind.plural} were deleted before this error)"
+                raise StatusError(error.reason, text, error.details, definite=False) from None
+        return items
 
     async def bind(self, kind: Kind, call: Call) -> Object:
         node, uid, now = call.args.text("node"), call.args.text("uid"), self._host.clock.now()

@@ -10,7 +10,7 @@ from typing import Any
 
 from cluster.api.apiextensions.custom_kinds import version_order
 from cluster.api.conversion import served_versions
-from cluster.api.kinds import Kind
+from cluster.api.kinds import KINDS, Kind
 from cluster.api.schema import REGISTRY
 from cluster.apiserver.apiextensions.served_kinds import CustomKinds
 from cluster.apiserver.rest import openapi
@@ -21,7 +21,8 @@ from cluster.errors import StatusError
 
 Object = dict[str, Any]
 
-VERBS = ("create", "delete", "deletecollection", "get", "list", "patch", "update", "watch")
+VERBS = KINDS["Pod"].verbs
+"""The verbs of an ordinary kind."""
 DiscoverableKind = Kind | ReviewKind
 BUILT_IN_DISCOVERY: tuple[DiscoverableKind, ...] = (*served_versions(), *REVIEW_KINDS, *METRIC_VERSIONS, BINDING)
 SUBRESOURCE_VERBS = ("get", "patch", "update")
@@ -55,12 +56,6 @@ def subresources(kind: DiscoverableKind) -> Sequence[tuple[str, tuple[str, str, 
     if kind.kind == "CertificateSigningRequest":
         found.append(("approval", own, SUBRESOURCE_VERBS))
     return sorted(found)
-
-
-def _verbs(kind: DiscoverableKind) -> list[str]:
-    if isinstance(kind, ReviewKind):
-        return list(kind.verbs)
-    return ["get", "list", "watch"] if kind.read_only else list(VERBS)
 
 
 def kinds_by_group_version(
@@ -97,7 +92,7 @@ def _aggregated_resource(kind: DiscoverableKind) -> Object:
         "responseKind": _gvk((kind.group, kind.version, kind.kind)),
         "scope": "Namespaced" if kind.namespaced else "Cluster",
         "singularResource": kind.singular,
-        "verbs": _verbs(kind),
+        "verbs": list(kind.verbs),
     }
     if kind.short_names:
         row["shortNames"] = list(kind.short_names)
@@ -162,7 +157,7 @@ def _api_resource_list(document: NonResourceInfo, kinds: Sequence[DiscoverableKi
             "singularName": kind.singular,
             "namespaced": kind.namespaced,
             "kind": kind.kind,
-            "verbs": _verbs(kind),
+            "verbs": list(kind.verbs),
         }
         if kind.short_names:
             row["shortNames"] = list(kind.short_names)

@@ -141,6 +141,8 @@ def _type_schema(type: Type, schemas: dict[str, Object]) -> Object:
 def paths_of(kind: Kind, prefix: str) -> list[tuple[str, Object]]:
     base = f"{prefix}/namespaces/{{namespace}}/{kind.plural}" if kind.namespaced else f"{prefix}/{kind.plural}"
     one = f"{base}/{{name}}"
+    if kind.read_only:
+        return [(base, {"get": _operation(kind, "list")}), (one, {"get": _operation(kind, "get")})]
     found: list[tuple[str, Object]] = [
         (base, {"get": _operation(kind, "list"), "post": _operation(kind, "post")}),
         (
@@ -207,10 +209,11 @@ def _v2_operation(operation: Object) -> Object:
 def openapi_v2_document() -> bytes:
     """Document {1 swagger, 2 info {1 title, 2 version}, 8 paths {2 path}}."""
     info = _encode_text(1, "Kubernetes") + _encode_text(2, RELEASE)
+    patched = [kind for kind in served_versions() if "patch" in kind.verbs]
     return (
         _encode_text(1, "2.0")
         + _encode_field(2, info)
-        + _encode_field(8, b"".join(_encode_field(2, _encode_path_item(kind)) for kind in served_versions()))
+        + _encode_field(8, b"".join(_encode_field(2, _encode_path_item(kind)) for kind in patched))
     )
 
 

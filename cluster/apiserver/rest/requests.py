@@ -71,7 +71,7 @@ def parse_operation(
             return ResourceOperation(
                 "create", {**where, **_write_args(query), "object": object_for_url(resource, body)}, 201
             )
-        if method == "DELETE":
+        if method == "DELETE" and "deletecollection" in resource.kind.verbs:
             return ResourceOperation(
                 "delete-collection", {**where, **_selector_args(query), **_delete_args(query, body, resource.kind.key)}
             )
@@ -204,6 +204,8 @@ def _list_operation(resource: ResourceInfo, query: Query) -> ResourceOperation:
 
 
 def _watch_operation(resource: ResourceInfo, query: Query) -> ResourceOperation:
+    if "watch" not in resource.kind.verbs:
+        raise StatusError("MethodNotAllowed", NOT_ALLOWED)
     fields = query.get("fieldSelector", "")
     if resource.name:
         fields = ",".join(part for part in (fields, f"metadata.name={resource.name}") if part)
