@@ -2,3 +2,7 @@
 
 A bench module has `async def run(options: Options) -> list[Row]` or a plain `def`. Timings never decide a test.
 """
+
+from cluster._moved import install
+
+install()

@@ -1,7 +1,19 @@
-"""Old module paths and names, which go on working: `_moved_table` says where each is today.
+"""Old module paths and names, which go on working with a DeprecationWarning.
 
-Programs that were written for them get a DeprecationWarning that names the new place. Others pay one look into the
-table for each module that is imported, and one call more where only an argument was renamed.
+`_moved_table` (for 7bdfb46) and `_moved_0ca710d` say where each is today. A row is `module: (places, words)`, and a
+module may have a row in both tables. A name that the module lacks, or every name if the module is gone, is looked for
+in the places, in their order. The words say what else changed:
+
+    old=new                 the name is now `new`
+    Class.old=new           the method or attribute is now `new`, which may be a path such as `log.size`
+    function:old=new        the keyword is now `new`; also `Class.method:old=new` and `Class.__init__:old=new`
+    name=@file              an adapter of that name in cluster/_legacy/file.py does the work; `@a.b` is any module
+    Class.member=@file      the same for a method or a property, which that file has in a class named `Class`
+
+If a function or method with an adapter still exists, the adapter gets only the calls that do not fit today's signature.
+
+Adapters are imported when they are first used. Other programs pay one look into the tables for each module that is
+imported, and one call more where arguments changed. Compiled classes are left as they are.
 """
 
 from __future__ import annotations
@@ -13,32 +25,91 @@ import sys
 import warnings
 from collections.abc import Callable, Sequence
 from importlib.abc import Loader, MetaPathFinder
-from importlib.machinery import ModuleSpec, PathFinder
+from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec, PathFinder
+from operator import attrgetter
 from types import ModuleType
 from typing import Any, ParamSpec, TypeVar
 
-from cluster._moved_table import MOVED
+from cluster import _moved_0ca710d, _moved_table
 
 P = ParamSpec("P")
 R = TypeVar("R")
+_TABLES = (_moved_0ca710d.MOVED, _moved_table.MOVED)
+
+
+def _row(module: str) -> tuple[list[str], list[str]]:
+    """The places and the words that the tables have for a module."""
+    rows = [table[module] for table in _TABLES if module in table]
+    return list(dict.fromkeys(p for row in rows for p in row[0].split())), [w for row in rows for w in row[1].split()]
 
 
 class _Attribute:
     """An attribute of a class by its old name."""
 
-    def __init__(self, old: str, name: str) -> None:
-        self._name = name
-        self._warning = f"{old} is now {name}"
+    def __init__(self, old: str, today: str) -> None:
+        self.today = today
+        self._warning = f"{old} is now {today}"
 
     def __get__(self, instance: object, owner: type) -> Any:
         if instance is None:
-            return getattr(owner, self._name, self)
+            return getattr(owner, self.today, self)
         warnings.warn(self._warning, DeprecationWarning, stacklevel=2)
-        return getattr(instance, self._name)
+        return attrgetter(self.today)(instance)
 
     def __set__(self, instance: object, value: object) -> None:
         warnings.warn(self._warning, DeprecationWarning, stacklevel=2)
-        setattr(instance, self._name, value)
+        *path, name = self.today.split(".")
+        setattr(functools.reduce(getattr, path, instance), name, value)
+
+
+class _Adapter:
+    """Something in cluster/_legacy that is not imported yet. In a class, it stands for a method or a property."""
+
+    def __init__(self, old: str, place: str) -> None:
+        self._old = old
+        self._module = place[1:] if "." in place else f"cluster._legacy.{place[1:]}"
+
+    def load(self) -> Any:
+        return functools.reduce(inspect.getattr_static, self._old.split("."), importlib.import_module(self._module))
+
+    def use(self, what: str = "") -> Any:
+        message = f"{what}{self._old} is kept for older programs only, in {self._module}"
+        warnings.warn(message, DeprecationWarning, stacklevel=3)
+        return self.load()
+
+    def __get__(self, instance: object, owner: type) -> Any:
+        if instance is not None and self._old in getattr(instance, "__dict__", ()):
+            return vars(instance)[self._old]
+        found = self.use()
+        return found.__get__(instance, owner) if hasattr(found, "__get__") else found
+
+    def __set__(self, instance: object, value: object) -> None:
+        found = self.use()
+        if hasattr(found, "__set__"):
+            found.__set__(instance, value)
+        else:
+            vars(instance)[self._old] = value
+
+    def behind(self, function: Callable[..., Any]) -> Callable[..., Any]:
+        """Today's function, which hands the calls that do not fit it to the adapter."""
+
+        @functools.wraps(function)
+        def call(*args: Any, **kwargs: Any) -> Any:
+            try:
+                return function(*args, **kwargs)
+            except TypeError as error:
+                if error.__traceback__ and error.__traceback__.tb_next:  # the function was entered, so the call fitted
+                    raise
+                adapter = self.load()
+                try:
+                    inspect.signature(getattr(adapter, "__func__", adapter)).bind(*args, **kwargs)
+                except TypeError:
+                    raise error from None
+            adapter = self.use("this form of ")
+            return getattr(adapter, "__func__", adapter)(*args, **kwargs)
+
+        vars(call)["_adapter"] = self  # for tests/surface.py
+        return call
 
 
 class _Names:
@@ -46,37 +117,40 @@ class _Names:
 
     def __init__(self, module: str) -> None:
         self._module = module
-        places, names = MOVED[module]
-        self._places = places.split()
+        self._places, words = _row(module)
         self._names: dict[str, str] = {}
         self._arguments: dict[str, dict[str, str]] = {}
-        for old, new in (pair.split("=") for pair in names.split()):
+        self._adapters: dict[str, _Adapter] = {}
+        for old, new in (word.split("=") for word in words):
             function, _, argument = old.partition(":")
             if argument:
                 self._arguments.setdefault(function, {})[argument] = new
+            elif new.startswith("@"):
+                self._adapters[old] = _Adapter(old, new)
             else:
-                self._names[old] = new
+                self._names.setdefault(old, new)
 
     def __call__(self, name: str) -> Any:
         if name.startswith("__") or self._is_submodule(name):
             raise AttributeError(f"module {self._module!r} has no attribute {name!r}")
+        if name in self._adapters:
+            return self._adapters[name].use(f"{self._module}.")
         today = self._names.get(name, name)
         for place in self._places:
             if place == self._module and today == name:
                 continue  # it has no such name, or this would not be asked
-            module = importlib.import_module(place)
-            if hasattr(module, today):
-                message = f"{self._module}.{name} is now {place}.{today}"
-                warnings.warn(message, DeprecationWarning, stacklevel=2)
-                return self._adapted(name, getattr(module, today))
+            found = getattr(importlib.import_module(place), today, self)
+            if found is not self:
+                warnings.warn(f"{self._module}.{name} is now {place}.{today}", DeprecationWarning, stacklevel=2)
+                return self._adapted(name, found)
         raise AttributeError(f"module {self._module!r} has no attribute {name!r}")
 
     def adapt_kept(self, module: ModuleType) -> None:
         """Classes and functions that are still in their module are found without `__getattr__`."""
-        for name in {old.partition(".")[0] for old in (*self._names, *self._arguments)}:
+        for name in {old.partition(".")[0] for old in (*self._names, *self._arguments, *self._adapters)}:
             today = self._names.get(name, name)
             found = vars(module).get(today)
-            if isinstance(found, type) or (found is not None and today == name):
+            if isinstance(found, type) or (callable(found) and today == name):
                 setattr(module, today, self._adapted(name, found))
 
     def _is_submodule(self, name: str) -> bool:
@@ -85,19 +159,35 @@ class _Names:
         return package is not None and importlib.util.find_spec(f"{self._module}.{name}") is not None
 
     def _adapted(self, name: str, found: Any) -> Any:
-        """The function or class with the old names of its arguments and attributes."""
+        """The function or class with its old arguments and members."""
         if not isinstance(found, type):
+            found = self._adapters[name].behind(found) if name in self._adapters else found
             return renamed_arguments(**self._arguments[name])(found) if name in self._arguments else found
-        for old in [old for old in self._arguments if old.startswith(f"{name}.")]:
-            method_name = self._names.get(old, old.partition(".")[2])
-            method, rename = inspect.getattr_static(found, method_name), renamed_arguments(**self._arguments.pop(old))
-            is_wrapped = isinstance(method, classmethod | staticmethod)
-            setattr(found, method_name, type(method)(rename(method.__func__)) if is_wrapped else rename(method))
+        if str(getattr(sys.modules.get(found.__module__), "__file__", "")).endswith(tuple(EXTENSION_SUFFIXES)):
+            return found
+        prefix = f"{name}."
+        for old in [old for old in self._adapters if old.startswith(prefix)]:
+            adapter, member = self._adapters.pop(old), old.removeprefix(prefix)
+            if _has(found, member):
+                _wrap(found, member, adapter.behind)
+            else:
+                setattr(found, member, adapter)
+        for old in [old for old in self._arguments if old.startswith(prefix)]:
+            _wrap(found, self._names.get(old, old.removeprefix(prefix)), renamed_arguments(**self._arguments.pop(old)))
         for old, new in self._names.items():
-            owner, _, attribute = old.partition(".")
-            if attribute and owner == name and not any(attribute in vars(base) for base in found.__mro__):
-                setattr(found, attribute, _Attribute(old, new))
+            if old.startswith(prefix) and not _has(found, old.removeprefix(prefix)):
+                setattr(found, old.removeprefix(prefix), _Attribute(old, new))
         return found
+
+
+def _has(cls: type, member: str) -> bool:
+    return any(member in vars(base) for base in cls.__mro__)
+
+
+def _wrap(cls: type, name: str, decorate: Callable[[Any], Any]) -> None:
+    method = inspect.getattr_static(cls, name)
+    is_bound = isinstance(method, classmethod | staticmethod)
+    setattr(cls, name, type(method)(decorate(method.__func__)) if is_bound else decorate(method))
 
 
 class _OldModule(Loader):
@@ -107,8 +197,8 @@ class _OldModule(Loader):
         return None
 
     def exec_module(self, module: ModuleType) -> None:
-        places = MOVED[module.__name__][0]
-        warnings.warn(f"{module.__name__} is now {places.replace(' ', ', ')}", DeprecationWarning, stacklevel=2)
+        places = ", ".join(_row(module.__name__)[0]) or "gone"
+        warnings.warn(f"{module.__name__} is now {places}", DeprecationWarning, stacklevel=2)
         module.__dict__["__getattr__"] = _Names(module.__name__)
 
 
@@ -116,7 +206,7 @@ class _Finder(MetaPathFinder):
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        if fullname not in MOVED:
+        if fullname not in _moved_0ca710d.MOVED and fullname not in _moved_table.MOVED:
             return None
         spec = PathFinder.find_spec(fullname, path, target)
         if spec is None or spec.loader is None:
@@ -151,6 +241,7 @@ def renamed_arguments(**names: str) -> Callable[[Callable[P, R]], Callable[P, R]
                     kwargs[new] = kwargs.pop(old)
             return function(*args, **kwargs)
 
+        vars(call)["_renamed"] = {**vars(function).get("_renamed", {}), **names}  # for tests/surface.py
         return call
 
     return decorate

@@ -1,5 +1,4 @@
-"""Where the modules and names of earlier releases are today: old module -> (new modules, "old=new ..."). An old name is
-`name`, `Class.attribute` or `function:argument`. `tests/test_moved.py` holds the table against that release."""
+"""Where the modules and names of 7bdfb46 are today. `cluster/_moved.py` explains the rows."""
 
 MOVED: dict[str, tuple[str, str]] = {
     "cluster.api.autoscaling": ("cluster.api.autoscaling.conversion", ""),

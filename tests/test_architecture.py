@@ -1,6 +1,7 @@
 """The layers, the purity and the sizes that docs/architecture.md promises, read from the source itself."""
 
 import ast
+import re
 import sys
 from importlib.util import resolve_name
 from pathlib import Path
@@ -163,6 +164,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster.maelstrom": ("cluster.experiments", "cluster.scenario", "cluster.history", "cluster.checkers", *TALK),
     "cluster._admin": LIBRARY,
     "cluster.testing": ("cluster._admin", *LIBRARY),
+    "cluster.testing.plugin": ("capstan._pytest_plugin",),
     "capstan": ("cluster._admin", "cluster.testing", *LIBRARY),
     "cluster._legacy": ("cluster", "store", "nodes", "bench"),
     "cluster.gym": (
@@ -304,7 +306,7 @@ SHELLS_BY_FOLDER = {
     "cluster/failures": "trial",
     "cluster/gym": "health",
     "cluster/scheduler": "binding component volume_binding",
-    "cluster/ui": "connection operations runs strikes watches",
+    "cluster/ui": "connection operations strikes watches",
     "cluster/world": "interface",
     "cluster/world/sim": "disk loop task world",
     "nodes/cloud": "component",
@@ -417,7 +419,7 @@ def layer_faults(module):
     # After a bare `import cluster`, only the attributes tell which part is used.
     bare = any(name in OURS for name, _ in module.imports)
     return [
-        f"{module.where}:{line}: {module.name} -> {name}; {rule} may import {allowed}"
+        f"{module.where}:{line}: {module.name} -> {name}, which the row {rule!r} of MAY_IMPORT forbids"
         for name, line in (module.uses if bare else module.imports)
         if within(name, (*OURS, "bench", "launch", "tests")) and not within(name, allowed)
         if name not in OURS and not name.endswith("__")
@@ -519,6 +521,8 @@ def test_a_planted_import_of_a_higher_layer_is_found(where, line):
 def test_the_library_leaves_the_terminal_to_the_command_line(modules):
     library = [module for module in modules if within(module.name, ("cluster._admin", "capstan"))]
     wrong = [use for module in library for use in terminal_uses(module)]
+    # The fixture parses the options of `up` too, and notices go to stderr unless the caller takes them.
+    wrong = [use for use in wrong if not re.match(r"cluster/_admin/(options.py:\d+ uses|notices.py:\d+ prints)", use)]
     assert not wrong, "\n".join(wrong)
     for line in ("import click", "from click import echo", "print('done')"):
         assert terminal_uses(planted("cluster/units.py", line))

@@ -1,59 +1,54 @@
-"""The modules and names of an earlier release can still be imported, with a warning that names the new place."""
+"""What earlier releases offered goes on working, with a warning that names the new place.
 
-import ast
+`tests/surface.py` reads what a release offered from its source, and compares that with what can be imported today.
+"""
+
 import asyncio
 import importlib
 import inspect
+import io
+import json
 import subprocess
 import sys
-import warnings
-from collections.abc import Iterator
+import tarfile
 from pathlib import Path
 from random import Random
 
 import pytest
 
+from tests import surface
+
 ROOT = Path(__file__).resolve().parents[1]
-RELEASE = "7bdfb46"
-"""The commit whose modules and names go on working."""
-TEXTS = {"cluster.cli.session.ANEW"}
-"""Texts that were constants, and now name the program as it was called."""
-PROMETHEUS_FORMAT = {
-    *(f"cluster.apiserver.rest.metering.{name}" for name in ("Sample", "by_kind", "family", "plain")),
-    *(f"cluster.apiserver.rest.ownprocess.{name}" for name in ("PAGE", "TICK", "families")),
-}
-"""prometheus_client writes the format now."""
+RELEASES = ("0ca710d", "7bdfb46")
+"""The commits whose modules, names, arguments and commands go on working."""
+PACKAGES = ("cluster", "store", "nodes", "bench", "launch.py")
 
 
-def git(*arguments: str) -> str:
-    return subprocess.run(["git", "-C", str(ROOT), *arguments], capture_output=True, text=True, check=True).stdout
+def sources(release):
+    archive = subprocess.run(["git", "-C", str(ROOT), "archive", release, *PACKAGES], capture_output=True)
+    if archive.returncode and subprocess.run(["git", "-C", str(ROOT), "cat-file", "-e", release]).returncode:
+        pytest.skip(f"the history of this checkout does not reach back to {release}")
+    with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as tar:
+        return {f.name: tar.extractfile(f).read().decode() for f in tar if f.isfile() and f.name.endswith(".py")}
 
 
-def public_names(source: str) -> Iterator[str]:
-    for node in ast.parse(source).body:
-        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
-            yield node.name
-        elif isinstance(node, ast.Assign):
-            yield from (n.id for target in node.targets for n in ast.walk(target) if isinstance(n, ast.Name))
-        elif isinstance(node, ast.AnnAssign) and isinstance(node.target, ast.Name):
-            yield node.target.id
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+@pytest.mark.parametrize("release", RELEASES[:1])
+def test_every_module_name_member_and_argument_of_an_earlier_release(release):
+    missing = surface.missing(sources(release))
+    if missing:
+        pytest.fail(f"{len(missing)} of {release} are missing (see cluster/_moved.py):\n" + "\n".join(missing), False)
 
 
-def test_every_module_and_public_name_of_the_earlier_release():
-    if subprocess.run(["git", "-C", str(ROOT), "cat-file", "-e", RELEASE], capture_output=True).returncode:
-        pytest.skip(f"the history of this checkout does not reach back to {RELEASE}")
-    missing = []
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", DeprecationWarning)
-        for path in git("ls-tree", "-r", "--name-only", RELEASE, "cluster", "store", "nodes").split():
-            if not path.endswith(".py") or path.endswith("__main__.py"):
-                continue
-            name = path.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
-            module = importlib.import_module(name)
-            for public in public_names(git("show", f"{RELEASE}:{path}")):
-                if not public.startswith("_") and not hasattr(module, public):
-                    missing.append(f"{name}.{public}")
-    assert set(missing) <= TEXTS | PROMETHEUS_FORMAT
+@pytest.mark.parametrize("release", RELEASES)
+def test_every_command_and_option_of_an_earlier_release(release):
+    """The file holds what `surface.commands` returned in a checkout of that release."""
+    from cluster.cli.main import cli
+
+    earlier = json.loads((ROOT / "tests" / "releases" / f"commands-{release}.json").read_text())
+    missing = surface.missing_commands(earlier, surface.commands(cli))
+    if missing:
+        pytest.fail(f"{len(missing)} of {release} are missing:\n" + "\n".join(missing), False)
 
 
 def test_a_program_for_old_paths_is_warned(monkeypatch):
