@@ -6,8 +6,8 @@ import asyncio
 from pathlib import Path
 from typing import Any
 
-from cluster.cli.certs import ADMIN, PKI, make_identities
-from cluster.cli.lifecycle import folders, proc_config
+from cluster._admin.boot import folders, proc_config
+from cluster._admin.certificates import ADMIN, PKI, make_identities
 from cluster.config import ClusterSpec
 from cluster.topology import API_PORT, placements
 from cluster.world.proc.launch import down, launch

@@ -8,7 +8,7 @@ import time
 from bench.boot import NAME, launch
 from bench.first_write import first_write
 from bench.rows import Options, Row, row
-from cluster.cli.session import Session
+from cluster._admin.session import Session
 from cluster.errors import StatusError
 from cluster.experiments.cap.experiment import find_leader
 from cluster.topology import members

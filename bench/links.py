@@ -7,7 +7,7 @@ import time
 
 from bench.boot import NAME, launch
 from bench.rows import Options, Row, row
-from cluster.cli.session import Session, folder
+from cluster._admin.session import Session, folder
 from cluster.world.faults import Partition
 from cluster.world.journal import DELIVER, read
 

@@ -22,9 +22,9 @@ from bench import sim
 from bench.boot import NAME, launch, memory
 from bench.processes import cpu
 from bench.rows import Options, Row, row
+from cluster._admin.session import Session
 from cluster.api import views
 from cluster.checkers.failover_timeline import FailoverTimeline, last_renewal
-from cluster.cli.session import Session
 from cluster.client.client import Client
 from cluster.client.informer import InformerSet
 from cluster.errors import StatusError, UsageError

@@ -18,7 +18,7 @@ from bench.samples import quarters
 from bench.store_cluster import MEMBERS, OwnCluster, statuses
 from bench.store_load import runner
 from bench.store_workload import VALUE, key
-from cluster.cli.session import STATE
+from cluster._admin.session import STATE
 from cluster.errors import StatusError
 from cluster.quantiles import percentile
 from cluster.world.proc.layout import Layout

@@ -22,7 +22,7 @@ from bench.store_cluster import SUBNET, OwnCluster
 from bench.store_loaders import System
 from bench.store_results import ETCD, TOOL, Results, rate, rows_of
 from bench.store_workload import KINDS
-from cluster.cli.session import STATE
+from cluster._admin.session import STATE
 from cluster.errors import StatusError, UsageError
 from store.engines import ENGINES
 

@@ -27,9 +27,9 @@ from bench.boot import LAUNCH, NAME, launch
 from bench.processes import cpu
 from bench.rows import Options, Row, against, missing, number, row
 from bench.traffic_load import MESSAGE, PORT
+from cluster._admin.session import Session, folder
 from cluster.addresses import machine_ip
 from cluster.api import views
-from cluster.cli.session import Session, folder
 from cluster.quantiles import quantile
 from cluster.world.faults import Partition, to_data
 from cluster.world.interface import eventually

@@ -21,7 +21,7 @@ from bench.boot import LAUNCH
 from bench.browser import Browser, find_chromium
 from bench.processes import cpu
 from bench.rows import Options, Row, missing, row
-from cluster.cli.session import folder
+from cluster._admin.session import folder
 from cluster.errors import UsageError
 from cluster.quantiles import quantile
 from cluster.ui.history import SECONDS, History, embedded

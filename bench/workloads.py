@@ -14,7 +14,7 @@ from typing import Any
 from bench.boot import NAME, launch, memory
 from bench.processes import cpu
 from bench.rows import Options, Row, missing, row
-from cluster.cli.session import Session
+from cluster._admin.session import Session
 from cluster.client.client import Client
 from cluster.errors import StatusError, UsageError
 

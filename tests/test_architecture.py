@@ -162,7 +162,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *TALK,
     ),
     "cluster.maelstrom": ("cluster.experiments", "cluster.scenario", "cluster.history", "cluster.checkers", *TALK),
-    "cluster._admin": LIBRARY,
+    "cluster._admin": ("cluster.apiserver.audit.policy", *LIBRARY),
     "cluster.testing": ("cluster._admin", *LIBRARY),
     "cluster.testing.plugin": ("capstan._pytest_plugin",),
     "capstan": ("cluster._admin", "cluster.testing", *LIBRARY),
@@ -170,6 +170,8 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster.gym": (
         "store.client",
         "cluster._admin",
+        "cluster.durable",
+        "cluster.scenario",
         "cluster.documents",
         "cluster.experiments",
         "cluster.topology",
@@ -206,30 +208,6 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "nodes.network": ("cluster.world.proc.network.ports", *GROUND),
     "nodes": REACH,
 }
-STILL_IMPORT_CLI = {
-    "cluster.testing.cluster",
-    "cluster.testing.objects",
-    "cluster.testing.stale_cache.proxy",
-    "cluster.ui.clicks",
-    "cluster.ui.connection",
-    "cluster.ui.live",
-    "cluster.ui.operations",
-    "cluster.ui.runs",
-    "cluster.ui.server",
-    "bench.api_server",
-    "bench.dns",
-    "bench.failover",
-    "bench.idle",
-    "bench.links",
-    "bench.memory",
-    "bench.scale",
-    "bench.soak",
-    "bench.store",
-    "bench.traffic",
-    "bench.ui",
-    "bench.workloads",
-}
-"""Modules that have yet to stop importing the command line."""
 
 REAL = (
     "os",
@@ -258,6 +236,7 @@ REAL_BY_NATURE = (
     "cluster/campaign/",
     "cluster/compiled/",
     "cluster/durable.py",
+    "cluster/gym/_state.py",
     "cluster/maelstrom/",
     "cluster/testing/",
     *(f"cluster/ui/{name}.py" for name in ("clients", "guards", "live", "runs", "server")),
@@ -414,8 +393,6 @@ def layer_faults(module):
         allowed = (rule, *MAY_IMPORT[rule])
     else:
         return [f"{module.name} has no row in MAY_IMPORT"]
-    if module.name in STILL_IMPORT_CLI:
-        allowed += ("cluster.cli",)
     # After a bare `import cluster`, only the attributes tell which part is used.
     bare = any(name in OURS for name, _ in module.imports)
     return [
@@ -474,9 +451,7 @@ def test_layers(modules):
 
 
 def test_only_the_launcher_imports_the_command_line(modules):
-    found = {module.name: uses for module in modules + read("bench") if (uses := cli_imports(module))}
-    wrong = [use for name, uses in found.items() if name not in STILL_IMPORT_CLI for use in uses]
-    wrong += [f"{name} can leave STILL_IMPORT_CLI" for name in STILL_IMPORT_CLI if name not in found]
+    wrong = [use for module in modules + read("bench") for use in cli_imports(module)]
     assert not wrong, "\n".join(wrong)
 
 

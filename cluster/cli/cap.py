@@ -16,10 +16,10 @@ from typing import Any
 
 import click
 
+from cluster._admin.boot import free_subnet
+from cluster._admin.session import CLIENT_MACHINE, STATE, Session, folder
 from cluster.addresses import machine_ip
 from cluster.cli import output as out
-from cluster.cli.lifecycle import free_subnet
-from cluster.cli.session import CLIENT_MACHINE, STATE, Session, folder
 from cluster.config import ClusterSpec, Etcd
 from cluster.errors import UsageError
 from cluster.experiments.cap.clients import spec_of, start_store

@@ -1,75 +1,29 @@
-"""`certs`: show and renew the certificates of a cluster; `up` makes them here."""
+"""`certs`: show and renew the certificates of a cluster."""
 
 from __future__ import annotations
 
 from datetime import UTC, datetime
-from ipaddress import IPv4Network
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
-from cluster.addresses import BALANCER, machine_ip, service_cidr
+from cluster._admin.certificates import (
+    DAYS,
+    PKI,
+    certificate_requests,
+    write_kubeconfig,
+)
+from cluster._admin.session import folder, load_spec
 from cluster.cli import output as out
-from cluster.cli.session import command, folder, load_spec
-from cluster.config import ClusterSpec
-from cluster.durable import replace_file
+from cluster.cli.session import command
 from cluster.errors import UsageError
-from cluster.topology import API_PORT, masters, workers
 
 if TYPE_CHECKING:
-    from cluster.pki.certificate_store import CertificateRequest, CertificateStore
-
-PKI = "pki"
-KUBECONFIG = "kubeconfig"
-ADMIN = "admin"
-DAYS = 365
-LIFETIME = click.IntRange(1, 36500)
-"""Range of a certificate's lifetime in days."""
-
-
-def certificate_requests(spec: ClusterSpec) -> dict[str, CertificateRequest]:
-    """Every certificate that the cluster needs, but for that of its CA."""
-    from cluster.pki.ca import Subject
-    from cluster.pki.certificate_store import CertificateRequest
-
-    first = str(IPv4Network(service_cidr(spec.subnet))[1])
-    named = ("kubernetes", "kubernetes.default", "kubernetes.default.svc", "localhost", BALANCER)
-    inside = (*named, first, "127.0.0.1", machine_ip(spec.subnet, BALANCER))
-    found = {ADMIN: CertificateRequest(Subject("kubernetes-admin", ("system:masters",)))}
-    for component in ("kube-controller-manager", "kube-scheduler", "kube-proxy"):
-        found[component] = CertificateRequest(Subject(f"system:{component}"))
-    for i, machine in enumerate(workers(spec)):
-        kubelet = Subject(f"system:node:{machine}", ("system:nodes",))
-        found[f"kubelet-{i}"] = CertificateRequest(kubelet, (machine_ip(spec.subnet, machine), machine))
-    for i, machine in enumerate(masters(spec)):
-        hosts = (machine_ip(spec.subnet, machine), machine, *inside)
-        found[f"apiserver-{i}"] = CertificateRequest(Subject("kube-apiserver"), hosts)
-    return found
-
-
-def make_identities(where: Path, spec: ClusterSpec, days: int = DAYS) -> None:
-    """Make the certificates that are missing, valid for `days`, and the kubeconfig."""
     from cluster.pki.certificate_store import CertificateStore
 
-    store = CertificateStore(where / PKI)
-    made = store.ensure_certificates(where.name, certificate_requests(spec), datetime.now(UTC), days)
-    store.ensure_keys()
-    if made or not (where / KUBECONFIG).exists() or not (where / KUBECONFIG).stat().st_size:
-        write_kubeconfig(where, spec, store)
-
-
-def write_kubeconfig(where: Path, spec: ClusterSpec, store: CertificateStore) -> None:
-    from cluster.pki.certificate_store import CA
-    from cluster.pki.kubeconfig import kubeconfig
-
-    name = where.name
-    servers = {
-        name if machine == BALANCER else f"{name}-{machine}": f"https://{machine_ip(spec.subnet, machine)}:{API_PORT}"
-        for machine in (BALANCER, *masters(spec))
-    }
-    text = kubeconfig(name, servers, store.read_pair(CA).cert, store.read_pair(ADMIN))
-    replace_file(where / KUBECONFIG, text.encode(), 0o600, sync=False)
+LIFETIME = click.IntRange(1, 36500)
+"""Range of a certificate's lifetime in days."""
 
 
 def _certificates(cluster: str) -> tuple[Path, CertificateStore]:

@@ -9,11 +9,11 @@ from pathlib import Path
 
 import click
 
+from cluster._admin.run_folders import new_folder
+from cluster._admin.session import STATE
 from cluster.checkers.checker import CheckResult
 from cluster.cli import output as out
 from cluster.cli.check import WORDS, describe
-from cluster.cli.run_folders import new_folder
-from cluster.cli.session import STATE
 from cluster.errors import UsageError
 from cluster.report.verdict import to_data
 from cluster.testing.cluster import Cluster

@@ -12,13 +12,14 @@ from typing import Any
 
 import click
 
+from cluster._admin.objects.pods import kubelet_of
+from cluster._admin.session import Session
 from cluster.api.meta import name_of, uid_of
 from cluster.api.printers import format_age
 from cluster.cli import output as out
 from cluster.cli.image import local_registry, parse_pairs
-from cluster.cli.kubectl.pods import exec_command, kubelet_of, logs_command
+from cluster.cli.kubectl.pods import exec_command, logs_command
 from cluster.cli.kubectl.top import top_command
-from cluster.cli.session import Session
 from cluster.client.client import Client
 from cluster.errors import StatusError, UsageError
 from cluster.images.build import parse_port

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import click
 
+from cluster._admin.session import STATE
 from cluster.cli import output as out
 from cluster.cli.progress import progress
-from cluster.cli.session import STATE
 from cluster.durable import make_folder, replace_file
 from cluster.errors import UsageError
 from cluster.failures.functions import FUNCTIONS

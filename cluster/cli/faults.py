@@ -10,10 +10,11 @@ from typing import Any
 
 import click
 
+from cluster._admin.live_cluster import LiveCluster, PermanentAction
+from cluster._admin.session import Session, hides_faults
+from cluster._admin.startup import wait_started
 from cluster.cli import output as out
-from cluster.cli.live_cluster import LiveCluster, PermanentAction
-from cluster.cli.session import Session, command, hides_faults
-from cluster.cli.startup import wait_started
+from cluster.cli.session import command
 from cluster.cli.traffic import warn_of_unreached
 from cluster.errors import UsageError
 from cluster.experiments.targets import select_amount

@@ -13,13 +13,13 @@ from typing import Any
 
 import click
 
-from cluster.cli import gym_state as state
+from cluster._admin.session import Session, folder
 from cluster.cli import output as out
-from cluster.cli.session import Session, folder
 from cluster.config import parse
 from cluster.documents import reader
 from cluster.errors import UsageError
 from cluster.experiments.nemesis.objects import write_all
+from cluster.gym import _state as state
 from cluster.gym import shop
 from cluster.gym.catalogue import AREAS, GRADES, PARTS, catalogue, choose
 from cluster.gym.health import SYMPTOMS, examine
@@ -104,12 +104,12 @@ async def start_command(cluster: str, output: str, seed: int | None, calm: str, 
 
 
 async def _boot(where: Path) -> None:
-    from cluster.cli import audit_policy, lifecycle, startup  # slow, and the other moves do without
+    from cluster._admin import audit_policy, boot, startup
 
     _clear(where)
-    spec = replace(shop.SPEC, subnet=lifecycle.free_subnet(str(where)))
+    spec = replace(shop.SPEC, subnet=boot.free_subnet(str(where)))
     await startup.check_before_start(where, spec)
-    world, _ = await lifecycle.start_cluster(spec, where, audit_policy.read(""))
+    world, _ = await boot.start_cluster(spec, where, audit_policy.read(""))
     (where / state.LOCK).touch()
     await world.close()
 
@@ -125,7 +125,7 @@ def _clear(where: Path) -> None:
 
 
 async def _open_shop(session: Session) -> None:
-    from cluster.cli.lifecycle import wait_ready
+    from cluster._admin.boot import wait_ready
 
     await wait_ready(session, workers(session.spec), HEALTHY_LIMIT)
     await write_all((await session.client()).with_timeout(HEALTHY_LIMIT), shop.objects(), "gym")

@@ -9,8 +9,8 @@ from typing import Any
 
 import click
 
+from cluster._admin.session import STATE
 from cluster.cli import output as out
-from cluster.cli.session import STATE
 from cluster.errors import UsageError
 from cluster.images.build import build
 from cluster.images.catalogue import CATALOGUE, why_missing

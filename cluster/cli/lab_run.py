@@ -16,12 +16,12 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
+from cluster._admin.run_folders import new_folder
+from cluster._admin.session import STATE
 from cluster.checkers.checker import Verdict
 from cluster.checkers.transactions.anomalies import MODELS
 from cluster.cli import output as out
 from cluster.cli.check import WORDS, describe
-from cluster.cli.run_folders import new_folder
-from cluster.cli.session import STATE
 from cluster.errors import UsageError
 from cluster.maelstrom.judge import judge
 from cluster.maelstrom.nemesis import NEMESES, timeline_of

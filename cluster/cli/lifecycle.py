@@ -4,199 +4,53 @@ from __future__ import annotations
 
 import asyncio
 import os
-import shutil
 import sys
 import time
-import zlib
 from contextlib import suppress
-from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
 
 import click
 from click.core import ParameterSource
 
-from cluster.addresses import BALANCER, machine_ip
-from cluster.api.meta import name_of, parse_time
-from cluster.cli import audit_policy as cli_audit_policy
-from cluster.cli import output as out
-from cluster.cli import startup
-from cluster.cli.certs import DAYS, KUBECONFIG, LIFETIME, PKI, make_identities
-from cluster.cli.dns_addon import install_dns, install_or_warn, upstream_servers
-from cluster.cli.doctor import running
-from cluster.cli.doctor.folder import check_audit_policy, check_spec
-from cluster.cli.image import local_registry
-from cluster.cli.packs import count_processes, describe_packs, with_packs
-from cluster.cli.replacements import DISPENSABLE, NONE, check_replacements, parse_replace
-from cluster.cli.session import (
-    CLIENT_MACHINE,
+from cluster._admin import audit_policy as cli_audit_policy
+from cluster._admin import startup
+from cluster._admin.addons import install_dns, install_or_warn
+from cluster._admin.boot import (
+    STATUS_TIMEOUT,
+    _wait_booted,
+    folders,
+    start_cluster,
+    wait_ready,
+)
+from cluster._admin.certificates import DAYS, KUBECONFIG, PKI
+from cluster._admin.doctor import running
+from cluster._admin.doctor.folder import check_audit_policy, check_spec
+from cluster._admin.etcd import check_reachable
+from cluster._admin.options import etcd_options, make_spec, store_options, with_saved_flags
+from cluster._admin.packs import count_processes, describe_packs
+from cluster._admin.replacements import DISPENSABLE, NONE
+from cluster._admin.session import (
     SPEC,
     Session,
-    command,
     folder,
     has_run,
     hides_faults,
     load_spec,
-    save_spec,
-    suggest,
 )
-from cluster.cli.store import options
-from cluster.cli.store.etcd_options import check_reachable, etcd_of, etcd_options, flags_of
-from cluster.config import ENGINES, PROFILES, ClusterSpec
+from cluster.cli import output as out
+from cluster.cli.certs import LIFETIME
+from cluster.cli.session import command
+from cluster.config import ENGINES
 from cluster.errors import StatusError, UsageError
-from cluster.experiments.cluster_setup import wait_nodes_ready
 from cluster.topology import (
-    ENGINE_MODULES,
-    MODULES,
-    PORTS,
-    ClusterPaths,
-    Placement,
-    masters,
-    placements,
-    store_machines,
     worker_hosts,
-    workers,
 )
-from cluster.world.proc.launch import down, end_orphans, is_running, launch
+from cluster.world.proc.launch import down, end_orphans, is_running
 from cluster.world.proc.layout import Layout
-from cluster.world.proc.retention import JOURNAL_FILE_BYTES
-from cluster.world.proc.supervisor.registry import ProcConfig, is_free
 from cluster.world.proc.supervisor.strays import end_strays_of_cluster
 from cluster.world.proc.text_log import LEVELS
-from cluster.world.proc.world import ProcWorld
 from store.engines import engine
-
-BOOT_LIMIT = 60.0
-"""Timeout, in seconds, of waiting for Ready nodes."""
-SLOW_BOOT = 3.0
-"""Seconds after which `up` reads the members' disks, to see whether it waits in vain."""
-STATUS_TIMEOUT = 2.0
-"""Seconds that `status` waits for a member or an apiserver, if no other gives the answer."""
-
-
-def endpoint(spec: ClusterSpec, placement: Placement) -> tuple[str, int]:
-    return machine_ip(spec.subnet, placement.machine), PORTS[placement.component]
-
-
-def proc_config(spec: ClusterSpec) -> ProcConfig:
-    """Machines, addresses and ports, for the supervisor."""
-    machines = {m: machine_ip(spec.subnet, m) for m in (*masters(spec), *workers(spec), *store_machines(spec).values())}
-    machines[BALANCER] = machine_ip(spec.subnet, BALANCER)
-    machines[CLIENT_MACHINE] = f"127.{spec.subnet}.255.1"
-    first = {
-        endpoint(spec, p): p for p in reversed(placements(spec))
-    }  # a second member on a machine gets any free port
-    placed = list(reversed(first.values()))
-    ports = {p.name: PORTS[p.component] for p in placed}
-    places = {p.name: p.machine for p in placed}
-    preload = (*MODULES, *ENGINE_MODULES.get(spec.engine, ()))
-    return ProcConfig(
-        preload=preload,
-        machines=machines,
-        ports=ports,
-        places=places,
-        subnet=spec.subnet,
-        curve=spec.bus_curve,
-        pack=spec.pack,
-        batch=bool(spec.pack) and spec.profile == "kubernetes",
-    )
-
-
-async def start_cluster(
-    spec: ClusterSpec, where: Path, audit: dict[str, Any] | None = None, days: int = DAYS, log_level: str = "info"
-) -> tuple[ProcWorld, list[Placement]]:
-    """Start every process; returns before the nodes are Ready. Nothing is left running if that fails. `audit`: the new
-    audit policy, {} for none, None to keep the one there is. `days`: until new certificates expire."""
-    world = _launch(spec, where, log_level)
-    try:
-        save_spec(where, spec)
-        cli_audit_policy.save_policy(where, audit)
-        make_identities(where, spec, days)
-        placed = placements(spec, folders(where, world))
-        await asyncio.gather(*(world.start(p.name, p.machine, p.spec) for p in placed))
-    except BaseException:
-        await world.close()
-        down(where)
-        raise
-    return world, placed
-
-
-def _launch(spec: ClusterSpec, where: Path, log_level: str) -> ProcWorld:
-    """Start the supervisor, without hosts. The cluster's folder is removed again if that fails and it was new."""
-    new = not where.exists()
-    try:
-        return launch(
-            where, replace(proc_config(spec), log_level=log_level, retention=True, journal_bytes=JOURNAL_FILE_BYTES)
-        )
-    except (UsageError, OSError):
-        if new:
-            shutil.rmtree(where, ignore_errors=True)
-        raise
-
-
-def folders(where: Path, world: ProcWorld) -> ClusterPaths:
-    containers = str(where / "containers"), str(world.layout.containers)
-    return ClusterPaths(*containers, str(where / PKI), cli_audit_policy.load_policy(where), str(local_registry().root))
-
-
-def scenario_folders(where: Path, world: ProcWorld, spec: ClusterSpec) -> ClusterPaths:
-    """The cluster of a run serves HTTPS only if the pods of an add-on need it."""
-    if not (spec.dns or spec.ingress):
-        return replace(folders(where, world), pki="")
-    make_identities(where, spec)
-    return folders(where, world)
-
-
-async def wait_ready(session: Session, want: list[str], limit: float = BOOT_LIMIT) -> None:
-    """Return when these nodes are Ready. UsageError, with where to look, if that takes more than `limit` seconds."""
-    try:
-        await wait_nodes_ready(await session.client(), want, limit)
-    except TimeoutError as error:
-        logs = f"see {suggest(session.folder, 'doctor')} and the logs in {session.folder / 'log'}"
-        raise UsageError(str(error), remedy=logs, status=1) from None
-
-
-async def wait_renewed(session: Session, nodes: list[str], stamp: float, limit: float = BOOT_LIMIT) -> None:
-    """Return when the kubelets of stored nodes have renewed their Leases since `stamp`: before that, a node's condition
-    Ready is from the time before `down`."""
-    client = await session.client()
-    end = time.monotonic() + limit
-    while time.monotonic() < end:
-        try:
-            listed = await client.list("Lease", "kube-node-lease")
-        except StatusError:  # no apiserver serves yet
-            await asyncio.sleep(0.05)
-            continue
-        leases = {name_of(o): o for o in listed["items"]}
-        known = [leases[node] for node in nodes if node in leases]
-        if all(parse_time(lease["spec"].get("renewTime") or "1970-01-01T00:00:00Z") >= stamp for lease in known):
-            return
-        await asyncio.sleep(0.05)
-
-
-async def _wait_booted(session: Session, hosts: list[str], stamp: float) -> None:
-    """Until the nodes are Ready, or it is certain that they will not be."""
-
-    async def ready() -> None:
-        await wait_renewed(session, workers(session.spec), stamp)
-        await wait_ready(session, workers(session.spec))
-
-    waiting, surveyed = asyncio.create_task(ready()), False
-    try:
-        while not (await asyncio.wait((waiting,), timeout=SLOW_BOOT))[0]:
-            await startup.wait_started(session, hosts)
-            if not surveyed:
-                surveyed = True
-                found = await startup.disk_findings(session.world.layout, session.spec)
-                startup.report(finding for finding in found if finding.level == "error")
-        waiting.result()
-    finally:
-        waiting.cancel()
-    await startup.wait_started(session, hosts)
-    for finding in await running.check_unreadable(
-        session, {"hosts": await session.world.call("hosts")}, STATUS_TIMEOUT
-    ):
-        print(f"warning: {finding}", file=sys.stderr)
 
 
 @click.command("up")
@@ -234,7 +88,7 @@ async def _wait_booted(session: Session, hosts: list[str], stamp: float) -> None
     show_default=True,
     help="Least level of the processes' log lines.",
 )
-@options.store_options
+@store_options
 @etcd_options
 @click.option("--wait/--no-wait", default=True, show_default=True, help="Wait until all nodes are Ready.")
 @click.option("--ui", is_flag=True, help="Then serve the live page, as `ui` does.")
@@ -305,81 +159,6 @@ async def up_command(
 
         return await serve_page(cluster)
     return 0
-
-
-FIXED = {"masters": "--masters", "engine": "--store", "subnet": "--subnet"}
-"""Options that cannot change while there is data: it depends on the members, their engine and the addresses."""
-
-
-def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> dict[str, Any]:
-    """The options for `up`: of a cluster that exists, those not given are as before, and UsageError for one that cannot
-    change. A new cluster has the profile that suits its engine."""
-    if not (where / "cluster.json").exists():
-        if "profile" not in given and flags["engine"] in ENGINES:
-            flags = {**flags, "profile": engine(flags["engine"]).profile}
-        return with_packs(flags, given) if "pack" in flags else flags
-    old = load_spec(where)
-    before = {**asdict(old), "zones": ",".join(old.zones), **flags_of(old.etcd)}
-    before["replace"] = [f"{name}={target}" for name, target in old.replace.items()]
-    for name, option in FIXED.items():
-        if name in given and flags[name] != before[name]:
-            remedy = "`down --wipe` first, or another --name"
-            raise UsageError(f"cluster {where.name!r} has {before[name]}", place=option, remedy=remedy)
-    now = {name: value if name in given else before[name] for name, value in flags.items()}
-    return {**now, "stores": old.stores}
-
-
-def make_spec(where: Path, **flags: Any) -> ClusterSpec:
-    """UsageError for options that do not fit, before anything is started."""
-    engine, profile = flags["engine"], flags["profile"]
-    if profile not in PROFILES:
-        raise UsageError(f"unknown profile {profile!r}", place="--profile", remedy=f"one of {', '.join(PROFILES)}")
-    if engine not in ENGINES:
-        raise UsageError(f"unknown store engine {engine!r}", place="--store", remedy=f"one of {', '.join(ENGINES)}")
-    zones = tuple(z.strip() for z in flags["zones"].split(",") if z.strip())
-    subnet = flags["subnet"] or free_subnet(str(where))
-    upstream_servers(flags.get("dns_upstream", ""))
-    spec = ClusterSpec(
-        masters=flags["masters"],
-        workers=flags["workers"],
-        engine=engine,
-        profile=profile,
-        runtime=flags["runtime"],
-        timing=PROFILES[profile],
-        pack=flags.get("pack", 0),
-        zones=zones,
-        subnet=subnet,
-        etcd=etcd_of(flags),
-        dns=flags.get("dns", False),
-        dns_upstream=flags.get("dns_upstream", ""),
-        strict_images=flags.get("strict_images", False),
-        bus_curve=flags.get("bus_curve", True),
-        stores=flags.get("stores", {}),
-        store_options=flags.get("store_options", {}),
-        ingress=flags.get("ingress", False),
-        cloud=flags.get("cloud", False),
-        replace=parse_replace(flags.get("replace", ())),
-        without=tuple(name for name in flags.get("without", ()) if name != NONE),
-    )
-    if spec.ingress and spec.runtime != "process":
-        raise UsageError("simulated pods serve no requests", place="--ingress", remedy="--runtime process")
-    options.check_options(spec)
-    check_replacements(spec)
-    return spec
-
-
-def free_subnet(name: str) -> int:
-    """The second octet of addresses that are not in use; the same one for the same cluster if possible."""
-    first = zlib.crc32(os.fsencode(name)) % 200
-    for step in range(200):
-        subnet = 20 + (first + step) % 200
-        if all(
-            is_free(machine_ip(subnet, machine), port)
-            for machine in ("master-0", "worker-0")
-            for port in PORTS.values()
-        ):
-            return subnet
-    raise UsageError("no subnet of 127/8 is free", place="up", remedy="stop another cluster with `down`", status=1)
 
 
 @click.command("down")

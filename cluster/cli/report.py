@@ -7,11 +7,8 @@ from pathlib import Path
 
 import click
 
-from cluster.checkers.checker import Verdict
+from cluster._admin.runs import COMPARISON, PAGE, load_run
 from cluster.errors import UsageError
-from cluster.history.run import Run
-
-PAGE, COMPARISON = "report.html", "comparison.html"
 
 
 @click.command("report")
@@ -48,25 +45,6 @@ def report_command(folders: tuple[Path, ...], target: Path | None, show: bool) -
     for line in missing:
         click.echo(f"incomplete: {line}", err=True)
     return 2 if missing else 0
-
-
-def load_run(folder: Path) -> tuple[Run, Verdict, list[str]]:
-    """The run, its verdict ("unknown" if there is none), and what is missing. UsageError for any other folder."""
-    from cluster.experiments import run_directory as files
-
-    run, verdict = files.load(folder)
-    missing = []
-    if not run.meta.complete:
-        missing.append(
-            f"the run did not come to its end: {run.meta.problem or 'it was interrupted, or is still running'}"
-        )
-    missing += files.missing_parts(folder, run)
-    if verdict is None:
-        missing.append(f"no {files.VERDICT}: it has not been checked")
-        verdict = Verdict("unknown", "this run has not been checked")
-    if missing and verdict.outcome == "holds":
-        verdict = Verdict("unknown", f"the run is incomplete: {missing[0]}", verdict.results)
-    return run, verdict, missing
 
 
 def _write(target: Path, text: str) -> None:

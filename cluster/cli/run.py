@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
-import shlex
 import shutil
 import signal
 import sys
@@ -22,18 +21,18 @@ from typing import Any
 
 import click
 
+from cluster._admin.run_folders import new_folder
+from cluster._admin.runs import replaying
+from cluster._admin.session import STATE, load_spec
+from cluster._admin.session import folder as cluster_folder
 from cluster.checkers.checker import Verdict
 from cluster.checkers.registry import CHECKS, evaluate
 from cluster.cli import output as out
-from cluster.cli.run_folders import new_folder
-from cluster.cli.session import STATE, load_spec
-from cluster.cli.session import folder as cluster_folder
 from cluster.errors import UsageError
 from cluster.experiments import run_directory
 from cluster.experiments.context import RunEnvironment, cluster_spec
 from cluster.experiments.runner import Runner, simulate
 from cluster.history.run import Meta, Run
-from cluster.program import program
 from cluster.report.summary import summary
 from cluster.report.verdict import to_data
 from cluster.scenario import files
@@ -109,12 +108,6 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     return INTERRUPTED if run.meta.problem == "it was interrupted" else verdict.status
 
 
-def replaying(file: str, world: str, seed: int, *, schedule: str = "", on: str = "") -> str:
-    """The command that repeats the run."""
-    rest = (f" --schedule {schedule}" if schedule else "") + (f" --on {on}" if on else "")
-    return f"{program()} run {shlex.quote(file)} --world {world} --seed {seed}{rest}"
-
-
 def _new_folder(scenario: Scenario, world: str, seed: int) -> Path:
     return new_folder(Path.cwd() / STATE / "runs", f"{scenario.name}-{world}-{seed}")
 
@@ -170,7 +163,7 @@ def _proc(scenario: Scenario, seed: int, environment: RunEnvironment, place: Pat
 async def _on_cluster(
     scenario: Scenario, seed: int, environment: RunEnvironment, name: str, printer: RunPrinter
 ) -> Run:
-    from cluster.cli.lifecycle import folders
+    from cluster._admin.boot import folders
     from cluster.world.proc.world import ProcWorld
 
     where = cluster_folder(name)
@@ -190,7 +183,7 @@ async def _own_cluster(
     scenario: Scenario, seed: int, environment: RunEnvironment, place: Path, printer: RunPrinter
 ) -> Run:
     """In a cluster in the run's folder, which is stopped in any case."""
-    from cluster.cli.lifecycle import free_subnet, proc_config, scenario_folders
+    from cluster._admin.boot import free_subnet, proc_config, scenario_folders
     from cluster.world.proc.launch import down, launch
 
     where = (place / "cluster").absolute()

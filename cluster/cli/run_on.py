@@ -13,8 +13,8 @@ from contextlib import suppress
 
 import click
 
+from cluster._admin.session import folder, load_spec
 from cluster.addresses import CLUSTER_DOMAIN, dns_ip
-from cluster.cli.session import folder, load_spec
 from cluster.errors import UsageError
 from cluster.program import program
 from cluster.world.proc._syscalls import pidfd_open

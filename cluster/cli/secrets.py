@@ -8,12 +8,13 @@ from typing import Any
 
 import click
 
+from cluster._admin.certificates import PKI
+from cluster._admin.session import API_TIMEOUT, Session, folder, load_spec, suggest
 from cluster.cli import output as out
-from cluster.cli.certs import PKI
-from cluster.cli.session import API_TIMEOUT, Session, command, folder, load_spec, suggest
+from cluster.cli.session import command
 from cluster.errors import StatusError, UsageError
 from cluster.pki import encryption_at_rest
-from cluster.pki.certificate_store import ENCRYPTION_FILE, CertificateStore
+from cluster.pki.certificate_store import CertificateStore
 from cluster.topology import apiservers
 
 REENCRYPT_TIMEOUT = 120.0
@@ -29,19 +30,6 @@ def certificate_store(cluster: str) -> CertificateStore:
     where = folder(cluster)
     load_spec(where)
     return CertificateStore(where / PKI)
-
-
-def import_keys(where: Path, file: Path) -> None:
-    """For `store restore --keys`: give a new cluster the keys that its data is encrypted with."""
-    encryption_at_rest.read_encryption_config(str(file))
-    there = where / PKI / ENCRYPTION_FILE
-    if there.exists():
-        if there.read_bytes() == file.read_bytes():
-            return
-        raise UsageError(
-            "there are keys already", place=str(there), remedy="merge the keys of both files there", status=1
-        )
-    CertificateStore(where / PKI).import_encryption_keys(file)
 
 
 @secrets_command.command("keys")

@@ -10,8 +10,9 @@ from dataclasses import replace
 
 import click
 
-from cluster.cli.live_cluster import CommandContext
-from cluster.cli.session import Session, command
+from cluster._admin.live_cluster import CommandContext
+from cluster._admin.session import Session
+from cluster.cli.session import command
 from cluster.cli.traffic import warn_of_unreached
 from cluster.errors import UsageError
 from cluster.experiments.evidence import confirm_faults

@@ -17,15 +17,17 @@ from typing import Any
 
 import click
 
+from cluster._admin.boot import endpoint, start_cluster, wait_ready
+from cluster._admin.objects.apply import apply_one
+from cluster._admin.objects.manifests import load
+from cluster._admin.options import make_spec
+from cluster._admin.session import STATE, Session
 from cluster.api.meta import deleting, name_of, uid_of
 from cluster.api.views import pod_node, pod_ready
 from cluster.checkers.failover_timeline import FailoverTimeline, last_renewal
 from cluster.cli import output as out
 from cluster.cli.cap import ledger_table
-from cluster.cli.kubectl.manifests import load
-from cluster.cli.kubectl.objects import apply_one
-from cluster.cli.lifecycle import add_worker, endpoint, make_spec, remove_worker, start_cluster, wait_ready
-from cluster.cli.session import STATE, Session
+from cluster.cli.lifecycle import add_worker, remove_worker
 from cluster.client.client import Client
 from cluster.client.informer import InformerSet
 from cluster.config import ClusterSpec, Timing

@@ -10,11 +10,12 @@ from typing import Any
 
 import click
 
+from cluster._admin.session import Session
 from cluster.addresses import PORT_SHIFT
 from cluster.api import addon_hints, meta, network_policy, views
 from cluster.api.network_policy import Peer, PolicySet
 from cluster.cli import output as out
-from cluster.cli.session import Session, command
+from cluster.cli.session import command
 from cluster.errors import StatusError, UsageError
 from cluster.program import program
 from cluster.units import format_duration, format_share, format_size

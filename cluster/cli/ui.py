@@ -11,7 +11,8 @@ from contextlib import suppress
 
 import click
 
-from cluster.cli.session import command, folder
+from cluster._admin.session import folder
+from cluster.cli.session import command
 
 
 @click.command("ui")

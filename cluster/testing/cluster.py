@@ -13,9 +13,9 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, TypeVar
 
+from cluster._admin.certificates import KUBECONFIG
+from cluster._admin.session import STATE, load_spec
 from cluster.api.kinds import kind_key
-from cluster.cli.certs import KUBECONFIG
-from cluster.cli.session import STATE, load_spec
 from cluster.client.client import Client, Object
 from cluster.errors import UsageError
 from cluster.experiments.cluster_setup import wait_nodes_ready

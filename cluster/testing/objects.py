@@ -7,11 +7,11 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import TypeVar
 
+from cluster._admin.objects.kind_resolver import definitions_first
+from cluster._admin.objects.kinds import resolve
+from cluster._admin.objects.manifests import documents
 from cluster.api.kinds import KINDS, key_for, kind_key
 from cluster.api.meta import condition, name_of, namespace_of
-from cluster.cli.kubectl.kind_resolver import definitions_first
-from cluster.cli.kubectl.kinds import resolve
-from cluster.cli.kubectl.manifests import documents
 from cluster.client.client import Client, Object
 from cluster.errors import StatusError, UsageError
 

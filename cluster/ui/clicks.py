@@ -11,8 +11,8 @@ from typing import Any
 
 import yaml
 
+from cluster._admin.session import STATE
 from cluster.api.meta import controller_of, labels_of
-from cluster.cli.session import STATE
 from cluster.documents.reader import parse_manifest, value_of
 from cluster.errors import UsageError
 from cluster.program import program

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from cluster.cli.live_cluster import CommandContext
-from cluster.cli.session import API_TIMEOUT, Session, hides_faults, load_spec
+from cluster._admin.live_cluster import CommandContext
+from cluster._admin.session import API_TIMEOUT, Session, hides_faults, load_spec
 from cluster.client.client import Client
 from cluster.errors import StatusError, UsageError
 from cluster.rpc import Rpc

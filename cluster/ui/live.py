@@ -12,9 +12,9 @@ from typing import Any
 
 import yaml
 
-from cluster.cli.component_logs import ComponentLog
-from cluster.cli.kubectl.pods import container_of, kubelet_of
-from cluster.cli.session import Session, folder
+from cluster._admin.component_logs import ComponentLog
+from cluster._admin.objects.pods import container_of, kubelet_of
+from cluster._admin.session import Session, folder
 from cluster.documents.dumper import Dumper
 from cluster.errors import StatusError, UsageError
 from cluster.scenario.model import Step

@@ -11,8 +11,8 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
+from cluster._admin.session import SPEC, STATE
 from cluster.checkers.registry import CHECKS
-from cluster.cli.session import SPEC, STATE
 from cluster.errors import UsageError
 from cluster.program import program
 from cluster.scenario import files

@@ -14,11 +14,10 @@ from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any
 
+from cluster._admin.run_folders import new_folder
+from cluster._admin.runs import COMPARISON, load_run, replaying
+from cluster._admin.session import STATE
 from cluster.checkers.registry import CHECKS
-from cluster.cli.report import COMPARISON, load_run
-from cluster.cli.run import replaying
-from cluster.cli.run_folders import new_folder
-from cluster.cli.session import STATE
 from cluster.errors import UsageError
 from cluster.experiments import run_directory
 from cluster.program import program

@@ -17,7 +17,7 @@ from typing import Any
 import orjson
 from aiohttp import WSCloseCode, web
 
-from cluster.cli.report import COMPARISON, PAGE
+from cluster._admin.runs import COMPARISON, PAGE
 from cluster.config import parse
 from cluster.errors import StatusError, UsageError
 from cluster.ui.guards import ADDRESS, REPORT_POLICY, TOKEN_HEADER, Guards, add_headers

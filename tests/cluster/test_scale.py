@@ -5,10 +5,10 @@ from random import Random
 
 import pytest
 
+from cluster._admin.packs import with_packs
 from cluster.api.selectors import Selector, parse_field_selector
 from cluster.apiserver.storage.broadcaster import CacheWatcher, Codec, WatchBroadcaster
 from cluster.apiserver.storage.watch_cache import Selection, StoreEvent, WatchCache
-from cluster.cli.packs import with_packs
 from cluster.client.election import Candidate
 from cluster.client.workload import TimeSlice, lease_stretch
 from cluster.errors import StatusError

@@ -6,8 +6,9 @@ from dataclasses import asdict
 
 import pytest
 
-from cluster.cli.lifecycle import make_spec, proc_config, with_saved_flags
-from cluster.cli.session import load_spec, save_spec
+from cluster._admin.boot import proc_config
+from cluster._admin.options import make_spec, with_saved_flags
+from cluster._admin.session import load_spec, save_spec
 from cluster.config import ClusterSpec, parse
 from cluster.errors import UsageError
 from cluster.topology import members, nearest, placements, store_machines

@@ -7,8 +7,8 @@ import sys
 
 import pytest
 
-from cluster.cli import run_folders
-from cluster.cli.component_logs import ComponentLog
+from cluster._admin import run_folders
+from cluster._admin.component_logs import ComponentLog
 from cluster.world.proc import journal
 from cluster.world.proc.boots import BootCounter
 from cluster.world.proc.layout import Layout

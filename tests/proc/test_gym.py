@@ -5,8 +5,8 @@ import time
 
 import pytest
 
-from cluster.cli import gym_state
 from cluster.cli.main import main
+from cluster.gym import _state as gym_state
 from tests.subnets import free_subnet
 
 pytestmark = pytest.mark.proc
@@ -22,7 +22,7 @@ def test_a_round_from_the_unannounced_strike_to_the_explanation(tmp_path, monkey
     monkeypatch.chdir(tmp_path)
     where = tmp_path / ".capstan" / "gym"
     with free_subnet() as subnet:
-        monkeypatch.setattr("cluster.cli.lifecycle.free_subnet", lambda name: subnet)
+        monkeypatch.setattr("cluster._admin.boot.free_subnet", lambda name: subnet)
         try:
             assert gym("--incident apiserver-errors --seed 1 --calm 1s")[0] == 0
             end = time.monotonic() + 120

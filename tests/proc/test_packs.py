@@ -9,8 +9,8 @@ from contextlib import suppress
 import pytest
 
 from bench.scale import deployment
+from cluster._admin.session import Session
 from cluster.cli.main import main
-from cluster.cli.session import Session
 from cluster.errors import StatusError
 from cluster.rpc import Rpc
 from cluster.world.faults import KillAfter, Partition

@@ -1,1 +1,1 @@
-"""What is wrong with a cluster, what is lost, and what mends it: for `doctor`, and in part for `up` and `status`."""
+"""The command `doctor`."""

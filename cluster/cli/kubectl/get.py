@@ -11,12 +11,13 @@ from typing import Any
 
 import click
 
+from cluster._admin.objects.kinds import ResourceTarget, api_kind, resolve, split, with_type_meta
+from cluster._admin.session import Session
 from cluster.api.kinds import Kind
 from cluster.api.meta import labels_of, name_of, namespace_of, revision_of
 from cluster.cli import output as out
-from cluster.cli.kubectl.kinds import ResourceTarget, api_kind, resolve, split, with_type_meta
 from cluster.cli.kubectl.objects import namespace_options, print_error, scope
-from cluster.cli.session import Session, command
+from cluster.cli.session import command
 from cluster.cli.traffic import explain_low_ports, explain_missing_addons
 from cluster.client.client import Client, WatchOptions
 from cluster.errors import StatusError, UsageError

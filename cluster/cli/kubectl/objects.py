@@ -9,21 +9,28 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from cluster._admin.objects.apply import _apply, in_namespace
+from cluster._admin.objects.batches import batches
+from cluster._admin.objects.kinds import (
+    BUILT_IN,
+    api_kind,
+    load_kind_table,
+    may_be_custom,
+    resolve,
+    split,
+)
+from cluster._admin.session import Session
 from cluster.api.kinds import Kind
-from cluster.api.meta import deep_copy, labels_of, name_of, namespace_of, revision_of, uid_of
+from cluster.api.meta import labels_of, name_of, namespace_of, uid_of
 from cluster.backoff import Backoff
 from cluster.cli import output as out
-from cluster.cli.kubectl.batches import batches
-from cluster.cli.kubectl.kinds import BUILT_IN, api_kind, load_kind_table, may_be_custom, resolve, split, with_type_meta
-from cluster.cli.kubectl.last_applied import annotated, last_applied
-from cluster.cli.kubectl.three_way_merge import three_way
-from cluster.cli.session import Session, command
+from cluster.cli.session import command
 from cluster.client.client import Client
 from cluster.errors import StatusError, UsageError
 
 if TYPE_CHECKING:
-    from cluster.cli.kubectl.kind_resolver import KindResolver
-    from cluster.cli.kubectl.manifests import Document
+    from cluster._admin.objects.kind_resolver import KindResolver
+    from cluster._admin.objects.manifests import Document
 
 Object = dict[str, Any]
 
@@ -78,39 +85,6 @@ def print_error(error: StatusError, doing: str = "") -> None:
     print(describe_error(error, doing), file=sys.stderr, flush=True)
 
 
-def in_namespace(kind: Kind, obj: Object, namespace: str) -> Object:
-    """The object with its namespace filled in, or without one if its kind has none."""
-    result = deep_copy(obj)
-    given = result["metadata"].pop("namespace", "")
-    if kind.namespaced:
-        result["metadata"]["namespace"] = given or namespace
-    filled: Object = result
-    return filled
-
-
-async def apply_one(client: Client, obj: Object, namespace: str, *, dry_run: bool = False) -> str:
-    """kubectl's client-side apply of an object of a built-in kind: create with the annotation, or a three-way strategic
-    merge patch. "created", "configured" or "unchanged"."""
-    kind = BUILT_IN.kind_of_object(obj)
-    return (await _apply(client, kind, in_namespace(kind, obj, namespace), dry_run))[0]
-
-
-async def _apply(client: Client, kind: Kind, obj: Object, dry_run: bool) -> tuple[str, Object]:
-    name, where = name_of(obj), namespace_of(obj)
-    try:
-        live = with_type_meta(kind, await client.get(api_kind(kind), name, where))
-    except StatusError as error:
-        if error.reason != "NotFound":
-            raise
-        return "created", await client.create(annotated(obj), dry_run=dry_run)
-    patch = three_way("" if kind.custom else kind.kind, last_applied(live), annotated(obj, live), live)
-    if not patch:
-        return "unchanged", live
-    type = "merge" if kind.custom else "strategic"
-    done = await client.patch(api_kind(kind), name, patch, type=type, namespace=where, dry_run=dry_run)
-    return "unchanged" if revision_of(done) == revision_of(live) and not dry_run else "configured", done
-
-
 DRY_RUNS = {"none": "", "client": " (dry run)", "server": " (server dry run)"}
 
 
@@ -150,8 +124,8 @@ async def apply_command(files: tuple[str, ...], namespace: str, dry_run: str, ou
     \b
     apply -f web.yaml
     apply -f manifests/ --dry-run=server"""
-    from cluster.cli.kubectl.kind_resolver import definitions_first
-    from cluster.cli.kubectl.manifests import documents
+    from cluster._admin.objects.kind_resolver import definitions_first
+    from cluster._admin.objects.manifests import documents
 
     if not files:
         raise UsageError("what to apply is missing", place="apply", remedy="apply -f FILE")
@@ -178,7 +152,7 @@ async def apply_command(files: tuple[str, ...], namespace: str, dry_run: str, ou
 
 
 async def _kinds(client: Client, found: Sequence[Document]) -> KindResolver:
-    from cluster.cli.kubectl.kind_resolver import KindResolver
+    from cluster._admin.objects.kind_resolver import KindResolver
 
     return await KindResolver.load(client, found)
 
@@ -203,9 +177,9 @@ async def create_command(
     create namespace test
     create configmap settings --from-literal=colour=blue
     create secret generic login --from-literal=password=1234"""
+    from cluster._admin.objects.kind_resolver import definitions_first
+    from cluster._admin.objects.manifests import documents, made
     from cluster.cli.kubectl.generators import generate
-    from cluster.cli.kubectl.kind_resolver import definitions_first
-    from cluster.cli.kubectl.manifests import documents, made
 
     dry, output = _check_dry_run(flags.pop("dry_run")), flags.pop("output")
     out.check_format(output)
@@ -300,8 +274,8 @@ async def delete_command(
 
 
 def _to_delete(files: Sequence[str]) -> list[Document]:
-    from cluster.cli.kubectl.kind_resolver import definitions_last
-    from cluster.cli.kubectl.manifests import documents
+    from cluster._admin.objects.kind_resolver import definitions_last
+    from cluster._admin.objects.manifests import documents
 
     return definitions_last(documents(files))
 

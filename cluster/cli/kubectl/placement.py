@@ -7,10 +7,11 @@ from typing import Any
 
 import click
 
+from cluster._admin.session import Session
 from cluster.cli import output as out
 from cluster.cli.kubectl.objects import namespace_options
 from cluster.cli.kubectl.pods import find_pod
-from cluster.cli.session import Session, command
+from cluster.cli.session import command
 from cluster.client.client import Client
 from cluster.errors import UsageError
 from cluster.scheduler.cycle import kinds_needed

@@ -9,11 +9,13 @@ from typing import Any
 
 import click
 
+from cluster._admin.objects.kinds import api_kind, resolve
+from cluster._admin.objects.pods import container_of, kubelet_of
+from cluster._admin.session import Session
 from cluster.api.meta import name_of
 from cluster.cli.component_logs import print_component_log
-from cluster.cli.kubectl.kinds import api_kind, resolve
 from cluster.cli.kubectl.objects import namespace_options
-from cluster.cli.session import Session, command
+from cluster.cli.session import command
 from cluster.client.client import Client
 from cluster.errors import StatusError, UsageError
 from cluster.program import program
@@ -46,27 +48,6 @@ async def find_pod(client: Client, word: str, namespace: str, *, silent: bool = 
     if len(pods) > 1 and not silent:
         print(f"Found {len(pods)} pods, using pod/{name_of(pods[0])}", file=sys.stderr)
     return pods[0]
-
-
-def kubelet_of(pod: Object) -> str:
-    node = pod.get("spec", {}).get("nodeName", "")
-    if not node:
-        raise UsageError(f"pod {name_of(pod)} is not on a node yet", remedy="see `describe pod`", status=1)
-    return f"kubelet-{node.rpartition('-')[2]}"
-
-
-def container_of(pod: Object, name: str) -> str:
-    """The name of the container: `name`, or the first; prints which one if there are several."""
-    own = [c["name"] for c in pod["spec"]["containers"]]
-    names = [c["name"] for c in pod["spec"].get("initContainers", [])] + own
-    if name and name not in names:
-        raise UsageError(
-            f"pod {name_of(pod)} has no container {name!r}", place="-c", remedy=f"one of {', '.join(names)}"
-        )
-    if not name and len(own) > 1:
-        print(f'Defaulted container "{own[0]}" out of: {", ".join(names)}', file=sys.stderr)
-    chosen: str = name or own[0]
-    return chosen
 
 
 async def _kubelet(session: Session, pod: Object) -> str:

@@ -7,13 +7,14 @@ from typing import Any
 
 import click
 
+from cluster._admin.objects.kinds import BUILT_IN
+from cluster._admin.session import Session
 from cluster.api.meta import key_of, name_of, namespace_of
 from cluster.api.quantity import bytes_of, cpu_millis
 from cluster.cli import output as out
 from cluster.cli.kubectl.get import print_none_found
-from cluster.cli.kubectl.kinds import BUILT_IN
 from cluster.cli.kubectl.objects import namespace_options
-from cluster.cli.session import Session, command
+from cluster.cli.session import command
 from cluster.client.client import Client
 from cluster.errors import StatusError, UsageError
 

@@ -8,13 +8,14 @@ from typing import Any
 
 import click
 
+from cluster._admin.objects.kinds import ResourceTarget, resolve, split
+from cluster._admin.session import Session
 from cluster.api.kinds import KINDS, Kind
 from cluster.api.meta import condition, generation_of, name_of, timestamp, uid_of
 from cluster.backoff import Backoff
 from cluster.cli import output as out
-from cluster.cli.kubectl.kinds import ResourceTarget, resolve, split
 from cluster.cli.kubectl.objects import namespace_options, print_error, scope
-from cluster.cli.session import Session, command
+from cluster.cli.session import command
 from cluster.client.client import Client
 from cluster.controllers import controller_revisions
 from cluster.controllers import rollout as rules

@@ -5,19 +5,21 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Protocol, TypeVar, cast
+from typing import Any, TypeVar
 
 import click
 
+from cluster._admin.session import Session
+from cluster._admin.store_clients import SAME_REVISIONS, MaintenanceClient, maintenance_client, raft_only
 from cluster.cli import output as out
-from cluster.cli.session import Session, command
+from cluster.cli.session import command
 from cluster.cli.store.backup import backup_command, restore_command, verify_command
-from cluster.cli.store.members import member_group, raft_only
+from cluster.cli.store.members import member_group
 from cluster.cli.store.recover import recover_command
 from cluster.errors import StatusError, UsageError
 from cluster.topology import members
 from cluster.world.proc.layout import Layout
-from store.client.client import Conflicts, LeaseInfo, MemberStatus
+from store.client.client import Conflicts, MemberStatus
 from store.engines import Store
 
 CONFLICTS_TIMEOUT = 5.0
@@ -104,34 +106,6 @@ CATCH_UP = 10.0
 MOST = (1 << 63) - 1
 NUMBER = click.IntRange(1, MOST)
 """Revisions and lease ids have 63 bits."""
-SAME_REVISIONS = ("raft", "etcd")
-"""Engines of which every member can give the hash of any revision."""
-
-
-class MaintenanceClient(Protocol):
-    """What the clients of engines raft and etcd have besides."""
-
-    async def alarm(self, action: str = "list", *, timeout: float | None = None) -> tuple[str, ...]: ...
-
-    async def lease_grant(self, ttl: int, id: int = 0, *, timeout: float | None = None) -> LeaseInfo: ...
-
-    async def lease_revoke(self, id: int, *, timeout: float | None = None) -> int: ...
-
-    async def lease_keepalive(self, id: int, *, timeout: float | None = None) -> int: ...
-
-    async def lease(self, id: int, *, keys: bool = False, timeout: float | None = None) -> LeaseInfo: ...
-
-    async def leases(self, *, timeout: float | None = None) -> tuple[tuple[int, int], ...]: ...
-
-
-async def maintenance_client(session: Session) -> MaintenanceClient:
-    if session.spec.engine not in SAME_REVISIONS:
-        raise UsageError(
-            f"engine {session.spec.engine} has neither leases nor alarms",
-            place="store",
-            remedy=f"a cluster of `up --store {' or '.join(SAME_REVISIONS)}`",
-        )
-    return cast(MaintenanceClient, await session.store())
 
 
 def print_result(output: str, data: Any, text: str) -> None:

@@ -12,26 +12,18 @@ from typing import Any
 
 import click
 
+from cluster._admin.session import Session, save_spec
+from cluster._admin.store_clients import raft_only
 from cluster.addresses import machine_ip
 from cluster.cli import output as out
-from cluster.cli.session import Session, command, save_spec
+from cluster.cli.session import command
 from cluster.config import ClusterSpec
 from cluster.errors import StatusError, UsageError
 from cluster.topology import masters, placements, store_machines, store_spec
 from store.client.admin import AdminClient, Membership
-from store.client.client import StoreClient
 
 LIMIT = 60.0
 """Timeout, in seconds, for a new member to catch up."""
-
-
-async def raft_only(session: Session, place: str) -> tuple[StoreClient, AdminClient]:
-    """Clients for engine raft. UsageError for another engine: its members cannot be changed here."""
-    store = await session.store()
-    if session.spec.engine != "raft" or not isinstance(store, StoreClient):
-        remedy = "etcdctl does it" if session.spec.engine == "etcd" else "a cluster of `up --store raft`"
-        raise UsageError(f"not possible with engine {session.spec.engine}", place=place, remedy=remedy)
-    return store, AdminClient(await session.rpc(), store.router)
 
 
 @click.group("member")
@@ -231,7 +223,7 @@ async def remove_process(session: Session, member: str) -> None:
 async def save_cluster_spec(session: Session, spec: ClusterSpec) -> None:
     """For `up`, for every command, and for components that use the store when they are restarted. (While they run they
     learn the members from the store.)"""
-    from cluster.cli.lifecycle import folders
+    from cluster._admin.boot import folders
 
     session.spec = spec
     save_spec(session.folder, spec)

@@ -11,10 +11,11 @@ from typing import Any
 
 import click
 
+from cluster._admin.backup import build, write_from_disk
+from cluster._admin.disks import choose_disk, risk, survey_disks
+from cluster._admin.session import folder, load_spec, suggest
 from cluster.cli import output as out
-from cluster.cli.session import command, folder, load_spec, suggest
-from cluster.cli.store.backup import build, write_from_disk
-from cluster.cli.store.disks import choose_disk, risk, survey_disks
+from cluster.cli.session import command
 from cluster.config import ClusterSpec
 from cluster.durable import sync_folder
 from cluster.errors import UsageError

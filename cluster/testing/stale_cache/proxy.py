@@ -18,9 +18,9 @@ import aiohttp
 from aiohttp import web
 from yarl import URL
 
+from cluster._admin.certificates import ADMIN, PKI
+from cluster._admin.session import load_spec
 from cluster.addresses import BALANCER, machine_ip
-from cluster.cli.certs import ADMIN, PKI
-from cluster.cli.session import load_spec
 from cluster.client.client import Object
 from cluster.durable import replace_file
 from cluster.pki.certificate_store import CA, CertificateStore

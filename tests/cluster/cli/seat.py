@@ -19,7 +19,7 @@ MODULES = ("objects", "get", "workloads", "top", "placement")
 
 
 class _Session:
-    """What a command needs of `cluster.cli.session.Session`: an API client."""
+    """What a command needs of `cluster._admin.session.Session`: an API client."""
 
     def __init__(self, client: Client) -> None:
         self._client = client

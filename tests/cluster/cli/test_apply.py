@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from cluster.cli.kubectl.three_way_merge import LAST_APPLIED
+from cluster._admin.objects.three_way_merge import LAST_APPLIED
 from tests.cluster.apiserver.cluster import simulate
 from tests.cluster.cli.seat import Seat
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from cluster.cli.component_logs import ComponentLog
+from cluster._admin.component_logs import ComponentLog
 from cluster.cli.main import main
 from cluster.world.proc.journal import Journal
 from cluster.world.proc.layout import Layout

@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 import yaml
 
+from cluster._admin.objects.kinds import BUILT_IN, KindTable, targets
 from cluster.api.apiextensions.custom_kinds import kinds_of
-from cluster.cli.kubectl.kinds import BUILT_IN, KindTable, targets
 from cluster.client.client import Client
 from cluster.documents.dumper import Dumper
 from cluster.errors import UsageError
@@ -222,7 +222,7 @@ def test_a_definition_that_does_not_come_is_said(tell: Tell, file: Callable[...,
 def test_a_definition_that_is_never_established_is_not_waited_for_for_ever(
     tell: Tell, file: Callable[..., str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("cluster.cli.kubectl.kind_resolver.table_of", lambda definitions: BUILT_IN)
+    monkeypatch.setattr("cluster._admin.objects.kind_resolver.table_of", lambda definitions: BUILT_IN)
 
     async def story(seat: Seat, client: Client, cluster: Cluster) -> None:
         began = asyncio.get_running_loop().time()

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from cluster._admin.objects.manifests import documents
 from cluster.cli.kubectl.describe import block
-from cluster.cli.kubectl.manifests import documents
 from cluster.cli.output import dump, render_table, widths_of
 from cluster.errors import UsageError
 

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from cluster.cli.lifecycle import make_spec, with_saved_flags
-from cluster.cli.session import load_spec, save_spec
-from cluster.cli.store.options import check_options, options_of
+from cluster._admin.options import make_spec, with_saved_flags
+from cluster._admin.session import load_spec, save_spec
+from cluster._admin.store_options import check_options, options_of
 from cluster.config import ClusterSpec
 from cluster.errors import UsageError
 from cluster.scenario.sections import STORE_OPTIONS

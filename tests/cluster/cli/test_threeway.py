@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster.cli.kubectl.three_way_merge import three_way
+from cluster._admin.objects.three_way_merge import three_way
 
 
 def test_nothing_to_do_is_an_empty_patch() -> None:

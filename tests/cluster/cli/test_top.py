@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from cluster.cli.session import API_TIMEOUT
+from cluster._admin.session import API_TIMEOUT
 from cluster.client.client import Client
 from cluster.rpc import Request, Rpc
 from cluster.world.host import Host

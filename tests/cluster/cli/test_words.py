@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
+from cluster._admin.objects.kinds import targets
+from cluster._admin.objects.manifests import load, parse_text
+from cluster._admin.runs import replaying
 from cluster.cli.kubectl.generators import generate
-from cluster.cli.kubectl.kinds import targets
-from cluster.cli.kubectl.manifests import load, parse_text
 from cluster.cli.main import main
 from cluster.cli.output import reference, render_table, to_yaml
-from cluster.cli.run import replaying
 from cluster.errors import UsageError
 
 

@@ -7,9 +7,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from cluster._admin import audit_policy
+from cluster._admin.objects import manifests
 from cluster.apiserver.rest.serialization.bodies import decode_body
-from cluster.cli import audit_policy, output
-from cluster.cli.kubectl import manifests
+from cluster.cli import output
 from cluster.cli.main import main
 from cluster.documents import encoding, reader
 from cluster.errors import UsageError

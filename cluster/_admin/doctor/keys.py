@@ -8,9 +8,9 @@ from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
 
-from cluster.cli.certs import KUBECONFIG, PKI, certificate_requests, write_kubeconfig
-from cluster.cli.doctor.finding import Finding, some
-from cluster.cli.session import suggest
+from cluster._admin.certificates import KUBECONFIG, PKI, certificate_requests, write_kubeconfig
+from cluster._admin.doctor.finding import Finding, some
+from cluster._admin.session import suggest
 from cluster.config import ClusterSpec
 from cluster.errors import UsageError
 from cluster.pki.certificate_store import CA, ENCRYPTION_FILE, SERVICE_ACCOUNT_KEY, CertificateStore

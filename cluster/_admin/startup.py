@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-import sys
 import time
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from cluster._admin.doctor.finding import Finding, some
+from cluster._admin.notices import notice
+from cluster._admin.session import Session, has_run, suggest
 from cluster.backoff import Backoff
-from cluster.cli.doctor.finding import Finding, some
-from cluster.cli.session import Session, has_run, suggest
 from cluster.config import ClusterSpec
 from cluster.errors import UsageError
 from cluster.topology import members
@@ -28,12 +28,12 @@ def report(findings: Iterable[Finding]) -> None:
     for finding in findings:
         if finding.level == "error":
             raise UsageError(str(finding), status=1)
-        print(f"warning: {finding}", file=sys.stderr)
+        notice(f"warning: {finding}")
 
 
 async def check_before_start(where: Path, spec: ClusterSpec) -> None:
     """Reads the members' logs only if one of them has none."""
-    from cluster.cli.doctor import folder, keys, machine
+    from cluster._admin.doctor import folder, keys, machine
 
     layout = Layout.of(where)
     report(folder.check_writable(layout))
@@ -47,8 +47,8 @@ async def disk_findings(layout: Layout, spec: ClusterSpec) -> list[Finding]:
     """Errors only if there is no majority: a member is replaced while the cluster is up."""
     if spec.engine != "raft":
         return []
-    from cluster.cli.doctor.members import check_disks
-    from cluster.cli.store.disks import survey_disks
+    from cluster._admin.disks import survey_disks
+    from cluster._admin.doctor.members import check_disks
 
     disks = await survey_disks(layout, spec)
     return [replace(found, level="warning") if disks.quorum else found for found in check_disks(layout, disks)]
@@ -82,4 +82,4 @@ async def wait_started(session: Session, names: Sequence[str]) -> None:
         remedy = f"the other processes go on; see {suggest(session.folder, 'doctor')}"
         raise UsageError(f"{ended[0]} did not start{others}: {hosts[ended[0]]['reason']}", remedy=remedy, status=1)
     if late:
-        print(f"warning: still starting after {START_LIMIT:g} s: {some(late)}", file=sys.stderr)
+        notice(f"warning: still starting after {START_LIMIT:g} s: {some(late)}")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from cluster.cli.session import suggest
+from cluster._admin.session import suggest
 from cluster.config import ClusterSpec, parse
 from cluster.errors import HaltError, UsageError
 from cluster.pki import encryption_at_rest

@@ -3,10 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Sequence
-from typing import Any
-
-import click
+from collections.abc import Sequence
 
 from cluster.config import ClusterSpec, parse
 from cluster.errors import UsageError
@@ -50,12 +47,3 @@ def check_options(spec: ClusterSpec) -> None:
             parse(Config, store_config(spec), place=PLACE)
         except UsageError as error:
             raise UsageError(str(error).removeprefix("store: "), place=PLACE) from None
-
-
-def _callback(context: click.Context, parameter: click.Parameter, words: Sequence[str]) -> dict[str, float]:
-    return options_of(words)
-
-
-def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
-    text = "Option of the store's members, such as keepSeconds=1h; may be repeated (docs/engines.md)."
-    return click.option(PLACE, "store_options", multiple=True, callback=_callback, help=text)(function)

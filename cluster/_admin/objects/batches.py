@@ -7,7 +7,7 @@ from itertools import groupby
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from cluster.cli.kubectl.manifests import Document
+    from cluster._admin.objects.manifests import Document
 
 MIN_RUN, MAX_BATCH = 20, 100
 """Objects of one kind in a row from which on they go side by side, and how many at once."""

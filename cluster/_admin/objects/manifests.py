@@ -11,7 +11,8 @@ from typing import Any
 
 import yaml
 
-from cluster.cli.kubectl.kinds import BUILT_IN, may_be_custom
+from cluster._admin.notices import notice
+from cluster._admin.objects.kinds import BUILT_IN, may_be_custom
 from cluster.documents import reader
 from cluster.errors import UsageError
 
@@ -97,9 +98,9 @@ def parse_text(text: str, name: str) -> list[Object]:
 def _parse(text: str, name: str) -> list[Document]:
     parsed = reader.parse_manifest(text, name)
     for warning in parsed.warnings[:MAX_WARNINGS]:
-        print(f"Warning: {warning}", file=sys.stderr)
+        notice(f"Warning: {warning}")
     if len(parsed.warnings) > MAX_WARNINGS:
-        print(f"Warning: {name}: {len(parsed.warnings) - MAX_WARNINGS} more warnings", file=sys.stderr)
+        notice(f"Warning: {name}: {len(parsed.warnings) - MAX_WARNINGS} more warnings")
     whole = (Document(reader.value_of(node, name), name, node) for node in parsed.documents)
     return [_checked(item) for document in whole for item in _items(document)]
 

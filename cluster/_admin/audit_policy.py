@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import json
-import sys
 from pathlib import Path
 from typing import Any
 
+from cluster._admin.notices import notice
 from cluster.apiserver.audit.policy import DEFAULT_POLICY, parse_policy
 from cluster.documents import reader
 from cluster.errors import UsageError
@@ -28,7 +28,7 @@ def read(option: str) -> dict[str, Any] | None:
     except OSError as error:
         raise UsageError(f"cannot be read: {error.strerror}", place=place) from None
     for warning in reader.parse(text, place).warnings:
-        print(f"Warning: {warning}", file=sys.stderr)
+        notice(f"Warning: {warning}")
     document = reader.load(text, place)
     parse_policy(document, place)
     found: dict[str, Any] = document

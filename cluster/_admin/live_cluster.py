@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from cluster.cli.session import CLIENT_MACHINE, Session
+from cluster._admin.session import CLIENT_MACHINE, Session
 from cluster.client.client import Client
 from cluster.experiments.context import OBSERVER, RunContext, RunEnvironment
 from cluster.experiments.nemesis.action import ActionContext

@@ -16,8 +16,8 @@ from contextlib import asynccontextmanager
 from dataclasses import asdict
 from pathlib import Path
 
-from cluster.cli.live_cluster import CommandContext
-from cluster.cli.session import Session
+from cluster._admin.live_cluster import CommandContext
+from cluster._admin.session import Session
 from cluster.config import parse
 from cluster.durable import replace_file
 from cluster.errors import UsageError

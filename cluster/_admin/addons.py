@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import re
-import sys
 from pathlib import Path
 
+from cluster._admin.notices import notice
 from cluster.addons import kube_dns
 from cluster.addons.install import install
 from cluster.addons.workload import Object
@@ -34,11 +34,11 @@ async def install_or_warn(client: Client, name: str, objects: list[Object]) -> N
         await install(client, objects)
     except (StatusError, TimeoutError) as error:
         why = str(error) or "no apiserver answers"
-        print(f"warning: {name} is not installed: {why}; the next `up` tries again", file=sys.stderr)
+        notice(f"warning: {name} is not installed: {why}; the next `up` tries again")
 
 
 async def install_dns(client: Client, spec: ClusterSpec) -> None:
     await install_or_warn(client, kube_dns.NAME, kube_dns.objects(spec, upstream_servers(spec.dns_upstream)))
     if why := seccomp.unavailable():
         remedy = "use $NAME_SERVICE_HOST, or see docs/dns.md"
-        print(f"warning: in pods only nslookup finds the cluster's names: {why}; {remedy}", file=sys.stderr)
+        notice(f"warning: in pods only nslookup finds the cluster's names: {why}; {remedy}")

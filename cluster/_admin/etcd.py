@@ -9,16 +9,12 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from random import Random
-from typing import Any, TypeVar
-
-import click
+from typing import Any
 
 from cluster.config import Etcd
 from cluster.errors import StatusError, UsageError
 from cluster.world.host import Host
 from store.mvcc.values import prefix_end
-
-F = TypeVar("F", bound=Callable[..., Any])
 
 FLAGS = {
     "etcd": "Client URLs of a real etcd cluster, comma-separated; or MACHINE=URL,...",
@@ -32,12 +28,6 @@ REGISTRY = b"/registry/"
 ETCD_TIMEOUT = 5.0
 """Timeout, in seconds, of a request to etcd."""
 FILES = ("cacert", "cert", "key", "password_file")
-
-
-def etcd_options(function: F) -> F:
-    for name, text in reversed(FLAGS.items()):
-        function = click.option(f"--{name.replace('_', '-')}", name, default="", help=text)(function)
-    return function
 
 
 def etcd_of(flags: Mapping[str, Any]) -> Etcd | None:

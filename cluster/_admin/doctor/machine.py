@@ -9,9 +9,9 @@ from collections.abc import Collection, Iterator
 from contextlib import suppress
 from pathlib import Path
 
+from cluster._admin.doctor.finding import Finding
+from cluster._admin.packs import count_processes
 from cluster.addresses import machine_ip
-from cluster.cli.doctor.finding import Finding
-from cluster.cli.packs import count_processes
 from cluster.config import ClusterSpec
 from cluster.topology import API_PORT, PORTS, ClusterPaths, Placement, placements
 from cluster.world.proc.process_table import listener, name_of

@@ -7,8 +7,8 @@ import re
 from decimal import Decimal
 from typing import Any
 
+from cluster._admin.objects.three_way_merge import LAST_APPLIED, Object
 from cluster.api.meta import annotations_of
-from cluster.cli.kubectl.three_way_merge import LAST_APPLIED, Object
 from cluster.errors import UsageError
 
 _ESCAPED_BY_GO = {ord(c): f"\\u{ord(c):04x}" for c in "<>&\u2028\u2029"}

@@ -10,10 +10,10 @@ from dataclasses import asdict
 from functools import partial
 from pathlib import Path
 
-from cluster.cli import audit_policy
-from cluster.cli.certs import KUBECONFIG, PKI
-from cluster.cli.doctor.finding import Finding, some
-from cluster.cli.session import SPEC, SPEC_COPY, load_spec, save_spec, suggest
+from cluster._admin import audit_policy
+from cluster._admin.certificates import KUBECONFIG, PKI
+from cluster._admin.doctor.finding import Finding, some
+from cluster._admin.session import SPEC, SPEC_COPY, load_spec, save_spec, suggest
 from cluster.errors import UsageError
 from cluster.world.proc.launch import is_running
 from cluster.world.proc.layout import FOLDERS, Layout

@@ -12,8 +12,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from cluster.cli.doctor.finding import Finding, some
-from cluster.cli.session import Session, hides_faults, suggest
+from cluster._admin.doctor.finding import Finding, some
+from cluster._admin.session import Session, hides_faults, suggest
 from cluster.errors import StatusError
 from cluster.topology import apiservers, members
 from cluster.world.proc.supervisor.os_process import is_stopped
@@ -81,7 +81,7 @@ async def store_leader(session: Session, status: Status, timeout: float) -> str:
 
 
 async def check_store(session: Session, status: Status) -> list[Finding]:
-    from cluster.cli.store.commands import SAME_REVISIONS, maintenance_client
+    from cluster._admin.store_clients import SAME_REVISIONS, maintenance_client
 
     where, spec, names = session.folder, session.spec, members(session.spec)
     if spec.engine == "eventual":

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from cluster.cli.certs import PKI
-from cluster.cli.doctor.finding import Finding, some
-from cluster.cli.session import suggest
-from cluster.cli.store.disks import encrypted_values, from_backup, risk, state_of
+from cluster._admin.certificates import PKI
+from cluster._admin.disks import encrypted_values, from_backup, risk, state_of
+from cluster._admin.doctor.finding import Finding, some
+from cluster._admin.session import suggest
 from cluster.config import ClusterSpec
 from cluster.errors import UsageError
 from cluster.pki.certificate_store import ENCRYPTION_FILE, CertificateStore

@@ -9,15 +9,15 @@ import asyncio
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from cluster._admin.objects.kinds import BUILT_IN, DEFINITION, KindTable, may_be_custom, table_of
 from cluster.api.kinds import Kind
 from cluster.api.meta import name_of
 from cluster.backoff import Backoff
-from cluster.cli.kubectl.kinds import BUILT_IN, DEFINITION, KindTable, may_be_custom, table_of
 from cluster.client.client import Client
 from cluster.errors import UsageError
 
 if TYPE_CHECKING:
-    from cluster.cli.kubectl.manifests import Document
+    from cluster._admin.objects.manifests import Document
 
 Object = dict[str, Any]
 ESTABLISHING = 5.0

@@ -1,0 +1,81 @@
+"""Makes a cluster's certificates, its keys and its kubeconfig."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from ipaddress import IPv4Network
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from cluster.addresses import BALANCER, machine_ip, service_cidr
+from cluster.config import ClusterSpec
+from cluster.durable import replace_file
+from cluster.errors import UsageError
+from cluster.pki import encryption_at_rest
+from cluster.pki.certificate_store import ENCRYPTION_FILE, CertificateStore
+from cluster.topology import API_PORT, masters, workers
+
+if TYPE_CHECKING:
+    from cluster.pki.certificate_store import CertificateRequest, CertificateStore
+
+PKI = "pki"
+KUBECONFIG = "kubeconfig"
+ADMIN = "admin"
+DAYS = 365
+
+
+def certificate_requests(spec: ClusterSpec) -> dict[str, CertificateRequest]:
+    """Every certificate that the cluster needs, but for that of its CA."""
+    from cluster.pki.ca import Subject
+    from cluster.pki.certificate_store import CertificateRequest
+
+    first = str(IPv4Network(service_cidr(spec.subnet))[1])
+    named = ("kubernetes", "kubernetes.default", "kubernetes.default.svc", "localhost", BALANCER)
+    inside = (*named, first, "127.0.0.1", machine_ip(spec.subnet, BALANCER))
+    found = {ADMIN: CertificateRequest(Subject("kubernetes-admin", ("system:masters",)))}
+    for component in ("kube-controller-manager", "kube-scheduler", "kube-proxy"):
+        found[component] = CertificateRequest(Subject(f"system:{component}"))
+    for i, machine in enumerate(workers(spec)):
+        kubelet = Subject(f"system:node:{machine}", ("system:nodes",))
+        found[f"kubelet-{i}"] = CertificateRequest(kubelet, (machine_ip(spec.subnet, machine), machine))
+    for i, machine in enumerate(masters(spec)):
+        hosts = (machine_ip(spec.subnet, machine), machine, *inside)
+        found[f"apiserver-{i}"] = CertificateRequest(Subject("kube-apiserver"), hosts)
+    return found
+
+
+def make_identities(where: Path, spec: ClusterSpec, days: int = DAYS) -> None:
+    """Make the certificates that are missing, valid for `days`, and the kubeconfig."""
+    from cluster.pki.certificate_store import CertificateStore
+
+    store = CertificateStore(where / PKI)
+    made = store.ensure_certificates(where.name, certificate_requests(spec), datetime.now(UTC), days)
+    store.ensure_keys()
+    if made or not (where / KUBECONFIG).exists() or not (where / KUBECONFIG).stat().st_size:
+        write_kubeconfig(where, spec, store)
+
+
+def write_kubeconfig(where: Path, spec: ClusterSpec, store: CertificateStore) -> None:
+    from cluster.pki.certificate_store import CA
+    from cluster.pki.kubeconfig import kubeconfig
+
+    name = where.name
+    servers = {
+        name if machine == BALANCER else f"{name}-{machine}": f"https://{machine_ip(spec.subnet, machine)}:{API_PORT}"
+        for machine in (BALANCER, *masters(spec))
+    }
+    text = kubeconfig(name, servers, store.read_pair(CA).cert, store.read_pair(ADMIN))
+    replace_file(where / KUBECONFIG, text.encode(), 0o600, sync=False)
+
+
+def import_keys(where: Path, file: Path) -> None:
+    """For `store restore --keys`: give a new cluster the keys that its data is encrypted with."""
+    encryption_at_rest.read_encryption_config(str(file))
+    there = where / PKI / ENCRYPTION_FILE
+    if there.exists():
+        if there.read_bytes() == file.read_bytes():
+            return
+        raise UsageError(
+            "there are keys already", place=str(there), remedy="merge the keys of both files there", status=1
+        )
+    CertificateStore(where / PKI).import_encryption_keys(file)

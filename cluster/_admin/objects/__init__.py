@@ -1,0 +1,1 @@
+"""Reads manifests, finds their kinds and applies them, as kubectl does."""

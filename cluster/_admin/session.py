@@ -1,0 +1,167 @@
+"""A connection to a running cluster: its folder, its world, and clients of the API and of the store."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+from collections.abc import Mapping
+from contextlib import AsyncExitStack
+from dataclasses import asdict
+from pathlib import Path
+from types import TracebackType
+from typing import TYPE_CHECKING, Any
+
+from cluster.client.client import Client
+from cluster.config import ClusterSpec, parse
+from cluster.durable import replace_file
+from cluster.errors import StatusError, UsageError
+from cluster.program import program
+from cluster.rpc import Rpc
+from cluster.topology import apiservers, members
+from cluster.world.proc.world import ProcWorld
+
+if TYPE_CHECKING:
+    from store.engines import Store
+
+STATE = ".capstan"
+SPEC, SPEC_COPY = "cluster.json", "cluster.json.copy"
+CLIENT_MACHINE = "client"
+"""The machine that commands run on: outside of the cluster, so that no partition between its machines cuts it off."""
+API_TIMEOUT = 5.0
+"""Timeout, in seconds, of one request to an apiserver."""
+STORE_TIMEOUT = 0.3
+"""Timeout, in seconds, of a request for a store member's leader."""
+
+
+def suggest(where: Path, words: str) -> str:
+    """A command for the cluster in `where`, as a message shows it."""
+    return f"`{program()} {words}{'' if where.name == 'dev' else f' --name {where.name}'}`"
+
+
+def folder(name: str, directory: Path | None = None) -> Path:
+    """The folder of a cluster: its data, logs, keys and kubeconfig."""
+    if not name or not all(c.isalnum() or c in "-_" for c in name):
+        raise UsageError(f"{name!r} is not a cluster's name", place="--name", remedy="letters, digits, - and _")
+    return (directory or Path.cwd()).absolute() / STATE / name
+
+
+def hides_faults(where: Path) -> bool:
+    """While a round of the gym is open."""
+    return (where / "gym.json").exists()
+
+
+def has_run(path: Path) -> bool:
+    """Whether the folder is of a cluster that was started or restored before."""
+    return (path / "boots" / "apiserver-0").exists() or any(path.glob("data/store-*/*"))
+
+
+def load_spec(path: Path, name: str = SPEC) -> ClusterSpec:
+    """The cluster's spec, as `up` has saved it."""
+    file = path / name
+    try:
+        return parse(ClusterSpec, json.loads(file.read_bytes()), place=name)
+    except FileNotFoundError:
+        if not has_run(path):
+            raise UsageError(
+                f"there is no cluster {path.name!r} here", remedy=f"start one with `{program()} up`", status=1
+            ) from None
+        problem = "it is missing, and the cluster's data fits only the options that it had"
+    except ValueError as error:
+        problem = f"not JSON: {error}"
+    except UsageError as error:
+        problem = f"damaged, or written by another version: {error}"
+    raise UsageError(problem, place=str(file), remedy=f"{suggest(path, 'doctor')} shows the way back", status=1)
+
+
+def save_spec(path: Path, spec: ClusterSpec) -> None:
+    """The next `up` and every command read the file; `doctor --fix` reads the copy."""
+    data = json.dumps(asdict(spec), indent=1).encode()
+    for file in (path / SPEC, path / SPEC_COPY):
+        if not file.exists() or file.read_bytes() != data:
+            replace_file(file, data, sync=file.name == SPEC)
+
+
+class Session:
+    """async with Session("dev") as s: await s.client.list("Pod")"""
+
+    def __init__(self, name: str, directory: Path | None = None) -> None:
+        self.name = name
+        self.folder = folder(name, directory)
+        self.spec = load_spec(self.folder)
+        self._stack = AsyncExitStack()
+        self._world: ProcWorld | None = None
+        self._rpc: Rpc | None = None
+        self._client: Client | None = None
+        self._store: Store | None = None
+
+    @classmethod
+    def at(cls, where: Path) -> Session:
+        return cls(where.name, where.parent.parent)
+
+    async def __aenter__(self) -> Session:
+        self._world = await ProcWorld.connect(self.folder)
+        self._stack.push_async_callback(self._world.close)
+        return self
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        await self._stack.aclose()
+
+    @property
+    def world(self) -> ProcWorld:
+        assert self._world is not None
+        return self._world
+
+    async def rpc(self) -> Rpc:
+        """This command's connection to the message bus."""
+        if self._rpc is None:
+            host = await self.world.join(f"cli-{os.getpid()}", CLIENT_MACHINE)
+            self._rpc = Rpc(host, keepalive=self.spec.timing.watch_keepalive)
+        return self._rpc
+
+    async def client(self) -> Client:
+        """A client of the apiservers that run, those first that reach the store's leader. UsageError if none runs."""
+        if self._client is None:
+            self._client = Client(await self.rpc(), await self._servers(), timeout=API_TIMEOUT, user="admin")
+        return self._client
+
+    async def store(self) -> Store:
+        """A client of the store's members."""
+        if self._store is None:
+            from store.engines import engine
+
+            self._store = engine(self.spec.engine, self.spec.etcd).client(await self.rpc(), members(self.spec), None)
+        return self._store
+
+    async def _servers(self) -> list[str]:
+        status = await self.world.status()
+        hosts = status["hosts"]
+        running = [a for a in apiservers(self.spec) if hosts.get(a, {}).get("state") == "running"]
+        if not running:
+            remedy = f"`{program()} restart apiserver-0`"
+            raise UsageError("no apiserver runs", place=self.name, remedy=remedy, status=1)
+        if len(running) == 1 or not status["rules"]:
+            return running
+        led = await asyncio.gather(*(self._sees_leader(hosts, hosts[a]["machine"]) for a in running))
+        return [a for a, sees in zip(running, led, strict=True) if sees] + [
+            a for a, sees in zip(running, led, strict=True) if not sees
+        ]
+
+    async def _sees_leader(self, hosts: Mapping[str, Any], machine: str) -> bool:
+        """Whether the store's member on that machine knows a leader: cut off from a majority, it does not."""
+        names = members(self.spec)
+        here = next((m for m in names if m in hosts and hosts[m]["machine"] == machine), None)
+        if here is None or hosts[here]["state"] != "running":
+            return False
+        try:
+            return bool((await (await self.store()).status(here, timeout=STORE_TIMEOUT)).leader)
+        except StatusError:
+            return False
+
+    async def require_running(self, host: str) -> None:
+        """UsageError if `host` cannot answer, at once instead of after a timeout."""
+        state = (await self.world.call("hosts")).get(host, {}).get("state", "gone")
+        if state != "running":
+            raise UsageError(f"{host} does not run ({state})", remedy=f"see `{program()} status`", status=1)
