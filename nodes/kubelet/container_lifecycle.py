@@ -124,7 +124,18 @@ async def _spec(
         bool(container.get("stdin")),
         bool(container.get("stdinOnce")),
         bool(container.get("tty")),
+        _exec_commands(container, env),
     )
+
+
+def _exec_commands(container: Object, env: Mapping[str, str]) -> dict[str, tuple[str, ...]]:
+    handlers = {name: container.get(name) for name in ("startupProbe", "readinessProbe", "livenessProbe")}
+    handlers |= {f"{name} hook": (container.get("lifecycle") or {}).get(name) for name in ("postStart", "preStop")}
+    return {
+        name: tuple(expand(word, env) for word in handler["exec"].get("command") or ())
+        for name, handler in handlers.items()
+        if handler and handler.get("exec")
+    }
 
 
 async def _read_volumes(context: KubeletContext, pod: Object, container: Object) -> dict[str, Volume]:

@@ -72,6 +72,8 @@ class ContainerSpec:
     stdin_once: bool = False
     """Its input ends with the first session that attaches to it."""
     tty: bool = False
+    exec_commands: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """What its probes and hooks will run in it, by their names: "livenessProbe", "preStop hook"."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -39,6 +39,7 @@ from nodes.kubelet.runtime import (
     RuntimeFailure,
 )
 from nodes.runtime import accounting
+from nodes.runtime._mount_guard import refuse_machine_paths
 from nodes.runtime.attachment import Attachment
 from nodes.runtime.container_files import ContainerFiles
 from nodes.runtime.dns_hint import HINT, DnsHint
@@ -118,8 +119,11 @@ class ProcessRuntime:
         built, home = self._built.find(spec.image), self._files.home(spec.key)
         if built is None:
             chosen = program(spec.image, spec.command, spec.args)
+            refuse_machine_paths(spec, chosen.argv, spec.env)
         else:
             chosen = built_program(built, spec.command, spec.args, home)
+            given = [word for word in chosen.argv if not word.startswith(f"{home}/")]  # those are the image's files
+            refuse_machine_paths(spec, given, {**built.config.env, **spec.env})
             folder = spec.working_dir or built.config.working_dir
             spec = replace(
                 spec,
