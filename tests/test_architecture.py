@@ -34,7 +34,6 @@ GROUND = (
     "cluster.world.journal_text",
     "cluster.world.ruleset",
     "cluster.world.interface",
-    "cluster._moved",
 )
 TALK = ("cluster.rpc", "cluster.rpc_batching", "cluster.stream", "cluster.world", *GROUND)
 API = ("cluster.api",)
@@ -102,7 +101,6 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster.world.journal",
     ),
     "cluster.checkers": (
-        "cluster._moved",
         "cluster.quantiles",
         "cluster.history",
         "cluster.api",

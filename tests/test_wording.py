@@ -16,8 +16,6 @@ REFUSED = re.compile(
 PERSON = re.compile(r"\b(user|users|people|reader|readers) who\b")
 ALLOWED: dict[str, str] = {
     "cluster/cli/zoo.py: *": "an earlier name of --scenario, and fields of its JSON",
-    'cluster/experiments/nemesis/partitions.py: @renamed_arguments(dice="rng")': "an earlier name of the argument",
-    'cluster/experiments/targets.py: @renamed_arguments(dice="rng")': "an earlier name of the argument",
     'cluster/experiments/workloads/objects.py: record["told"] = received': "a key in stored journals",
     'cluster/checkers/kubernetes/api_watches.py: for revision, type, key in data["told"]:': "a key in stored journals",
     "cluster/checkers/kubernetes/api_watches.py: told: [[resourceVersion, type, namespace/name], ...]} with all that "

@@ -7,7 +7,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Protocol
 
-from cluster._moved import renamed_arguments
 from cluster.api.meta import revision_of
 from cluster.checkers import failover, raft, run_validity
 from cluster.checkers.checker import Check, CheckOutcome, CheckResult, Verdict
@@ -110,7 +109,6 @@ def find_check(name: str, place: str = "check") -> Check:
     return CHECKS[name]
 
 
-@renamed_arguments(asked="request")
 def validate_request(request: CheckRequest) -> None:
     """UsageError for an unknown check, an unknown option or an invalid value."""
     resolve(find_check(request.check, request.place).options, request.options, request.place)

@@ -19,7 +19,6 @@ from contextlib import suppress
 from types import TracebackType
 from typing import Any, TypedDict, Unpack
 
-from cluster._moved import renamed_arguments
 from cluster.api.kinds import kind_key
 from cluster.backoff import Backoff
 from cluster.client.events import EventRecorder
@@ -171,7 +170,6 @@ class Client:
         name, body = _bus_request(kind, "watch", body)
         return Watch(self.servers, server, self.rpc.stream(server, name, body))
 
-    @renamed_arguments(but="exclude")
     async def list_all(self, exclude: Sequence[str] = (), *, resource_version: str = "") -> Object:
         """The metadata of all objects except those of the kinds in `exclude`: {"metadata": {"resourceVersion"},
         "items": [{apiVersion, kind, metadata}]}. CustomResourceDefinitions are complete."""
@@ -180,7 +178,6 @@ class Client:
         answer["items"] = [unpack(item) for item in answer["items"]]
         return answer
 
-    @renamed_arguments(but="exclude")
     def watch_all(self, exclude: Sequence[str] = (), *, resource_version: str) -> Watch:
         """Like `watch`, for all kinds but those in `exclude`, with objects as in `list_all`. The order is the store's;
         kinds that are defined later are included."""

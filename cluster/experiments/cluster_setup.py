@@ -10,7 +10,6 @@ import asyncio
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from cluster._moved import renamed_arguments
 from cluster.api.meta import condition, name_of
 from cluster.client.client import Client
 from cluster.config import ClusterSpec
@@ -87,7 +86,6 @@ def _check_step(step: Step, scenario: Scenario, world: str, joined: bool) -> Non
         _check_step(inner, scenario, world, joined)
 
 
-@renamed_arguments(stage="context")
 def initial_placements(context: RunContext) -> list[Placement]:
     """The hosts to boot: their machines and components."""
     found = []
@@ -103,13 +101,11 @@ def initial_placements(context: RunContext) -> list[Placement]:
     return found
 
 
-@renamed_arguments(stage="context")
 async def boot(context: RunContext) -> None:
     """Start all hosts of the cluster at once."""
     await asyncio.gather(*(context.world.start(p.name, p.machine, p.spec) for p in initial_placements(context)))
 
 
-@renamed_arguments(stage="context")
 async def delete_workload_data(context: RunContext) -> None:
     """Delete the keys and objects that workloads wrote. Called before and after a run in a cluster that stays up."""
     store, start = await context.store(), PREFIX.encode()
@@ -118,7 +114,6 @@ async def delete_workload_data(context: RunContext) -> None:
         await (await context.client()).delete_collection(KIND, NAMESPACE, labels=f"{LABEL}=objects")
 
 
-@renamed_arguments(stage="context")
 async def wait_ready(context: RunContext, observer: Observer) -> None:
     """Wait until the store has a leader and every node is Ready. TimeoutError says what is missing."""
     loop = asyncio.get_running_loop()
@@ -166,7 +161,6 @@ def _not_ready(context: RunContext, observer: Observer) -> list[str]:
     return [name for name in context.workers if name not in ready]
 
 
-@renamed_arguments(stage="context")
 async def apply_objects(context: RunContext) -> None:
     """Create the scenario's objects, in their order. StatusError if the apiserver refuses one."""
     if context.scenario.shape.objects:
@@ -174,7 +168,6 @@ async def apply_objects(context: RunContext) -> None:
             context.wrote(write.kind.kind, write.after)
 
 
-@renamed_arguments(stage="context")
 async def restore_cluster(context: RunContext) -> None:
     """Remove all fault rules, set all clocks right, resume paused hosts and start those that are down. Hosts that were
     paused or down before the run stay so. If one host fails, the others are still restored."""

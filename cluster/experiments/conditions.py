@@ -13,7 +13,6 @@ import operator
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any
 
-from cluster._moved import renamed_arguments
 from cluster.api.kinds import lookup
 from cluster.api.meta import condition as condition_of
 from cluster.api.meta import deleting, generation_of, labels_of, name_of, parse_time, revision_of
@@ -56,7 +55,6 @@ HASH_TIMEOUT = 1.0
 
 
 class ConditionEvaluator:
-    @renamed_arguments(cast="resolver")
     def __init__(self, observer: Observer, resolver: TargetResolver) -> None:
         self.observer = observer
         self.resolver = resolver

@@ -12,7 +12,6 @@ from dataclasses import dataclass, field, replace
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from cluster._moved import renamed_arguments
 from cluster.api.meta import revision_of
 from cluster.client.client import Client
 from cluster.config import PROFILES, ClusterSpec, default_pack
@@ -54,13 +53,9 @@ class RunEnvironment:
     schedule: str = ""
 
 
-RunEnvironment.__init__ = renamed_arguments(began="started_at")(RunEnvironment.__init__)  # type: ignore[method-assign]
-
-
 SIM = RunEnvironment()
 
 
-@renamed_arguments(venue="environment")
 def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec:
     """The cluster that the scenario asks for. UsageError if there can be no such cluster."""
     shape = scenario.shape

@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
-from cluster._moved import renamed_arguments
 from cluster.checkers.numbers import counted
 from cluster.experiments.context import OBSERVER
 from cluster.experiments.nemesis.action import ActionResult
@@ -54,7 +53,6 @@ def describe_changes(links: Sequence[LinkCount]) -> str:
     return ", ".join(words[:MAX_NAMED]) + more
 
 
-@renamed_arguments(deeds="results", strikes="faults")
 def confirm_faults(
     faults: Sequence[InjectedFault],
     results: Mapping[int, ActionResult],

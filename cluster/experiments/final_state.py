@@ -6,7 +6,6 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
-from cluster._moved import renamed_arguments
 from cluster.errors import StatusError
 from cluster.experiments.context import RunContext
 from cluster.experiments.workloads.register import PREFIX
@@ -18,7 +17,6 @@ POLL_INTERVAL = 0.1
 REQUEST_TIMEOUT = 1.0
 
 
-@renamed_arguments(stage="context")
 async def collect(context: RunContext) -> dict[str, Any]:
     """{"store": {member: {"revision", "hash"}}, "unanswered": {member: error}, "keys": {key: value}, "conflicts":
     [...]}. Only the engine `eventual` has "conflicts". If the keys cannot be read, "problem" says why."""

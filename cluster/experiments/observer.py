@@ -10,7 +10,6 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from cluster._moved import renamed_arguments
 from cluster.api.meta import revision_of
 from cluster.client.cache import Cache, Scope
 from cluster.client.client import Client
@@ -58,7 +57,6 @@ MANY_NODES, SLOW_POLL = 200, 0.25
 
 
 class Observer:
-    @renamed_arguments(stage="context")
     def __init__(self, context: RunContext) -> None:
         self.context = context
         self.cache = Cache()
@@ -224,7 +222,6 @@ class Observer:
 class RecordingInformer(Informer):
     """An informer that also logs every event of its watch, and the differences that a new list brings."""
 
-    @renamed_arguments(book="log")
     def __init__(self, client: Client, kind: str, log: RunLog, observer: str, cache: Cache) -> None:
         super().__init__(client, kind, cache=cache)
         self._log = log

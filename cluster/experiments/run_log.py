@@ -7,7 +7,6 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any
 
-from cluster._moved import renamed_arguments
 from cluster.history.record import Recorder
 from cluster.history.run import InjectedFault, ObjectEvent, StoreWatchEvent, TimelineEvent
 
@@ -23,7 +22,6 @@ class RunLog:
     """`now` returns the seconds since the run began. `faults` and `timeline_events` become `strikes` and `moments` of
     the `Run`."""
 
-    @renamed_arguments(tell="on_progress")
     def __init__(self, now: Callable[[], float], on_progress: ProgressCallback = ignore_progress) -> None:
         self.now = now
         self.recorder = Recorder()

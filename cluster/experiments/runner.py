@@ -12,7 +12,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from typing import Any
 
-from cluster._moved import renamed_arguments
 from cluster.errors import StatusError, UsageError
 from cluster.experiments import cluster_setup, final_state
 from cluster.experiments.context import SIM, RunContext, RunEnvironment, cluster_spec
@@ -35,7 +34,6 @@ MARGIN = 120.0
 class Runner:
     """`run` carries out the scenario. `result` gives what was recorded so far, also after an interruption."""
 
-    @renamed_arguments(venue="environment", tell="on_progress")
     def __init__(
         self,
         world: World,
@@ -204,7 +202,6 @@ class Runner:
         )
 
 
-@renamed_arguments(venue="environment", tell="on_progress")
 async def run_scenario(
     world: World,
     scenario: Scenario,
@@ -219,7 +216,6 @@ async def run_scenario(
     return await runner.result()
 
 
-@renamed_arguments(venue="environment", tell="on_progress")
 def simulate(
     scenario: Scenario, seed: int, *, environment: RunEnvironment = SIM, on_progress: ProgressCallback = ignore_progress
 ) -> Run:

@@ -12,7 +12,6 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from random import Random
 from typing import Any, Literal
 
-from cluster._moved import renamed_arguments
 from cluster.api.meta import labels_of, name_of, namespace_of
 from cluster.errors import UsageError
 from cluster.experiments.observer import Observer, leader_of
@@ -35,7 +34,6 @@ class TargetResolver:
         self._hosts: Mapping[Address, HostStatus] = {}
         self._pod_machines: dict[str, str] = {}
 
-    @renamed_arguments(dice="rng")
     async def resolve(self, targets: Sequence[Target], rng: Random, want: TargetKind = "any") -> tuple[str, ...]:
         """The names of all hosts and machines that the targets mean, each once, in the order of the targets. `want`:
         "hosts" replaces a machine with all its hosts, "machines" a host with its machine, "any" leaves both."""
@@ -50,7 +48,6 @@ class TargetResolver:
             found.update(dict.fromkeys(self._convert(names, want)))
         return tuple(found)
 
-    @renamed_arguments(dice="rng")
     async def resolve_groups(self, groups: Sequence[Sequence[Target]], rng: Random) -> tuple[tuple[str, ...], ...]:
         """The sides of a partition: machines or hosts. `rest` means all machines that no other group names."""
         self._hosts = await self.context.world.host_statuses()
@@ -251,7 +248,6 @@ NONE_FOUND: Mapping[str, str] = {
 """By role: why it means no host now."""
 
 
-@renamed_arguments(dice="rng")
 def select_amount(names: list[str], target: Target, rng: Random) -> list[str]:
     """Pick as many of the names as the target says, in their order. UsageError if that is none, or more than there
     are."""

@@ -11,7 +11,6 @@ from collections.abc import Coroutine, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from cluster._moved import renamed_arguments
 from cluster.errors import StatusError, UsageError
 from cluster.experiments.conditions import ConditionEvaluator
 from cluster.experiments.context import RunContext
@@ -43,7 +42,6 @@ class ActiveFault:
 
 
 class Timeline:
-    @renamed_arguments(stage="context")
     def __init__(self, context: RunContext, observer: Observer) -> None:
         self.context = context
         self.observer = observer

@@ -7,7 +7,6 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from cluster._moved import renamed_arguments
 from cluster.config import PROFILES, ClusterSpec, Etcd
 from cluster.errors import StatusError
 from cluster.history.record import Kind, Recorder
@@ -48,9 +47,6 @@ class CapSetup:
     def side_client(self, rpc: Rpc, machine: str) -> Store:
         """For a client on that machine: it sends requests to the member on the same machine first."""
         return self.client(rpc, next(m for m in self.members if self.machines[m] == machine), TIMEOUT)
-
-
-CapSetup.__init__ = renamed_arguments(patience="leader_timeout")(CapSetup.__init__)  # type: ignore[method-assign]
 
 
 class Side:
@@ -149,7 +145,6 @@ async def _first_member(store: Store, setup: CapSetup) -> MemberStatus | None:
         return None
 
 
-@renamed_arguments(seats="machines")
 async def connect_sides(world: World, setup: CapSetup, machines: dict[str, str], recorder: Recorder) -> dict[str, Side]:
     """Connect a `Side` for each name in `machines`, on its machine. End with `disconnect_sides`."""
     sides = {}

@@ -7,7 +7,6 @@ from dataclasses import dataclass, field, is_dataclass
 from random import Random
 from typing import Any, Literal, TypeVar
 
-from cluster._moved import renamed_arguments
 from cluster.errors import UsageError
 from cluster.experiments.context import RunContext
 from cluster.experiments.observer import Observer
@@ -37,9 +36,6 @@ class ActionResult:
     evidence: EvidenceKind = "rules"
     undo: Undo | None = None
     revision: int = 0
-
-
-ActionResult.__init__ = renamed_arguments(proves="evidence")(ActionResult.__init__)  # type: ignore[method-assign]
 
 
 @dataclass(slots=True)

@@ -7,7 +7,6 @@ from dataclasses import dataclass, replace
 from random import Random
 from typing import Any
 
-from cluster._moved import renamed_arguments
 from cluster.world.faults import Partition, partition_groups
 
 
@@ -28,21 +27,18 @@ def divide(groups: Sequence[Sequence[str]], *, one_way: bool = False) -> Partiti
     return PartitionPlan(sides, tuple(partition_groups(sides)))
 
 
-@renamed_arguments(dice="rng")
 def isolate(names: Sequence[str], rng: Random) -> PartitionPlan:
     """Cut one machine, chosen at random, off from all others (partition-node)."""
     one = rng.choice(list(names))
     return divide(((one,), [n for n in names if n != one]))
 
 
-@renamed_arguments(dice="rng")
 def halves(names: Sequence[str], rng: Random) -> PartitionPlan:
     """Two random halves. The first is the smaller one if their number is odd (partition-random-halves)."""
     order = shuffled(names, rng)
     return divide((order[: len(order) // 2], order[len(order) // 2 :]))
 
 
-@renamed_arguments(dice="rng")
 def majorities_ring(names: Sequence[str], rng: Random) -> PartitionPlan:
     """Each machine receives messages from a majority, and no two from the same one: the machines form a random ring,
     and each receives from its neighbours."""
@@ -58,7 +54,6 @@ def majorities_ring(names: Sequence[str], rng: Random) -> PartitionPlan:
     return PartitionPlan(tuple((name,) for name in order), tuple(rules))
 
 
-@renamed_arguments(dice="rng")
 def bridge(names: Sequence[str], rng: Random) -> PartitionPlan:
     """Two halves that are cut off from each other, and one machine that is connected to both."""
     order = shuffled(names, rng)
@@ -68,7 +63,6 @@ def bridge(names: Sequence[str], rng: Random) -> PartitionPlan:
     return PartitionPlan((tuple(left), (middle,), tuple(right)), rules)
 
 
-@renamed_arguments(dice="rng")
 def minority(names: Sequence[str], rng: Random, *, leader: str = "") -> PartitionPlan:
     """Cut the largest minority, chosen at random, off from the rest. `leader`: a machine that must be in it."""
     order = shuffled(names, rng)
@@ -79,7 +73,6 @@ def minority(names: Sequence[str], rng: Random, *, leader: str = "") -> Partitio
     return divide((order[:size], order[size:]))
 
 
-@renamed_arguments(dice="rng")
 def random_subset(names: Sequence[str], rng: Random) -> PartitionPlan:
     """Cut a random subset, neither empty nor complete, off from the rest."""
     order = shuffled(names, rng)
@@ -87,7 +80,6 @@ def random_subset(names: Sequence[str], rng: Random) -> PartitionPlan:
     return divide((order[:size], order[size:]))
 
 
-@renamed_arguments(dice="rng")
 def shuffled(names: Sequence[str], rng: Random) -> list[str]:
     order = list(names)
     rng.shuffle(order)

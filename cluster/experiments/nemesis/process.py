@@ -6,7 +6,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 
-from cluster._moved import renamed_arguments
 from cluster.experiments.context import RunContext
 from cluster.experiments.nemesis.action import ActionContext, ActionResult, change, join_names
 from cluster.world.faults import KillAfter
@@ -27,7 +26,6 @@ async def kill(act: ActionContext) -> ActionResult:
     )
 
 
-@renamed_arguments(stage="context")
 async def restart_stopped(context: RunContext, hosts: Sequence[str], *, wipe: bool = False) -> None:
     """Boot those of the hosts that are down. Hosts that were removed meanwhile are left out."""
     statuses = await context.world.host_statuses()

@@ -10,7 +10,6 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Any
 
-from cluster._moved import renamed_arguments
 from cluster.errors import StatusError
 from cluster.experiments.workloads.client import OperationResult, WorkloadClient, WorkloadType
 from cluster.experiments.workloads.register import store_key
@@ -24,7 +23,6 @@ Micro = tuple[str, str, int | None]
 """("r", key, None) or ("append", key, element)."""
 
 
-@renamed_arguments(player="client")
 async def run_client(client: WorkloadClient) -> None:
     store = client.store()
     while True:

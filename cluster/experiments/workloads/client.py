@@ -14,7 +14,6 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any
 
-from cluster._moved import renamed_arguments
 from cluster.errors import StatusError, UsageError
 from cluster.experiments.context import RunContext
 from cluster.history.record import Kind
@@ -140,6 +139,3 @@ class WorkloadType:
     needs: str = "store"
     worlds: tuple[str, ...] = ("sim", "proc")
     world_reason: str = ""
-
-
-WorkloadType.__init__ = renamed_arguments(play="run_client", only_because="world_reason")(WorkloadType.__init__)  # type: ignore[method-assign]

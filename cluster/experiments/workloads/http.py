@@ -8,7 +8,6 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from cluster._moved import renamed_arguments
 from cluster.addresses import CLUSTER_DOMAIN, dns_ip, machine_ip
 from cluster.errors import StatusError, UsageError
 from cluster.experiments.workloads.client import OperationResult, WorkloadClient, WorkloadType
@@ -22,7 +21,6 @@ LINE = 64 * 1024
 """Bytes that a line of the answer may have at most."""
 
 
-@renamed_arguments(player="workload_client")
 async def run_client(workload_client: WorkloadClient) -> None:
     service = str(workload_client.option("service", "nginx"))
     client = workload_client.context.api_client(workload_client.rpc)
@@ -36,7 +34,6 @@ async def run_client(workload_client: WorkloadClient) -> None:
         await workload_client.perform("read", key, None, request)
 
 
-@renamed_arguments(player="workload_client")
 async def get(workload_client: WorkloadClient, client: Any, service: str) -> OperationResult:
     """Send one request. A definite ServiceUnavailable if the connection is refused, Timeout if there is no answer."""
     namespace, host = str(workload_client.option("namespace", "default")), str(workload_client.option("host", ""))

@@ -5,14 +5,12 @@ from __future__ import annotations
 
 from functools import partial
 
-from cluster._moved import renamed_arguments
 from cluster.experiments.workloads.client import OperationResult, WorkloadClient, WorkloadType
 from cluster.experiments.workloads.register import read, read_and_swap, store_key, write
 from store.engines import Store
 from store.mvcc.values import DeleteResult
 
 
-@renamed_arguments(player="client")
 async def run_client(client: WorkloadClient) -> None:
     store = client.store()
     shares = [float(client.option(name, default)) for name, default in OPTIONS.items()]

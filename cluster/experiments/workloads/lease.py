@@ -5,7 +5,6 @@ from __future__ import annotations
 
 from functools import partial
 
-from cluster._moved import renamed_arguments
 from cluster.errors import StatusError
 from cluster.experiments.workloads.client import OperationResult, WorkloadClient, WorkloadType
 from cluster.experiments.workloads.lock import keepalive
@@ -16,7 +15,6 @@ MAX_LEASES = 64
 """Only the latest leases are used."""
 
 
-@renamed_arguments(player="client")
 async def run_client(client: WorkloadClient) -> None:
     store, ttl = client.raft_store(), int(client.option("seconds", 2))
     known: list[tuple[str, int]] = client.shared.setdefault("leases", [])

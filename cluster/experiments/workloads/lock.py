@@ -10,14 +10,12 @@ import asyncio
 from contextlib import suppress
 from functools import partial
 
-from cluster._moved import renamed_arguments
 from cluster.errors import StatusError
 from cluster.experiments.workloads.client import OperationResult, WorkloadClient, WorkloadType
 from cluster.experiments.workloads.register import store_key
 from store.client.client import Compare, Delete, Put, StoreClient
 
 
-@renamed_arguments(player="client")
 async def run_client(client: WorkloadClient) -> None:
     store, ttl = client.raft_store(), int(client.option("seconds", 2))
     while True:

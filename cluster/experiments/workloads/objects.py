@@ -13,7 +13,6 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from cluster._moved import renamed_arguments
 from cluster.api.meta import annotations_of, key_of, revision_of
 from cluster.client.client import Client
 from cluster.errors import StatusError
@@ -36,7 +35,6 @@ class ObjectCollection:
     namespace: str
 
 
-@renamed_arguments(player="client")
 async def run_client(client: WorkloadClient) -> None:
     observers = int(client.option("observers", 1))
     servers = apiservers(client.context.spec, client.number)
@@ -67,7 +65,6 @@ async def _perform_random(client: WorkloadClient, collection: ObjectCollection, 
     await client.perform("cas", key, pair, write)
 
 
-@renamed_arguments(shelf="collection")
 async def read(collection: ObjectCollection, key: str, mode: str, found: list[dict[str, Any]]) -> OperationResult:
     version = "0" if mode == "serializable" else ""
     try:
@@ -80,7 +77,6 @@ async def read(collection: ObjectCollection, key: str, mode: str, found: list[di
     return OperationResult(int(annotations_of(obj).get(VALUE, 0)))
 
 
-@renamed_arguments(shelf="collection")
 async def create(collection: ObjectCollection, key: str, value: int) -> OperationResult:
     meta = {
         "name": key,
@@ -93,7 +89,6 @@ async def create(collection: ObjectCollection, key: str, value: int) -> Operatio
     )
 
 
-@renamed_arguments(shelf="collection")
 async def update(collection: ObjectCollection, obj: dict[str, Any], value: int) -> OperationResult:
     """Write a new value if the object's version is still the one that was read."""
     meta = {**obj["metadata"], "annotations": {VALUE: str(value)}}
@@ -111,7 +106,6 @@ async def _compare_and_set(write: Awaitable[dict[str, Any]]) -> OperationResult:
     return OperationResult(True, revision_of(obj))
 
 
-@renamed_arguments(shelf="collection")
 async def delete(collection: ObjectCollection, key: str) -> OperationResult:
     try:
         obj = await collection.client.delete(collection.kind, key, collection.namespace)
@@ -122,7 +116,6 @@ async def delete(collection: ObjectCollection, key: str) -> OperationResult:
     return OperationResult(True, revision_of(obj))
 
 
-@renamed_arguments(player="client", shelf="collection")
 async def observe(client: WorkloadClient, collection: ObjectCollection) -> None:
     """Watch the objects through one apiserver. All events go into the run's log, and those of each watch also into the
     journal as one record "watched"."""

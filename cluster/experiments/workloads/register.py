@@ -5,7 +5,6 @@ from __future__ import annotations
 
 from functools import partial
 
-from cluster._moved import renamed_arguments
 from cluster.errors import StatusError
 from cluster.experiments.workloads.client import OperationResult, WorkloadClient, WorkloadType
 from store.client.client import Compare, Put
@@ -14,7 +13,6 @@ from store.engines import Store
 PREFIX = "/experiments/"
 
 
-@renamed_arguments(player="client")
 async def run_client(client: WorkloadClient) -> None:
     store = client.store()
     shares = [float(client.option(name, default)) for name, default in OPTIONS.items()]
@@ -32,7 +30,6 @@ async def run_client(client: WorkloadClient) -> None:
             await read_and_swap(client, store, key)
 
 
-@renamed_arguments(player="client")
 async def read_and_swap(client: WorkloadClient, store: Store, key: str) -> None:
     """Read a register, then replace the value that was read with a new one. Both are recorded as operations."""
     seen = await client.perform("read", key, None, partial(read, store, key, "linearizable"), "linearizable")

@@ -6,7 +6,6 @@ import asyncio
 from contextlib import suppress
 from typing import Any
 
-from cluster._moved import renamed_arguments
 from cluster.errors import StatusError, UsageError
 from cluster.experiments.context import CLIENTS, RunContext
 from cluster.experiments.observer import Observer
@@ -20,7 +19,6 @@ from cluster.world.host import Address
 class WorkloadRunner:
     """`machines`: the machine of each client."""
 
-    @renamed_arguments(stage="context")
     def __init__(self, context: RunContext) -> None:
         self.context = context
         self.machines: dict[Address, str] = {}

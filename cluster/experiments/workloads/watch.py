@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 from functools import partial
 
-from cluster._moved import renamed_arguments
 from cluster.errors import StatusError
 from cluster.experiments.workloads.client import WorkloadClient, WorkloadType
 from cluster.experiments.workloads.keyspace import delete
@@ -21,7 +20,6 @@ RETRY_DELAY = 0.05
 """Seconds before a broken watch is opened again."""
 
 
-@renamed_arguments(player="client")
 async def run_client(client: WorkloadClient) -> None:
     if client.number < int(client.option("writers", 1)):
         await _write(client, client.store())

@@ -10,7 +10,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal
 
-from cluster._moved import renamed_arguments
 from cluster.errors import UsageError
 from cluster.world.faults import Rule, to_data
 from cluster.world.host import Address, Host
@@ -131,11 +130,9 @@ class ProcWorld:
         """Needs a cluster started with `ProcConfig.drifting`."""
         await self.call("drift", machine=machine, rate=rate)
 
-    @renamed_arguments(lasting="duration")
     async def fault(self, rule: Rule, *, duration: float = 0.0) -> str:
         return (await self.faults([rule], duration=duration))[0]
 
-    @renamed_arguments(lasting="duration")
     async def faults(self, rules: Sequence[Rule], *, duration: float = 0.0) -> list[str]:
         """Install several at once, in one round. Returns their ids."""
         if duration:

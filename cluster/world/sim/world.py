@@ -19,7 +19,6 @@ from random import Random
 from types import TracebackType
 from typing import Any, Literal, TypeVar
 
-from cluster._moved import renamed_arguments
 from cluster.errors import InvariantViolation, UsageError
 from cluster.world.faults import Rule
 from cluster.world.host import VOLATILE, Address, Component, Host
@@ -219,7 +218,6 @@ class SimWorld:
 
     # ── faults ───────────────────────────────────────────────────────────────────────────────────────────────
 
-    @renamed_arguments(lasting="duration")
     async def fault(self, rule: Rule, *, duration: float = 0.0) -> str:
         if not rule.id:
             self._rule_number += 1
@@ -231,7 +229,6 @@ class SimWorld:
         self.network.rules_changed()
         return rule.id
 
-    @renamed_arguments(lasting="duration")
     async def faults(self, rules: Sequence[Rule], *, duration: float = 0.0) -> list[str]:
         return [await self.fault(rule, duration=duration) for rule in rules]
 
