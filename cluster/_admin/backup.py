@@ -7,6 +7,7 @@ import hashlib
 import os
 import shutil
 import stat
+import tempfile
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
@@ -14,8 +15,9 @@ from pathlib import Path
 from typing import Any
 
 from cluster._admin.certificates import PKI, import_keys
-from cluster._admin.disks import encrypted_values, state_of
-from cluster._admin.session import load_spec
+from cluster._admin.disks import choose_disk, encrypted_values, risk, state_of, survey_disks
+from cluster._admin.session import Session, load_spec, save_spec, suggest
+from cluster._admin.store_clients import raft_only
 from cluster.config import ClusterSpec
 from cluster.durable import sync_folder
 from cluster.errors import StatusError, UsageError
@@ -23,8 +25,9 @@ from cluster.pki import encryption_at_rest
 from cluster.pki.certificate_store import ENCRYPTION_FILE
 from cluster.topology import members
 from cluster.world.proc.disk.disk import ProcDisk
+from cluster.world.proc.launch import is_running, take_folder
 from cluster.world.proc.layout import Layout
-from store.backup import BackupError, BackupFile, BackupHead, read_parts, restore, verify, write_backup
+from store.backup import BUMP, BackupError, BackupFile, BackupHead, read_parts, restore, verify, write_backup
 from store.client.admin import AdminClient, BackupDownload
 from store.client.client import StoreClient
 from store.offline import MemberDisk
@@ -77,6 +80,27 @@ def inspect(path: Path) -> dict[str, Any]:
             "bytes": file.size,
             "sha256": digest.hexdigest(),
         }
+
+
+async def take(session: Session, file: Path, member: str = "") -> dict[str, Any]:
+    """Write a backup of a running cluster to `file`, read from `member` or else from a follower."""
+    store, admin = await raft_only(session, "store backup")
+    if member and member not in members(session.spec):
+        raise UsageError(f"{member!r} is no member", place="--member", remedy=", ".join(members(session.spec)))
+    aside = AtomicFile(file)  # first: it may fail
+    try:
+        data = await write(await _open(store, admin, member, session.name), aside)
+    except BaseException:
+        aside.discard()
+        raise
+    return {**data, "warnings": []}
+
+
+async def take_from_disk(where: Path, file: Path, member: str = "") -> dict[str, Any]:
+    """Write a backup from the files of `member`, or else of the newest one. The cluster may be down."""
+    layout, spec = Layout.of(where), load_spec(where)
+    disk = choose_disk(where, await survey_disks(layout, spec), member)
+    return {**await write_from_disk(layout, spec, disk, file), "warnings": [risk(disk.name)]}
 
 
 async def _open(store: StoreClient, admin: AdminClient, member: str, cluster: str) -> BackupDownload:
@@ -168,6 +192,31 @@ async def write_from_disk(layout: Layout, spec: ClusterSpec, disk: MemberDisk, f
     return {**data, "file": str(file), "member": disk.name}
 
 
+async def restore_cluster(
+    file: Path, where: Path, *, keys: Path | None = None, masters: int = 0, subnet: int = 0, bump: int = BUMP
+) -> dict[str, Any]:
+    """Make the folder `where` of a new cluster from a backup. Raises UsageError, and then leaves nothing behind."""
+    needed = inspect(file)["encrypted"]
+    spec = _spec_for(where, masters, subnet)
+    layout = Layout.of(where)
+    new = not layout.root.exists()
+    lock = take_folder(layout)
+    try:
+        layout.check_version()
+        missing = _import_keys(where, keys, needed)
+        data = await build(file, layout, spec, bump)
+        save_spec(where, spec)
+    except BaseException:
+        if new:
+            shutil.rmtree(where, ignore_errors=True)
+        raise
+    finally:
+        os.close(lock)
+    remedy = f"{suggest(where, 'secrets import COPY')} adds it from the old cluster's {PKI}/{ENCRYPTION_FILE}"
+    warnings = [f"{needed[name]} values are encrypted with {name}, which is missing; {remedy}" for name in missing]
+    return {**data, "missing_keys": missing, "warnings": warnings}
+
+
 def _import_keys(where: Path, keys: Path | None, needed: Mapping[str, int]) -> list[str]:
     """Give the new cluster its encryption keys: those of `keys`, else those in its folder. Returns the missing ones."""
     if keys is not None:
@@ -224,3 +273,44 @@ async def build(file: Path, layout: Layout, spec: ClusterSpec, bump: int) -> dic
     finally:
         layout.clear_all()
     return {"members": list(names), "revision": head.revision, "from": str(file), "created": head.created}
+
+
+async def recover(where: Path, member: str = "", *, accepted: bool = False) -> dict[str, Any]:
+    """Found the store anew from one member's disk. Raises UsageError with what is at risk unless that is `accepted`."""
+    spec, layout = load_spec(where), Layout.of(where)
+    if is_running(layout):
+        raise UsageError("the cluster is up", place="store recover", remedy=f"{suggest(where, 'down')} first", status=1)
+    lock = take_folder(layout)
+    try:
+        layout.check_version()
+        found = await survey_disks(layout, spec)
+        disk = choose_disk(where, found, member)
+        if found.quorum:
+            remedy = f"{suggest(where, 'doctor')} shows a way that loses nothing"
+            raise UsageError("a majority of the disks is intact", place="store recover", remedy=remedy, status=1)
+        if not accepted:
+            text = f"all members would begin with the data of {disk.name}: {risk(disk.name)}"
+            raise UsageError(text, place="store recover", remedy="add --accept-data-loss", status=1)
+        return await _found_anew(layout, spec, disk)
+    finally:
+        os.close(lock)
+
+
+async def _found_anew(layout: Layout, spec: ClusterSpec, disk: MemberDisk) -> dict[str, Any]:
+    """If it fails, the old disks are in their places again."""
+    kept = Path(tempfile.mkdtemp(prefix=time.strftime("before-recovery-%Y%m%d-"), dir=layout.root))
+    old = [name for name in members(spec) if layout.data(name).exists()]
+    try:
+        saved = await write_from_disk(layout, spec, disk, kept / "backup")
+        sync_folder(layout.root)
+        for name in old:
+            layout.data(name).rename(kept / name)
+        sync_folder(kept)
+        data = await build(kept / "backup", layout, spec, BUMP)
+    except BaseException:
+        for name in old:
+            if (kept / name).exists():
+                (kept / name).rename(layout.data(name))
+        shutil.rmtree(kept)
+        raise
+    return {**data, "member": disk.name, "keys": saved["keys"], "kept": str(kept)}

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from functools import partial
+from pathlib import Path
 
 from cluster._admin.disks import survey_disks
 from cluster._admin.doctor import running
@@ -64,16 +65,16 @@ async def examine(layout: Layout) -> list[Finding]:
             found += [*check_disks(layout, disks), *await check_encrypted(layout, spec, disks)]
     with looking_at("processes"):
         if is_running(layout):
-            await _examine_running(where.name, found, lost)
+            await _examine_running(where, found, lost)
         else:
             found += [*check_ports(spec), *check_limits(spec), *check_leftovers(layout)]
     return sorted(found, key=lambda finding: finding.level)
 
 
-async def _examine_running(cluster: str, found: list[Finding], lost: Collection[str]) -> None:
+async def _examine_running(where: Path, found: list[Finding], lost: Collection[str]) -> None:
     """Adds to `found`, but not the effects of what is known from the disks. `lost`: members without a good one."""
     known = {finding.area for finding in found if finding.level == "error"}
-    async with Session(cluster) as session:
+    async with Session.at(where) as session:
         status = await session.world.status()
         others = {**status, "hosts": {name: host for name, host in status["hosts"].items() if name not in lost}}
         found += [*running.check_failures(session.folder, others), *running.check_faults(session.folder, status)]

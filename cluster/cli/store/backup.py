@@ -2,35 +2,19 @@
 
 from __future__ import annotations
 
-import os
-import shutil
 from pathlib import Path
 from typing import Any
 
 import click
 
-from cluster._admin.backup import (
-    MOST,
-    AtomicFile,
-    _import_keys,
-    _open,
-    _spec_for,
-    build,
-    inspect,
-    write,
-    write_from_disk,
-)
+from cluster._admin.backup import MOST, inspect, restore_cluster, take, take_from_disk
 from cluster._admin.certificates import PKI
-from cluster._admin.disks import choose_disk, risk, survey_disks
-from cluster._admin.session import Session, folder, load_spec, save_spec, suggest
-from cluster._admin.store_clients import raft_only
+from cluster._admin.session import Session, folder, suggest
 from cluster.cli import output as out
 from cluster.cli.session import command
 from cluster.errors import UsageError
 from cluster.pki.certificate_store import ENCRYPTION_FILE
-from cluster.program import program
-from cluster.topology import members
-from cluster.world.proc.launch import is_running, take_folder
+from cluster.world.proc.launch import is_running
 from cluster.world.proc.layout import Layout
 from store.backup import BUMP
 
@@ -42,6 +26,12 @@ def _summary(data: dict[str, Any]) -> str:
         count = sum(data["encrypted"].values())
         text += f"\n{count} values in it are encrypted with {names}: keep {PKI}/{ENCRYPTION_FILE} too"
     return text
+
+
+def _say(output: str, data: dict[str, Any], text: str) -> int:
+    lines = [text, *(f"warning: {warning}" for warning in data["warnings"])]
+    print(out.to_json(data) if output == "json" else "\n".join(lines))
+    return 0
 
 
 # ── taking one ───────────────────────────────────────────────────────────────────────────────────────────────
@@ -58,29 +48,15 @@ def _summary(data: dict[str, Any]) -> str:
 async def backup_command(file: Path, member: str, output: str, cluster: str, from_disk: bool = False) -> int:
     """Write the whole key space at one revision to FILE, and check it. The store goes on serving."""
     if from_disk:
-        layout, spec = Layout.of(folder(cluster)), load_spec(folder(cluster))
-        disk = choose_disk(layout.root, await survey_disks(layout, spec), member)
-        data = await write_from_disk(layout, spec, disk, file)
-        text = f"{file} from the disk of {disk.name}: {_summary(data)}\nwarning: {risk(disk.name)}"
-        print(out.to_json(data) if output == "json" else text)
-        return 0
+        data = await take_from_disk(folder(cluster), file, member)
+        return _say(output, data, f"{file} from the disk of {data['member']}: {_summary(data)}")
     session = Session(cluster)
     if not is_running(Layout.of(session.folder)):
         remedy = "start it with `up`, or add --from-disk"
         raise UsageError("no cluster is up here", place=str(session.folder), remedy=remedy, status=1)
     async with session:
-        store, admin = await raft_only(session, "store backup")
-        if member and member not in members(session.spec):
-            raise UsageError(f"{member!r} is no member", place="--member", remedy=", ".join(members(session.spec)))
-        aside = AtomicFile(file)  # first: it may fail
-        try:
-            backup = await _open(store, admin, member, cluster)
-            data = await write(backup, aside)
-        except BaseException:
-            aside.discard()
-            raise
-    print(out.to_json(data) if output == "json" else f"{file} from {backup.member}: {_summary(data)}")
-    return 0
+        data = await take(session, file, member)
+    return _say(output, data, f"{file} from {data['member']}: {_summary(data)}")
 
 
 @click.command("verify")
@@ -121,26 +97,7 @@ async def restore_command(file: Path, keys: Path | None, output: str, cluster: s
 
     Its revisions begin above every one that the old cluster can have used, so that no watch goes back."""
     where = folder(cluster)
-    needed = inspect(file)["encrypted"]
-    spec = _spec_for(where, options["masters"] or 0, options["subnet"] or 0)
-    new = not where.exists()
-    layout = Layout.of(where)
-    lock = take_folder(layout)
-    try:
-        layout.check_version()
-        missing = _import_keys(where, keys, needed)
-        data = await build(file, layout, spec, options["bump"])
-        save_spec(where, spec)
-    except BaseException:
-        if new:
-            shutil.rmtree(where, ignore_errors=True)
-        raise
-    finally:
-        os.close(lock)
-    up = f"{program()} up" + ("" if cluster == "dev" else f" --name {cluster}")
-    text = f"cluster {cluster!r}: {', '.join(data['members'])} begin at revision {data['revision']}; `{up}` starts it"
-    for name in missing:
-        remedy = f"{suggest(where, 'secrets import COPY')} adds it from the old cluster's {PKI}/{ENCRYPTION_FILE}"
-        text += f"\nwarning: {needed[name]} values are encrypted with {name}, which is missing; {remedy}"
-    print(out.to_json({**data, "missing_keys": missing}) if output == "json" else text)
-    return 0
+    masters, subnet = options["masters"] or 0, options["subnet"] or 0
+    data = await restore_cluster(file, where, keys=keys, masters=masters, subnet=subnet, bump=options["bump"])
+    begin = f"{', '.join(data['members'])} begin at revision {data['revision']}"
+    return _say(output, data, f"cluster {cluster!r}: {begin}; {suggest(where, 'up')} starts it")
