@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import select
-import shutil
 import time
 from collections import deque
 from collections.abc import Collection, Sequence
@@ -12,6 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from cluster.maelstrom.protocol import NodeError
+from cluster.world.proc._remove_tree import remove_tree
 from cluster.world.proc.process_group import MAX_FILE_BYTES, ProcessGroup
 from cluster.world.proc.supervisor.os_process import resident_bytes
 
@@ -34,7 +34,7 @@ class NodeProcess:
     def __init__(self, name: str, argv: Sequence[str], folder: Path) -> None:
         self.name = name
         self._home, self._log = home_of(folder, name), log_of(folder, name)
-        shutil.rmtree(self._home / "tmp", ignore_errors=True)
+        remove_tree(self._home / "tmp")
         for path in (self._home / "data", self._home / "tmp", self._log.parent):
             path.mkdir(parents=True, exist_ok=True)
         env = {**SAME_ORDER, "TMPDIR": str(self._home / "tmp")}
@@ -98,7 +98,7 @@ class NodeProcess:
                 size += path.lstat().st_size
                 if size >= MAX_FILE_BYTES or number > MAX_FILES:
                     self.group.kill()
-                    shutil.rmtree(self._home, ignore_errors=True)
+                    remove_tree(self._home)
                     limit = f"{MAX_FILE_BYTES >> 20} MB in {MAX_FILES} files"
                     raise NodeError(self.name, f"has filled its folder, which takes {limit}")
 

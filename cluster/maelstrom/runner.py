@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import shutil
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -26,6 +25,7 @@ from cluster.maelstrom.settings import Settings
 from cluster.maelstrom.workloads import WORKLOADS, EventualWorkload, Workload
 from cluster.maelstrom.world import NodeWorld
 from cluster.scenario.model import ClusterShape, Scenario, Step
+from cluster.world.proc._remove_tree import remove_tree
 from cluster.world.proc.process_group import tail
 
 TRANSCRIPT = "messages.jsonl"
@@ -50,7 +50,7 @@ def play(settings: Settings, folder: Path, replay: str = "") -> NodeRun:
     entries = (Step("", "parallel", steps=timeline_of(settings)),)
     scenario = Scenario(name, name, name, shape=ClusterShape(only="store"), timeline=entries, seconds=0.0)
     for node in settings.nodes:
-        shutil.rmtree(home_of(folder, node), ignore_errors=True)
+        remove_tree(home_of(folder, node))
         log_of(folder, node).unlink(missing_ok=True)
     stderr: list[str] = []
     world = NodeWorld(settings, folder)

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-import shutil
 import signal
 import time
 from collections.abc import Sequence
@@ -22,6 +21,7 @@ from cluster.maelstrom.services import SERVICES
 from cluster.maelstrom.settings import Settings
 from cluster.world.faults import Delay
 from cluster.world.host import Address, Envelope, Host
+from cluster.world.proc._remove_tree import remove_tree
 from cluster.world.sim.host import SimHost
 from cluster.world.sim.world import SimWorld
 
@@ -112,7 +112,7 @@ class NodeWorld(SimWorld):
     async def restart(self, name: Address, *, wipe: bool = False) -> None:
         await self.crash(name)
         if wipe:
-            shutil.rmtree(home_of(self._folder, name), ignore_errors=True)
+            remove_tree(home_of(self._folder, name))
         await super().restart(name)
 
     def _kill(self, host: SimHost, event: str, *, lose_all: bool = False, rule: str = "") -> None:

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster.wire import WireError, pack, unpack
+from cluster.world.proc._remove_tree import remove_tree
 from nodes.kubelet.runtime import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume
 from nodes.runtime.volume_folders import CLAIMS, VOLUMES, VolumeFolders, path_inside, replace_link
 
@@ -69,11 +70,11 @@ class ContainerFiles:
         return True
 
     def remove(self, key: ContainerKey) -> None:
-        shutil.rmtree(self.of(key), ignore_errors=True)
+        remove_tree(self.of(key))
 
     def remove_pod(self, pod: str) -> None:
         """Removes symbolic links and not their targets: the data of claims stays."""
-        shutil.rmtree(self.root / pod, ignore_errors=True)
+        remove_tree(self.root / pod)
 
     def pods(self) -> list[str]:
         """Uids of the pods that have a folder, sorted."""

@@ -12,13 +12,12 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import os
-import shutil
-import stat
 from contextlib import suppress
 from pathlib import Path, PurePosixPath
 from urllib.parse import quote
 
 from cluster.wire import pack
+from cluster.world.proc._remove_tree import remove_tree
 from nodes.kubelet.runtime import RuntimeFailure, Volume
 
 VOLUMES, HOST, DISKS = ".volumes", ".host", ".disks"
@@ -150,16 +149,9 @@ def replace_link(link: Path, target: Path) -> None:
 
 
 def _remove_tree(path: Path) -> None:
-    """Also folders that a program has made read-only. Links are not followed."""
-    if path.is_symlink() or not path.is_dir():
-        path.unlink(missing_ok=True)
-        return
-    path.chmod(stat.S_IRWXU)
-    for parent, folders, _ in os.walk(path):
-        for folder in (Path(parent, name) for name in folders):
-            if not folder.is_symlink():
-                folder.chmod(stat.S_IRWXU)
-    shutil.rmtree(path)
+    """Raises OSError for the first thing that is left."""
+    if left := remove_tree(path):
+        raise left[0]
 
 
 def _size(folder: Path) -> int:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-import shutil
+import shlex
 import signal
 import time
 from collections.abc import Callable, Mapping
@@ -13,8 +13,10 @@ from pathlib import Path
 from typing import Any
 
 from cluster.config import parse
+from cluster.durable import replace_file
 from cluster.errors import UsageError
-from cluster.world.proc.layout import Layout
+from cluster.world.proc._remove_tree import remove_tree
+from cluster.world.proc.layout import _HALF_WIPED, Layout
 from cluster.world.proc.process_table import FORK_SERVER, RootProcess, root_processes
 from cluster.world.proc.supervisor.control_protocol import call_blocking
 from cluster.world.proc.supervisor.os_process import descendants, is_alive
@@ -124,7 +126,7 @@ def _start(layout: Layout, config: ProcConfig, lock: int) -> None:
 
 def down(directory: Path | str, *, wipe: bool = False) -> None:
     """SIGKILL to all processes, and wait until they have ended; `wipe`: remove the folder too. UsageError if the
-    cluster is not up, unless there is something to wipe."""
+    cluster is not up, unless there is something to wipe, and if the wipe leaves something."""
     layout = Layout.of(directory)
     if not is_running(layout):
         end_strays_of_cluster(layout.root)
@@ -142,9 +144,39 @@ def down(directory: Path | str, *, wipe: bool = False) -> None:
     for process in roots:
         with suppress(ChildProcessError):  # a child of this process if it called `launch`: leave no zombie
             os.waitpid(process.pid, 0)
-    layout.clear_all()
     if wipe:
-        shutil.rmtree(layout.root, ignore_errors=True)
+        _wipe(layout)
+    else:
+        layout.clear_all()
+
+
+def _wipe(layout: Layout) -> None:
+    """Removes the cluster's folder and the folder of its sockets; raises UsageError that names what is left."""
+    root = layout.root
+    left = [error for folder in layout._socket_folders_outside() for error in remove_tree(folder)]
+    if root.is_symlink():
+        raise UsageError(
+            f"the cluster is down, but its files are left: its folder is a link to {root.resolve()}",
+            place=str(root),
+            remedy=f"links are not followed; remove both with `rm -rf {shlex.join([str(root.resolve()), str(root)])}`",
+            status=1,
+        )
+    if root.is_dir():
+        # The version file goes last. While anything is left, it marks the folder as a cluster's for the next
+        # `down --wipe`, and keeps `up` from starting on half of the data.
+        with suppress(OSError):
+            replace_file(layout.version, f"{_HALF_WIPED}\n".encode(), sync=False)
+        left += [error for path in sorted(root.iterdir()) if path != layout.version for error in remove_tree(path)]
+        left = left or remove_tree(root)
+    if left:
+        shown = ", ".join(f"{error.filename} ({error.strerror})" for error in left[:3])
+        more = f" and {len(left) - 3} more" if len(left) > 3 else ""
+        raise UsageError(
+            f"the cluster is down, but not all of its files could be removed. Left: {shown}{more}",
+            place=str(root),
+            remedy="unmount what is mounted there, or remove the files as their owner; then repeat `down --wipe`",
+            status=1,
+        )
 
 
 def _wait(running: Callable[[], bool]) -> bool:

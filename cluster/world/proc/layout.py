@@ -23,6 +23,8 @@ from cluster.errors import UsageError
 
 VERSION = "capstan 1"
 """Of the layout of the folder; a folder of another version is refused."""
+_HALF_WIPED = "half wiped"
+"""Stands in the version file while `down --wipe` works, and after it if it had to leave something."""
 MAX_SOCKET_PATH = 100
 """Bytes; Linux allows 107, macOS 103."""
 FOLDERS = ("log", "data", "boots", "journal", "run")
@@ -77,6 +79,17 @@ class Layout:
             return run
         digest = hashlib.blake2b(os.fsencode(self.root), digest_size=8).hexdigest()
         return Path(tempfile.gettempdir()) / f"capstan-{os.getuid()}-{digest}"
+
+    def _socket_folders_outside(self) -> set[Path]:
+        """The private folder of the sockets, if there is one, and the one of a start with another TMPDIR."""
+        sockets, run = self.sockets, self.root / "run"
+        if sockets == run:
+            return set()
+        with suppress(OSError, ValueError):
+            recorded = Path((run / "socket-folder").read_text().removesuffix("\n"))
+            if recorded.name == sockets.name:  # a copy of a cluster's folder names the sockets of the original
+                return {sockets, recorded}
+        return {sockets}
 
     @property
     def control(self) -> Path:
@@ -144,6 +157,9 @@ class Layout:
                 found = "no version"
             else:
                 return
+        if found == _HALF_WIPED:
+            text = "`down --wipe` has removed only a part of this cluster"
+            raise UsageError(text, place=str(self.root), remedy="repeat it; it names what is left", status=1)
         if found != VERSION:
             raise UsageError(
                 f"the data folder is of {found!r}, and this program reads {VERSION!r}",

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import os
-import shutil
 import signal
 import socket
 import sys
@@ -19,6 +18,7 @@ from typing import Any
 from cluster.errors import UsageError
 from cluster.world.host import VOLATILE
 from cluster.world.proc import text_log
+from cluster.world.proc._remove_tree import remove_tree
 from cluster.world.proc.journal import Journal
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.retention import Retention, clear_old
@@ -227,7 +227,7 @@ class Supervisor:
             await self._erase(record, VOLATILE)
 
     async def _erase(self, record: HostRecord, prefix: str = "") -> None:
-        shutil.rmtree(self.layout.data(record.name) / prefix, ignore_errors=True)
+        remove_tree(self.layout.data(record.name) / prefix)
 
     async def poweron(self, machine: str) -> None:
         """Boot every host of the machine that does not run."""
@@ -271,7 +271,7 @@ class Supervisor:
         del self.registry.records[name]
         if record.channel is not None:
             record.channel.release()
-        shutil.rmtree(self.layout.data(name), ignore_errors=True)
+        remove_tree(self.layout.data(name))
         self._note(record, "leave", {})
         await self.broadcaster.send({"op": "peers", "set": {}, "gone": [name]})
 
