@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import sys
-from pathlib import Path
 from typing import NoReturn
 
 
@@ -13,19 +12,19 @@ def main() -> None:
         # The locale C with Python's UTF-8 mode turned off: paths and arguments beyond ASCII would not be text.
         _restart("-Xutf8")
     from cluster import compiled
-    from cluster.program import called_as
+    from cluster.program import _split_folder
 
     if warning := compiled.unmet_wish():
         print(f"warning: {warning}", file=sys.stderr)
-    if sys.argv[1:2] in (["lab"], ["zoo"]):  # they patch and extend the cores
+    command = _split_folder(sys.argv[1:])[1][:1]
+    if command in (["lab"], ["zoo"]):  # they patch and extend the cores
         os.environ[compiled.VARIABLE] = compiled.PLAIN
         if compiled.in_use():
             _restart()
     compiled.select(compiled.COMPILED)
-    called_as(Path(sys.argv[0]).name)
     from cluster.world.proc.supervisor.prefork import PreforkProcess, prefork_pool
 
-    if sys.argv[1:2] in (["up"], ["tour"]):
+    if command in (["up"], ["tour"]):
         # It imports what the cluster's processes need, while this process imports what the command needs.
         prefork_pool.append(PreforkProcess("cluster.topology:MODULES"))
     from cluster.cli.main import main as run

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -17,7 +16,6 @@ from cluster.errors import UsageError
 from cluster.experiments import run_directory
 from cluster.experiments.context import RunEnvironment
 from cluster.experiments.runner import simulate
-from cluster.program import program
 from cluster.scenario import files
 from cluster.scenario.model import Scenario, Step
 
@@ -57,8 +55,7 @@ def write_minimal(before: Scenario, shrunk: ShrinkResult, place: Path) -> list[s
         file.write_text(failing.scenario.text)
     except OSError as error:
         raise UsageError(str(error.strerror), place=str(file), remedy="another --out") from None
-    again = f"{program()} run {shlex.quote(str(file))} --world sim --seed {failing.seed}"
-    replay = f"{again} --schedule {failing.schedule}" if failing.schedule else again
+    replay = files._run_command(str(file), "sim", failing.seed, failing.schedule)
     scenario = files.parse(failing.scenario.text, str(file), place)
     verdict = _write(scenario, failing.seed, failing.schedule, replay, place / "run")
     failed = [j.finding.check for j in verdict.results if not j.as_expected]

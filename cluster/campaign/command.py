@@ -1,4 +1,4 @@
-"""`launch.py run FILE --seeds ... [--shrink]`: a campaign from the command line's words to its exit status.
+"""`capstan run FILE --seeds ... [--shrink]`: a campaign from the command line's words to its exit status.
 
 Exit status: 0 all hold, 1 one is violated or does not repeat, 2 unknown, 130 Ctrl-C.
 """
@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import os
-import shlex
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -25,7 +24,6 @@ from cluster.campaign.shrink import FailingCase, Shrinker, ShrinkResult
 from cluster.campaign.statistics import CampaignStatistics
 from cluster.errors import UsageError
 from cluster.experiments.cluster_setup import check_supported
-from cluster.program import program
 from cluster.scenario import files
 from cluster.scenario.model import Scenario
 from cluster.world.sim.schedule import parse_schedule
@@ -51,9 +49,7 @@ class CampaignOptions:
 
     def replay(self, seed: int, schedule: str | None = None) -> str:
         """The one command that does a seed again."""
-        schedule = self.schedule if schedule is None else schedule
-        words = f"{program()} run {shlex.quote(self.file)} --world sim --seed {seed}"
-        return f"{words} --schedule {schedule}" if schedule else words
+        return files._run_command(self.file, "sim", seed, self.schedule if schedule is None else schedule)
 
 
 def command(scenario: Scenario, *, file: str, world: str, output: str, **flags: Any) -> int:

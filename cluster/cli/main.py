@@ -14,12 +14,15 @@ import sys
 import threading
 import traceback
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import chdir, contextmanager, nullcontext
+from itertools import pairwise, takewhile
+from pathlib import Path
 
 import click
 
+from cluster import compiled
 from cluster.errors import StatusError, UsageError
-from cluster.program import program
+from cluster.program import _cluster_command, _split_folder, program
 from cluster.wire import WireError
 from cluster.world.proc.os_errors import explain
 
@@ -125,7 +128,26 @@ class LazyGroup(click.Group):
         return super().resolve_command(ctx, args)
 
 
+def _print_version(context: click.Context, option: click.Parameter, wanted: bool) -> None:
+    if wanted:
+        from importlib import metadata
+
+        try:
+            version = metadata.version("capstan")
+        except metadata.PackageNotFoundError:
+            version = "(not installed, so its version is unknown)"
+        cores = compiled.COMPILED if compiled.in_use() else compiled.PLAIN
+        click.echo(f"capstan {version}, Python {sys.version.split()[0]}, {cores} cores")
+        context.exit()
+
+
 @click.group(cls=LazyGroup, context_settings={"help_option_names": ["-h", "--help"]})
+@click.option(  # for the help only: `main` takes it off the arguments, so that it holds while errors are reported too
+    "-C", metavar="DIR", expose_value=False, help="Work as if started in DIR, with the clusters and runs there."
+)
+@click.option(
+    "--version", is_flag=True, is_eager=True, expose_value=False, callback=_print_version, help="Show the version."
+)
 def cli() -> None:
     """Capstan: a Kubernetes cluster of real processes that you can break on purpose.
 
@@ -141,7 +163,10 @@ def main(args: Sequence[str]) -> int:
     """Run one command. Returns the exit status."""
     if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout.encoding.lower() != "utf-8":
         sys.stdout.reconfigure(encoding="utf-8")  # as kubectl does: what is printed is often saved and read again
-    with _sigterm_as_interrupt():
+    folder, args = _split_folder(args)
+    if folder is not None and not (os.path.isdir(folder) and os.access(folder, os.X_OK)):
+        return _print_error(f"-C: {str(folder)!r} is not a folder that you can enter", 2)
+    with nullcontext() if folder is None else chdir(folder), _sigterm_as_interrupt():
         return _run(args)
 
 
@@ -174,20 +199,16 @@ def _on_sigterm(number: int, frame: object) -> None:
 def _run(args: Sequence[str]) -> int:
     broken = 2 if args and args[0] in JUDGING else 1
     try:
-        result = cli.main(args=list(args), prog_name=program(), standalone_mode=False)
+        result = cli.main(args=list(args), prog_name="capstan", standalone_mode=False)
         return result if isinstance(result, int) else 0
     except click.exceptions.Exit as stop:
         return stop.exit_code
     except click.ClickException as error:
-        hint = getattr(error, "ctx", None)
-        text = error.format_message()
-        if hint is not None:
-            text = f"{text.rstrip('.')} (see `{hint.command_path} --help`)"
-        return _print_error(text, 2)
+        return _print_usage_error(error)
     except UsageError as error:
         return _print_error(str(error), max(error.status, broken))
     except StatusError as error:
-        return _print_error(describe_error(error), broken)
+        return _print_error(_describe(error, "", args), broken)
     except (KeyboardInterrupt, click.Abort):
         return 130
     except BrokenPipeError:
@@ -196,9 +217,8 @@ def _run(args: Sequence[str]) -> int:
     except (OSError, TimeoutError, WireError) as error:
         if known := explain(error):
             return _print_error(str(known), broken)
-        return _print_error(
-            f"{type(error).__name__}: {str(error) or 'no answer in time'}; see `{program()} status`", broken
-        )
+        what = f"{type(error).__name__}: {str(error) or 'no answer in time'}"
+        return _print_error(f"{what}; see `{_status_command(args)}`", broken)
     except MemoryError as error:
         traceback.clear_frames(error.__traceback__)
         return _print_error("out of memory; allow more (`ulimit -v`), or take a shorter run or a smaller file", broken)
@@ -212,16 +232,43 @@ def _run(args: Sequence[str]) -> int:
 
 def describe_error(error: StatusError, doing: str = "") -> str:
     """An apiserver's error as kubectl prints it. `doing`: such as 'error when applying "web.yaml:1"'."""
+    context = click.get_current_context(silent=True)
+    name = context.params.get("cluster") if context else None
+    return _describe(error, doing, ["--name", name] if name else [])
+
+
+def _describe(error: StatusError, doing: str, args: Sequence[str]) -> str:
     doing = f"{doing}: " if doing else ""
     if error.reason == "Timeout":
         doubt = "" if error.definite else "; a change may or may not have been carried out"
         what = error.message if error.message.startswith("no answer") else f"no answer: {error.message}"
-        return f"error: {doing}{what}{doubt} (see `{program()} status`)"
+        return f"error: {doing}{what}{doubt} (see `{_status_command(args)}`)"
     return f"Error from server ({error.reason}): {doing}{error.message}"
+
+
+def _status_command(args: Sequence[str]) -> str:
+    """Returns the command `status` for the cluster that the arguments name."""
+    words = [part for word in takewhile(lambda word: word != "--", args) for part in word.split("=", 1)]
+    option = "--cluster" if words[:1] == ["container"] else "--name"
+    name = dict(pairwise(words)).get(option, "dev")
+    try:
+        return _cluster_command(Path(".capstan", name), "status")
+    except OSError:  # the current folder was deleted
+        return f"{program()} status"
+
+
+def _print_usage_error(error: click.ClickException) -> int:
+    text = error.format_message()
+    if isinstance(error, getattr(click.exceptions, "NoArgsIsHelpError", ())):  # click 8.1 prints the help itself
+        click.echo(text)
+        return 2
+    text = text.replace("\n\t", " ")  # click lists choices one a line
+    if (context := getattr(error, "ctx", None)) is not None:
+        text = f"{text.rstrip('.')} (see `{program()}{context.command_path.removeprefix('capstan')} --help`)"
+    return _print_error(text, 2)
 
 
 def _print_error(text: str, status: int) -> int:
     prefix = "" if text.startswith(("Error from server", "error: ")) else "error: "
-    line = " ".join(text.split("\n"))
-    print(f"{prefix}{line}", file=sys.stderr)
+    print(f"{prefix}{text.rstrip()}", file=sys.stderr)
     return status

@@ -14,8 +14,11 @@ from cluster.cli.main import COMMANDS, cli
 HEAD = """# Commands
 
 Made from the commands; a test keeps this page in step. `capstan` is the installed command; in a checkout it is
-`.venv/bin/python launch.py`. Every command has `--help`, those
-for a cluster `--name` (default `dev`).
+`.venv/bin/capstan`. Every command has `--help`, and those for a cluster have `--name` (default `dev`).
+`capstan --version` shows the version.
+
+Clusters and runs are kept in `.capstan` below the current folder. `capstan -C DIR COMMAND` works as if it was started
+in DIR. The commands that Capstan suggests use this option and absolute paths, so you can paste them in any folder.
 
 Exit status: 0 done, or it holds; 1 it failed, or is violated; 2 wrong arguments, or unknown; 130 interrupted.
 """

@@ -4,19 +4,27 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Sequence
+from pathlib import Path
 
 from cluster.labs.grading import Grade, Score
 from cluster.labs.simulation import Failure
 from cluster.labs.trials.registry import RULES
-from cluster.program import program
+from cluster.program import _command_line
 
 
 def replay_command(folder: str, options: Sequence[str], seed: int, rule: str = "") -> str:
-    words = [program(), "lab", "check", folder, *options, "--seed", str(seed)]
-    return shlex.join([*words, *(["--rule", rule] if rule else []), "--open"])
+    return _command_line("lab", "check", Path(folder), *_replay_options(options, seed, rule))
+
+
+def _replay_options(options: Sequence[str], seed: int, rule: str) -> list[str]:
+    return [*options, "--seed", str(seed), *(["--rule", rule] if rule else []), "--open"]
 
 
 def five_lines(failure: Failure, folder: str, options: Sequence[str]) -> str:
+    return _five_lines(failure, replay_command(folder, options, failure.seed, failure.rule))
+
+
+def _five_lines(failure: Failure, again: str) -> str:
     rule, source = RULES[failure.rule]
     after = f", after: {failure.after}" if failure.after else ""
     return (
@@ -24,14 +32,15 @@ def five_lines(failure: Failure, folder: str, options: Sequence[str]) -> str:
         f"when:   at {failure.time:.3f} s of {failure.trial}, seed {failure.seed}{after}\n"
         f"broken: {failure.rule}: {failure.sentence}\n"
         f"rule:   {rule} ({source})\n"
-        f"again:  {replay_command(folder, options, failure.seed, failure.rule)}"
+        f"again:  {again}"
     )
 
 
 def score_text(grade: Grade, score: Score) -> str:
-    """For the student, in the solution's folder."""
-    if score.failure:
-        return f"{score.reason}\n{five_lines(score.failure, '.', grade.options)}"
+    """Returns the feedback on one check. The student reads it on another machine, so it names no path of this one."""
+    if failure := score.failure:
+        again = f"capstan lab check . {shlex.join(_replay_options(grade.options, failure.seed, failure.rule))}"
+        return f"{score.reason}\n{_five_lines(failure, again)}"
     return f"{score.reason}: {grade.error}" if grade.error else score.reason
 
 

@@ -32,7 +32,7 @@ from cluster.pki.ca import (
     parse_certificate,
 )
 from cluster.pki.token_keys import new_signing_key
-from cluster.program import program
+from cluster.program import _cluster_command
 
 CA = "ca"
 SERVICE_ACCOUNT_KEY, TOKENS_FILE = "sa", "tokens.csv"
@@ -65,8 +65,11 @@ class CertificateStore:
         try:
             return CertificateKeyPair(self.cert_path(name).read_bytes(), self.key_path(name).read_bytes())
         except FileNotFoundError as error:
-            remedy = f"`{program()} certs renew` makes new ones"
+            remedy = f"`{self._renewal()}` makes new ones"
             raise UsageError("a certificate is missing", place=str(error.filename), remedy=remedy, status=1) from None
+
+    def _renewal(self) -> str:
+        return _cluster_command(self.directory.parent, "certs", "renew")
 
     def names(self) -> list[str]:
         return sorted(path.stem for path in self.directory.glob("*.crt"))
@@ -83,7 +86,7 @@ class CertificateStore:
         if not self.names():
             self.renew_authority(cluster, now, days)
         if defect := self.defect(CA):
-            remedy = f"put it back from a copy, or `{program()} certs renew`"
+            remedy = f"put it back from a copy, or `{self._renewal()}`"
             text = f"the certificate authority cannot be used: {defect}"
             raise UsageError(text, place=str(self.directory), remedy=remedy, status=1)
         ca, issued = self.read_pair(CA), []

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from cluster.documents.reader import read_text
 from cluster.errors import UsageError
-from cluster.program import program
+from cluster.program import _command_line, program
 from cluster.scenario import reader, yaml_source
 from cluster.scenario.model import Scenario
 from cluster.scenario.parse_context import SHIPPED, CheckSchemas
@@ -65,3 +65,10 @@ def find(path: str | Path) -> Path:
     near = yaml_source.suggest(file.stem, names) if names else ""
     remedy = near if near.startswith("did") else f"a file, or a name of `{program()} scenario list`"
     raise UsageError("there is no such scenario", place=str(path), remedy=remedy)
+
+
+def _run_command(file: str, world: str, seed: int, schedule: str = "", on: str = "", folder: Path | None = None) -> str:
+    """Returns the command line that repeats a run. `folder` is where its cluster or its images are, if it needs any."""
+    options = [*(("--schedule", schedule) if schedule else ()), *(("--on", on) if on else ())]
+    scenario = Path(file) if Path(file).is_file() else file
+    return _command_line("run", scenario, "--world", world, "--seed", str(seed), *options, folder=folder)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import difflib
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any
 
 import yaml
@@ -17,7 +18,7 @@ from cluster.documents import reader as documents
 from cluster.documents.composer import Rules
 from cluster.documents.encoding import lookalike
 from cluster.errors import UsageError
-from cluster.program import program
+from cluster.program import _command_line, program
 
 MAX_DEPTH, MAX_NODES, MAX_CHARACTERS = 60, 50_000, 4 << 20
 """Levels, parts (each time an alias stands for them) and characters of a file that is a scenario and not an attack."""
@@ -37,7 +38,9 @@ class FileError(UsageError):
         more = len(self.problems) - 1
         remedy = first.remedy
         if more:
-            count = f"{more} more problem{'s' if more > 1 else ''}: `{program()} scenario check` lists them"
+            file = Path(first.place.partition(":")[0])
+            command = _command_line("scenario", "check", *([file] if file.is_file() else []))
+            count = f"{more} more problem{'s' if more > 1 else ''}: `{command}` lists them"
             remedy = f"{remedy} (and {count})" if remedy else f"there are {count}"
         super().__init__(first.args[0], place=first.place, remedy=remedy)
 

@@ -13,6 +13,7 @@ from cluster.cli.kubectl.generators import generate
 from cluster.cli.main import main
 from cluster.cli.output import reference, render_table, to_yaml
 from cluster.errors import UsageError
+from cluster.program import program
 
 
 def shown(*words: str) -> list[tuple[str, str]]:
@@ -84,9 +85,9 @@ def test_tables_and_references() -> None:
 
 def test_the_command_that_replays_a_run() -> None:
     assert replaying("a b.yaml", "sim", 3, schedule="pct:2") == (
-        "launch.py run 'a b.yaml' --world sim --seed 3 --schedule pct:2"
+        f"{program()} run 'a b.yaml' --world sim --seed 3 --schedule pct:2"
     )
-    assert replaying("zone-lost", "proc", 0, on="dev") == "launch.py run zone-lost --world proc --seed 0 --on dev"
+    assert replaying("zone-lost", "proc", 0, on="dev") == f"{program()} run zone-lost --world proc --seed 0 --on dev"
 
 
 @pytest.mark.parametrize(

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from cluster.cli.main import main
+from cluster.program import program
 from tests.zoo import search
 
 
@@ -22,7 +23,7 @@ def test_a_bug_is_found_and_explained_with_a_command_to_replay_it(capsys: pytest
     status, text, _ = run_zoo(capsys, "bound-again", "--seeds", "0:3")
     assert status == 0
     assert "bound-again: bound-once: pod default/tugged-" in text
-    assert "launch.py zoo bound-again --seeds 0:1" in text
+    assert f"{program()} zoo bound-again --seeds 0:1" in text
     assert text.endswith("1 of 1 bugs found\n1 of the same runs without a bug: clean\n")
 
 

@@ -6,6 +6,7 @@ import pytest
 
 from cluster.checkers.registry import CHECKS
 from cluster.errors import UsageError
+from cluster.program import program
 from cluster.scenario.reader import FileError, read
 
 HEAD = "capstan: 1\nchecks: [one-leader-per-term]\n"
@@ -23,8 +24,8 @@ def problems(text: str) -> list[str]:
 
 ZONES = "such as [a, b, c]: one for each zone, and worker i is in zone i modulo their number"
 NOT_YAML = [
-    ("", "f.yaml: an empty file; see docs/scenarios.md, or `launch.py scenario show`"),
-    ("# nothing\n", "f.yaml: an empty file; see docs/scenarios.md, or `launch.py scenario show`"),
+    ("", f"f.yaml: an empty file; see docs/scenarios.md, or `{program()} scenario show`"),
+    ("# nothing\n", f"f.yaml: an empty file; see docs/scenarios.md, or `{program()} scenario show`"),
     ("a: [1", "f.yaml:1: not YAML: expected ',' or ']', but got '<stream end>'"),
     ("a: 1\na: 2\n", "f.yaml:2: not YAML: 'a' stands here twice"),
     ("? [a]\n: 1\n", "f.yaml:1: not YAML: a key is a word"),
@@ -41,10 +42,10 @@ WRONG = [
         "f.yaml:1: 'capstan' is missing; begin with `capstan: 1`, the version of the format",
     ),
     ("capstan: 2\nchecks: [one-leader-per-term]\n", "f.yaml:1: capstan: format '2' is not known; capstan: 1"),
-    ("capstan: 1\n", "f.yaml:1: nothing to check; checks: [linearizable], see `launch.py check --list`"),
+    ("capstan: 1\n", f"f.yaml:1: nothing to check; checks: [linearizable], see `{program()} check --list`"),
     (
         "capstan: 1\nchecks: []\n",
-        "f.yaml:2: checks: nothing to check; checks: [linearizable], see `launch.py check --list`",
+        f"f.yaml:2: checks: nothing to check; checks: [linearizable], see `{program()} check --list`",
     ),
     (
         "capstan: 1\nchecks: [linearisable]\n",

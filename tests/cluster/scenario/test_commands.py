@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from cluster.cli.main import main
+from cluster.program import program
 from cluster.scenario import files
 
 GOOD = (
@@ -54,7 +55,7 @@ def test_check_tells_all_that_is_wrong_with_all_files(folder: Path, capsys: pyte
     assert err.splitlines() == [
         "bad.yaml:2: nmae: unknown field 'nmae'; did you mean 'name'?",
         "bad.yaml:3: checks[0]: unknown check 'linearisable'; did you mean 'linearizable'?",
-        "none.yaml: there is no such scenario; a file, or a name of `launch.py scenario list`",
+        f"none.yaml: there is no such scenario; a file, or a name of `{program()} scenario list`",
         ".: a folder, and no scenario; such as ./NAME.yaml",
     ]
 

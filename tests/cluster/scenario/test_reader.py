@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from cluster.errors import UsageError
+from cluster.program import program
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.condition import parse as condition
 from cluster.scenario.model import CheckSpec, ClusterShape, Scenario, SteadyState, Step, Workload
@@ -241,6 +242,6 @@ def test_all_problems_are_reported_and_the_first_of_them_in_one_line() -> None:
         "story.yaml:3: timeline[0].kil: unknown action 'kil'; did you mean 'kill'?",
     ]
     assert str(error.value) == (
-        "story.yaml:2: nmae: unknown field 'nmae'; did you mean 'name'? (and 1 more problem: `launch.py scenario "
+        f"story.yaml:2: nmae: unknown field 'nmae'; did you mean 'name'? (and 1 more problem: `{program()} scenario "
         "check` lists them)"
     )
