@@ -131,7 +131,10 @@ class _Names:
                 self._names.setdefault(old, new)
 
     def __call__(self, name: str) -> Any:
-        if name.startswith("__") or self._is_submodule(name):
+        submodule = None if name.startswith("__") else self._submodule(name)
+        if submodule is not None and isinstance(submodule.loader, _OldModule):
+            return importlib.import_module(submodule.name)
+        if name.startswith("__") or submodule is not None:  # the import system goes on to import it
             raise AttributeError(f"module {self._module!r} has no attribute {name!r}")
         if name in self._adapters:
             return self._adapters[name].use(f"{self._module}.")
@@ -153,10 +156,9 @@ class _Names:
             if isinstance(found, type) or (callable(found) and today == name):
                 setattr(module, today, self._adapted(name, found))
 
-    def _is_submodule(self, name: str) -> bool:
-        """Then the import system goes on to import it."""
+    def _submodule(self, name: str) -> ModuleSpec | None:
         package = getattr(sys.modules.get(self._module), "__path__", None)
-        return package is not None and importlib.util.find_spec(f"{self._module}.{name}") is not None
+        return None if package is None else importlib.util.find_spec(f"{self._module}.{name}")
 
     def _adapted(self, name: str, found: Any) -> Any:
         """The function or class with its old arguments and members."""
@@ -190,11 +192,18 @@ def _wrap(cls: type, name: str, decorate: Callable[[Any], Any]) -> None:
     setattr(cls, name, type(method)(decorate(method.__func__)) if is_bound else decorate(method))
 
 
+class _CallableModule(ModuleType):
+    """Where one release had a function and another a module of the same name, the module stands for both."""
+
+    def __call__(self, *args: Any, **kwargs: Any) -> Any:
+        return getattr(self, self.__name__.rpartition(".")[2])(*args, **kwargs)
+
+
 class _OldModule(Loader):
     """A module that is no longer there: it has the names of those that took its place."""
 
     def create_module(self, spec: ModuleSpec) -> ModuleType | None:
-        return None
+        return _CallableModule(spec.name)
 
     def exec_module(self, module: ModuleType) -> None:
         places = ", ".join(_row(module.__name__)[0]) or "gone"
@@ -229,12 +238,12 @@ def install() -> None:
 
 
 def renamed_arguments(**names: str) -> Callable[[Callable[P, R]], Callable[P, R]]:
-    """For functions that programs call: keyword arguments by their old names, `old="new"`."""
+    """Makes a function take keyword arguments by their old names, `old="new"`."""
 
     def decorate(function: Callable[P, R]) -> Callable[P, R]:
         @functools.wraps(function)
         def call(*args: P.args, **kwargs: P.kwargs) -> R:
-            for old, new in names.items():
+            for old, new in names.items() if kwargs else ():
                 if old in kwargs:
                     message = f"the argument {old!r} of {function.__qualname__} is now {new!r}"
                     warnings.warn(message, DeprecationWarning, stacklevel=2)

@@ -278,6 +278,7 @@ def missing(sources):
                 found[f"{path}.{name}"].append("the name is missing" if is_plain else repr(error))
                 continue
             if isinstance(old, Function):
+                today = getattr(today, name, None) if isinstance(today, _moved._CallableModule) else today
                 found[f"{path}.{name}"] += function_faults(old, today)
             elif isinstance(old, Class) and not inspect.isclass(today):
                 found[f"{path}.{name}"].append("is no longer a class")

@@ -230,6 +230,7 @@ REAL_BY_NATURE = (
     "cluster/world/proc/",
     "capstan/",
     "cluster/_admin/",
+    "cluster/_legacy/",
     "cluster/cli/",
     "cluster/campaign/",
     "cluster/compiled/",

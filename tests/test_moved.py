@@ -8,12 +8,14 @@ import importlib
 import inspect
 import io
 import json
+import os
 import subprocess
 import sys
 import tarfile
 from pathlib import Path
 from random import Random
 
+import click
 import pytest
 
 from tests import surface
@@ -33,7 +35,7 @@ def sources(release):
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
-@pytest.mark.parametrize("release", RELEASES[:1])
+@pytest.mark.parametrize("release", RELEASES)
 def test_every_module_name_member_and_argument_of_an_earlier_release(release):
     missing = surface.missing(sources(release))
     if missing:
@@ -140,3 +142,109 @@ def test_a_class_that_stays_has_its_old_methods_attributes_and_arguments():
         assert ready.early is ready.immediate
     with pytest.warns(DeprecationWarning, match="Node.durable is now advance"):
         assert node.durable == node.advance
+
+
+def test_an_adapter_warns_and_gets_only_calls_that_fit_it():
+    from cluster.scheduler.terms import Term
+
+    text = {"topologyKey": "zone"}
+    with pytest.warns(DeprecationWarning, match="this form of Term.of is kept for older programs only") as caught:
+        assert Term.of(text, "default") == Term.of(text, "default", {})
+    assert [warning.filename for warning in caught] == [__file__]
+    with pytest.raises(TypeError, match="'namespace' and 'labels'"):
+        Term.of(text)
+    with pytest.raises(TypeError, match="not iterable"):
+        Term.of({"namespaces": 1}, "default", {})
+
+
+def python(code, cores):
+    done = subprocess.run(
+        [sys.executable, "-c", code],
+        cwd=ROOT,
+        env=os.environ | {"CAPSTAN_CORES": cores},
+        text=True,
+        capture_output=True,
+    )
+    assert done.returncode == 0, done.stderr
+    return done.stdout.strip()
+
+
+@pytest.mark.parametrize("cores", ["plain", "compiled"])
+def test_a_run_of_today_loads_no_adapter_and_old_names_do_not_disturb_it(cores):
+    code = """
+import sys, warnings
+warnings.simplefilter("error", DeprecationWarning)
+from cluster.experiments.runner import simulate
+from cluster.scenario.model import ClusterShape, Scenario
+import cluster.apiserver.component, cluster.scheduler.component, nodes.kubelet.component
+scenario = Scenario("short.yaml", "short", "A short run", shape=ClusterShape(only="store"), seconds=1.0, settle=0.0)
+print(simulate(scenario, 1).meta.complete, [name for name in sys.modules if name.startswith("cluster._legacy")])
+warnings.simplefilter("ignore")
+from store.segments import Segments
+from store.storage import Storage
+from store.upkeep import Upkeep
+from store.waiting import Waiting
+print(simulate(scenario, 1, tell=lambda time, line: None).meta.complete)
+"""
+    assert python(code, cores) == "True []\nTrue"
+
+
+EARLIER = """
+from dataclasses import dataclass
+LIMIT = 1
+def call(a, b=1, *, c=2): ...
+async def wait(): ...
+class Base:
+    def inherited(self): ...
+@dataclass
+class Box(Base):
+    size: int
+    color: str = "red"
+    def __post_init__(self):
+        self.weight = 1
+    @property
+    def area(self): ...
+    @classmethod
+    def of(cls, text): ...
+"""
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "expected"),
+    [
+        ("c=2", "c=2, d=3", []),
+        ("LIMIT", "MOST", ["LIMIT: the name is missing"]),
+        ("c=2", "d=2", ["call: no keyword c"]),
+        ("a, b=1, *,", "a, *, b=1,", ["call: b is no longer argument 2"]),
+        ("a, b=1", "a, z=0, b=1", ["call: argument 2 was b and is z"]),
+        ("b=1", "b", ["call: b is now required"]),
+        ("c=2", "c=2, d", ["call: d is now required"]),
+        ("async def", "def", ["wait: is no longer async"]),
+        ("Box(Base)", "Box", ["Box.inherited: the method inherited is missing"]),
+        ("weight", "mass", ["Box.weight: the attribute weight is missing"]),
+        ("area", "surface", ["Box.area: the attribute area is missing"]),
+        ("text", "words", ["Box.of: argument 1 was text and is words; no keyword text"]),
+        (' = "red"', "", ["Box.__init__: color is now required"]),
+    ],
+)
+def test_a_planted_break_is_listed(old, new, expected, tmp_path, monkeypatch):
+    (tmp_path / "planted.py").write_text(EARLIER.replace(old, new))
+    monkeypatch.syspath_prepend(tmp_path)
+    try:
+        assert surface.missing({"planted.py": EARLIER}) == [f"planted.{line}" for line in expected]
+    finally:
+        del sys.modules["planted"]
+
+
+def test_a_planted_break_of_a_command_is_listed():
+    def group(*parameters):
+        return surface.commands(click.Group(commands=[click.Command("up", params=list(parameters))]))
+
+    earlier = group(click.Option(["--name", "-n"]), click.Option(["--world"], type=click.Choice(["sim", "proc"])))
+    today = group(click.Option(["--name"], required=True), click.Option(["--world"], type=click.Choice(["sim"])))
+    assert surface.missing_commands(earlier, today) == [
+        "capstan up -n: is missing",
+        "capstan up --world: has lost 'choice proc'",
+        "capstan up --name: is now required",
+    ]
+    assert surface.missing_commands(earlier, {"capstan": {}}) == ["capstan up: the command is missing"]
