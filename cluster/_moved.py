@@ -250,7 +250,7 @@ def renamed_arguments(**names: str) -> Callable[[Callable[P, R]], Callable[P, R]
                     kwargs[new] = kwargs.pop(old)
             return function(*args, **kwargs)
 
-        vars(call)["_renamed"] = {**vars(function).get("_renamed", {}), **names}  # for tests/surface.py
+        vars(call)["_renamed"] = {**getattr(function, "_renamed", {}), **names}  # for tests/surface.py
         return call
 
     return decorate

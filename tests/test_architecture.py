@@ -235,6 +235,7 @@ REAL_BY_NATURE = (
     "cluster/campaign/",
     "cluster/compiled/",
     "cluster/durable.py",
+    "cluster/program.py",  # asks PATH how the program is called
     "cluster/gym/_state.py",
     "cluster/maelstrom/",
     "cluster/testing/",

@@ -180,6 +180,7 @@ import cluster.apiserver.component, cluster.scheduler.component, nodes.kubelet.c
 scenario = Scenario("short.yaml", "short", "A short run", shape=ClusterShape(only="store"), seconds=1.0, settle=0.0)
 print(simulate(scenario, 1).meta.complete, [name for name in sys.modules if name.startswith("cluster._legacy")])
 warnings.simplefilter("ignore")
+from store.raft.leading import tick
 from store.segments import Segments
 from store.storage import Storage
 from store.upkeep import Upkeep
