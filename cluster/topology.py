@@ -256,7 +256,9 @@ def store_config(spec: ClusterSpec) -> dict[str, Any]:
     """Configuration of each member of the store. Once members have been added or removed it names none: a member finds
     them in its log then, or learns them from a leader."""
     founders = () if spec.stores else members(spec)
-    return {**ENGINES[spec.engine].config(founders, spec.timing), **spec.store_options}
+    # A spec that was read from a file has only floats here, which a member refuses for a count.
+    options = {name: int(value) if value % 1 == 0 else value for name, value in spec.store_options.items()}
+    return {**ENGINES[spec.engine].config(founders, spec.timing), **options}
 
 
 def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None = None) -> list[Placement]:
