@@ -10,7 +10,7 @@ MOVED: dict[str, tuple[str, str]] = {
     "cluster.cli.doctor.folder": ("cluster._admin.doctor.folder", ""),
     "cluster.cli.doctor.keys": ("cluster._admin.doctor.keys", ""),
     "cluster.cli.doctor.machine": ("cluster._admin.doctor.machine", ""),
-    "cluster.cli.doctor.members": ("cluster._admin.doctor.members", ""),
+    "cluster.cli.doctor.members": ("cluster._admin.doctor.members", "check_encrypted=check_objects"),
     "cluster.cli.doctor.running": ("cluster._admin.doctor.running", ""),
     "cluster.cli.gym_state": ("cluster.gym._state", ""),
     "cluster.cli.kubectl.batches": ("cluster._admin.objects.batches", ""),

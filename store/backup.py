@@ -12,11 +12,12 @@ that for watchers and for comparisons of mod_revision time does not go back (etc
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
 from cluster.wire import pack, unpack
 from cluster.world.host import Disk
+from store.mvcc.space import Space
 from store.raft.messages import Configuration, HardState, SnapshotMeta
 from store.server.state_machine import StateMachine
 from store.server.storage import Storage
@@ -43,13 +44,15 @@ class BackupError(Exception):
 @dataclass(frozen=True, slots=True)
 class BackupHead:
     """`cluster`: its name. `index`, `term`, `revision`: of its log and key space at the backup. `created`: seconds
-    since 1970."""
+    since 1970. `setup`: a text about the cluster around the store, which the store does not read; "" if the file has
+    none."""
 
     cluster: str
     index: int
     term: int
     revision: int
     created: float
+    setup: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +75,8 @@ def write_backup(head: BackupHead, parts: Iterable[bytes]) -> Iterator[bytes]:
 
 def _pieces(head: BackupHead, parts: Iterable[bytes], writer: Writer) -> Iterator[bytes]:
     yield MAGIC
-    yield writer.head(pack((head.cluster, head.index, head.term, head.revision, head.created)))
+    fields = (head.cluster, head.index, head.term, head.revision, head.created)
+    yield writer.head(pack((*fields, head.setup) if head.setup else fields))
     for part in parts:
         yield writer.part(part)
     yield writer.tail()
@@ -104,9 +108,11 @@ def read_parts(file: BackupFile) -> Iterator[bytes]:
         raise _damaged(file, error.what, error.offset + len(MAGIC)) from error
 
 
-async def restore(file: BackupFile, disks: Mapping[str, Disk], *, bump: int = BUMP) -> BackupHead:
+async def restore(
+    file: BackupFile, disks: Mapping[str, Disk], *, bump: int = BUMP, edit: Callable[[Space], None] | None = None
+) -> BackupHead:
     """Write the first state of each member of a new cluster to its disk, which must be empty. It is durable on return.
-    The returned `revision` is the new cluster's.
+    The returned `revision` is the new cluster's. `edit` may change the keys first, in one revision.
 
     BackupError before anything is written if the file is damaged or a disk is not empty. After an OSError the members'
     data is incomplete: remove it and restore again."""
@@ -125,14 +131,17 @@ async def restore(file: BackupFile, disks: Mapping[str, Disk], *, bump: int = BU
         raise BackupError(
             file.name, f"not a state of this version ({error})", "restore it with the version that made it"
         ) from error
-    machine.bump(bump)
+    first = machine.space.revision + bump
+    if edit is not None:
+        edit(machine.space)
+    machine.bump(first - machine.space.revision)
     meta = SnapshotMeta(1, 1, Configuration(tuple(sorted(disks))))
     for _, disk in sorted(disks.items()):
         storage, _ = await Storage.open(disk, 1 << 20)
         await storage.save_snapshot(meta, machine.dump())  # first, so that a member has the whole state or none
         storage.append(HardState(1, "", 1), [])
         await storage.sync()
-    return BackupHead(head.cluster, meta.index, meta.term, machine.space.revision, head.created)
+    return BackupHead(head.cluster, meta.index, meta.term, machine.space.revision, head.created, head.setup)
 
 
 def _reader(file: BackupFile) -> Reader:
@@ -153,8 +162,8 @@ def _reader(file: BackupFile) -> Reader:
 
 def _head(file: BackupFile, reader: Reader) -> BackupHead:
     try:
-        cluster, index, term, revision, created = unpack(reader.meta)
-        return BackupHead(str(cluster), int(index), int(term), int(revision), float(created))
+        cluster, index, term, revision, created, *setup = unpack(reader.meta)
+        return BackupHead(str(cluster), int(index), int(term), int(revision), float(created), "".join(setup))
     except MALFORMED as error:
         raise _damaged(file, f"its head makes no sense ({error})", len(MAGIC)) from error
 

@@ -1,4 +1,4 @@
-"""Backups: the key space in one file, and a new cluster from it."""
+"""Backups: the key space and the options of a cluster in one file, and a new cluster from that file."""
 
 from __future__ import annotations
 
@@ -9,33 +9,46 @@ import shutil
 import stat
 import tempfile
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
 
+from cluster._admin import audit_policy
+from cluster._admin.backup_setup import Setup, bound_claims, describe, infer_spec
+from cluster._admin.boot import free_subnet
 from cluster._admin.certificates import PKI, import_keys
-from cluster._admin.disks import choose_disk, encrypted_values, risk, state_of, survey_disks
-from cluster._admin.session import Session, load_spec, save_spec, suggest
+from cluster._admin.disks import Census, encrypted_values, member_folders, risk, state_of, take_census
+from cluster._admin.doctor.finding import some
+from cluster._admin.doctor.machine import check_ports
+from cluster._admin.session import SPEC, Session, load_spec, save_spec, suggest
 from cluster._admin.store_clients import raft_only
+from cluster._admin.stored_objects import AddressMove, plan_move, service_subnets
 from cluster.config import ClusterSpec
 from cluster.durable import sync_folder
 from cluster.errors import StatusError, UsageError
 from cluster.pki import encryption_at_rest
 from cluster.pki.certificate_store import ENCRYPTION_FILE
 from cluster.topology import members
+from cluster.world.proc._remove_tree import remove_tree
 from cluster.world.proc.disk.disk import ProcDisk
 from cluster.world.proc.launch import is_running, take_folder
 from cluster.world.proc.layout import Layout
 from store.backup import BUMP, BackupError, BackupFile, BackupHead, read_parts, restore, verify, write_backup
 from store.client.admin import AdminClient, BackupDownload
 from store.client.client import StoreClient
+from store.mvcc.space import Space
 from store.offline import MemberDisk
 from store.server.state_machine import StateMachine
+from store.snapshot.format import MAX_META
 
 _BLOCK = 1 << 20
 MOST = 1 << 60
 """Largest bump: revisions have 63 bits, and the new cluster needs some."""
+NOT_IN_IT = "a backup does not hold the contents of volumes, built images, or the keys that Secrets are encrypted with"
+MOST_NAMED = 20
+"""Objects that one warning names."""
 
 
 @contextmanager
@@ -55,31 +68,54 @@ def backup_file(path: Path) -> Iterator[BackupFile]:
         os.close(fd)
 
 
+def _load(file: BackupFile) -> tuple[BackupHead, Setup | None, StateMachine]:
+    """Read the file twice: every checksum, then every key."""
+    head, machine = verify(file), StateMachine()
+    try:
+        machine.load(read_parts(file))
+        return head, Setup.decode(head.setup) if head.setup else None, machine
+    except (ValueError, UsageError) as error:
+        remedy = "read it with the version that made it"
+        raise UsageError(f"written by another version: {error}", place=file.name, remedy=remedy, status=1) from None
+
+
 def inspect(path: Path) -> dict[str, Any]:
-    """Read the file twice: every checksum, then every key. UsageError with the offset if it is damaged."""
+    """Check a backup and say what it holds. UsageError with the offset if it is damaged."""
     digest = hashlib.sha256()
     with backup_file(path) as file:
-        head = verify(file)
-        machine = StateMachine()
-        try:
-            machine.load(read_parts(file))
-        except ValueError as error:
-            remedy = "read it with the version that made it"
-            raise UsageError(f"written by another version: {error}", place=str(path), remedy=remedy, status=1) from None
+        head, setup, machine = _load(file)
         for at in range(0, file.size, _BLOCK):
             digest.update(file.fetch(at, _BLOCK))
-        return {
-            "file": str(path),
-            "cluster": head.cluster,
-            "revision": head.revision,
-            "index": head.index,
-            "term": head.term,
-            "created": head.created,
-            "keys": len(machine.space),
-            "encrypted": {name: len(keys) for name, keys in encrypted_values(machine).items()},
-            "bytes": file.size,
-            "sha256": digest.hexdigest(),
-        }
+    spec, claims = setup.spec if setup else infer_spec(machine.space), bound_claims(machine.space)
+    warnings = [] if setup else [_inferred(spec)]
+    if claims:
+        warnings.append(f"the data of these claims is not in the backup: {some(claims, MOST_NAMED)}")
+    return {
+        "file": str(path),
+        "cluster": head.cluster,
+        "revision": head.revision,
+        "index": head.index,
+        "term": head.term,
+        "created": head.created,
+        "keys": len(machine.space),
+        "encrypted": {name: len(keys) for name, keys in encrypted_values(machine).items()},
+        "bytes": file.size,
+        "sha256": digest.hexdigest(),
+        "spec": asdict(spec),
+        "inferred": setup is None,
+        "audit_policy": setup.audit if setup else None,
+        "claims": claims,
+        "notes": [f"the cluster had {describe(spec)}", NOT_IN_IT] if setup else [NOT_IN_IT],
+        "warnings": warnings,
+    }
+
+
+def _inferred(spec: ClusterSpec) -> str:
+    shown = describe(spec).partition(", ")[2]
+    return (
+        f"this backup is of an earlier version and does not say how its cluster was started; its objects show {shown}; "
+        "the number of masters and the other options of `up` are not known"
+    )
 
 
 async def take(session: Session, file: Path, member: str = "") -> dict[str, Any]:
@@ -89,18 +125,19 @@ async def take(session: Session, file: Path, member: str = "") -> dict[str, Any]
         raise UsageError(f"{member!r} is no member", place="--member", remedy=", ".join(members(session.spec)))
     aside = AtomicFile(file)  # first: it may fail
     try:
-        data = await write(await _open(store, admin, member, session.name), aside)
+        backup = await _open(store, admin, member, session.name)
+        return await write(backup, aside, Setup.of(session.folder, session.spec))
     except BaseException:
         aside.discard()
         raise
-    return {**data, "warnings": []}
 
 
 async def take_from_disk(where: Path, file: Path, member: str = "") -> dict[str, Any]:
     """Write a backup from the files of `member`, or else of the newest one. The cluster may be down."""
     layout, spec = Layout.of(where), load_spec(where)
-    disk = choose_disk(where, await survey_disks(layout, spec), member)
-    return {**await write_from_disk(layout, spec, disk, file), "warnings": [risk(disk.name)]}
+    disk = (await take_census(layout, spec)).choose(where, member)
+    data = await write_from_disk(layout, spec, disk, file)
+    return {**data, "warnings": [risk(disk.name), *data["warnings"]]}
 
 
 async def _open(store: StoreClient, admin: AdminClient, member: str, cluster: str) -> BackupDownload:
@@ -165,14 +202,34 @@ class AtomicFile:
         self.path.unlink(missing_ok=True)
 
 
-async def write(backup: BackupDownload, aside: AtomicFile) -> dict[str, Any]:
+async def write(backup: BackupDownload, aside: AtomicFile, setup: Setup | None = None) -> dict[str, Any]:
     """Write the backup, sync and check it, and only then give it its name."""
-    async for page in backup.pages():
-        aside.append(page)
-    aside.sync()
+    # A member does not know the setup. So its file is checked, and then copied under a head that has it.
+    try:
+        with tempfile.TemporaryFile(dir=aside.path.parent) as sent:
+            async for page in backup.pages():
+                sent.write(page)
+            sent.flush()
+            name = f"the backup that {backup.member} has sent"
+            file = BackupFile(name, sent.tell(), lambda offset, size: os.pread(sent.fileno(), size, offset))
+            await asyncio.to_thread(lambda: _append(aside, verify(file), setup, read_parts(file)))
+    except BackupError as error:
+        raise UsageError(str(error), status=1) from error
+    except OSError as error:
+        raise UsageError(f"cannot be written: {error.strerror}", place=str(aside.file), status=1) from None
     data = await asyncio.to_thread(inspect, aside.path)
     aside.publish()
     return {**data, "file": str(aside.file), "member": backup.member}
+
+
+def _append(aside: AtomicFile, head: BackupHead, setup: Setup | None, parts: Iterable[bytes]) -> None:
+    text = setup.encode() if setup else ""
+    if len(text) > MAX_META // 2:
+        remedy = "start the cluster with a shorter --audit-policy"
+        raise UsageError("the audit policy is too large for a backup", remedy=remedy, status=1)
+    for piece in write_backup(replace(head, setup=text), parts):
+        aside.append(piece)
+    aside.sync()
 
 
 async def write_from_disk(layout: Layout, spec: ClusterSpec, disk: MemberDisk, file: Path) -> dict[str, Any]:
@@ -180,10 +237,8 @@ async def write_from_disk(layout: Layout, spec: ClusterSpec, disk: MemberDisk, f
     try:
         machine = await state_of(layout, spec, disk.name)
         head = BackupHead(layout.root.name, disk.index, disk.term, machine.space.revision, time.time())
-        for piece in write_backup(head, machine.dump()):
-            aside.append(piece)
+        _append(aside, head, Setup.of(layout.root, spec), machine.dump())
         del machine  # checking loads it again
-        aside.sync()
         data = inspect(aside.path)
         aside.publish()
     except BaseException:
@@ -195,26 +250,65 @@ async def write_from_disk(layout: Layout, spec: ClusterSpec, disk: MemberDisk, f
 async def restore_cluster(
     file: Path, where: Path, *, keys: Path | None = None, masters: int = 0, subnet: int = 0, bump: int = BUMP
 ) -> dict[str, Any]:
-    """Make the folder `where` of a new cluster from a backup. Raises UsageError, and then leaves nothing behind."""
-    needed = inspect(file)["encrypted"]
-    spec = _spec_for(where, masters, subnet)
+    """Make the folder `where` of a new cluster from a backup. Raises UsageError, and then leaves nothing behind.
+
+    The cluster has the options of the old one. `masters` and `subnet` replace the old ones unless they are 0."""
+    if not 1 <= bump <= MOST:
+        raise UsageError(f"revisions cannot be bumped by {bump}", place="--bump", remedy=f"1 to {MOST}")
     layout = Layout.of(where)
-    new = not layout.root.exists()
+    where, new = layout.root, not layout.root.exists()
+    with backup_file(file) as source:
+        _, setup, machine = _load(source)
+    old = setup.spec if setup else infer_spec(machine.space)
+    spec = _spec_for(where, old, masters, subnet, inferred=setup is None)
+    move, claims = plan_move(machine.space, spec.subnet), bound_claims(machine.space)
+    needed = {name: len(values) for name, values in encrypted_values(machine).items()}
+    del machine  # building loads it again
     lock = take_folder(layout)
     try:
         layout.check_version()
+        _require_empty(layout)
         missing = _import_keys(where, keys, needed)
         data = await build(file, layout, spec, bump)
+        audit_policy.save_policy(where, None if setup is None or setup.audit is None else dict(setup.audit))
         save_spec(where, spec)
     except BaseException:
         if new:
-            shutil.rmtree(where, ignore_errors=True)
+            remove_tree(where)
         raise
     finally:
         os.close(lock)
+    warnings = [] if setup else [_inferred(old)]
+    warnings += _moved(move, spec.subnet)
+    if left_out := [f"--replace {name}={target}" for name, target in old.replace.items() if name not in spec.replace]:
+        again = suggest(where, "up --replace NAME=MODULE:FUNCTION")
+        warnings.append(f"the old cluster ran with {' '.join(left_out)}, which is left out; {again} runs such code")
+    if claims:
+        kept = (
+            "the disks that are in the folder, or to empty ones" if (where / "containers").exists() else "empty disks"
+        )
+        warnings.append(f"these claims will be bound to {kept}: {some(claims, MOST_NAMED)}")
     remedy = f"{suggest(where, 'secrets import COPY')} adds it from the old cluster's {PKI}/{ENCRYPTION_FILE}"
-    warnings = [f"{needed[name]} values are encrypted with {name}, which is missing; {remedy}" for name in missing]
-    return {**data, "missing_keys": missing, "warnings": warnings}
+    warnings += [f"{needed[name]} values are encrypted with {name}, which is missing; {remedy}" for name in missing]
+    notes = [f"it has {describe(spec)}", NOT_IN_IT]
+    return {
+        **data,
+        "spec": asdict(spec),
+        "claims": claims,
+        "missing_keys": missing,
+        "notes": notes,
+        "warnings": warnings,
+    }
+
+
+def _moved(move: AddressMove, subnet: int) -> list[str]:
+    if not move.sources:
+        return []
+    old = " and ".join(f"127.{source}.x.y" for source in move.sources)
+    said = [f"the addresses of Services, nodes and pods are moved from {old} to 127.{subnet}.x.y"]
+    if move.left:
+        said.append(f"these objects still name an old address, so edit them: {some(move.left, MOST_NAMED)}")
+    return said
 
 
 def _import_keys(where: Path, keys: Path | None, needed: Mapping[str, int]) -> list[str]:
@@ -226,12 +320,13 @@ def _import_keys(where: Path, keys: Path | None, needed: Mapping[str, int]) -> l
     return [name for name in needed if name not in known]
 
 
-def _spec_for(where: Path, masters: int, subnet: int) -> ClusterSpec:
-    """The spec of the cluster that was there, if it is known: stored objects contain its addresses."""
-    if not (where / "cluster.json").exists():
-        from cluster._admin.boot import free_subnet
-
-        return ClusterSpec(masters=masters or 3, subnet=subnet or free_subnet(str(where)))
+def _spec_for(where: Path, old: ClusterSpec, masters: int, subnet: int, *, inferred: bool) -> ClusterSpec:
+    """The spec of the restored cluster: `old`, without code to run, and with what the options or the folder fix."""
+    old = replace(old, replace={})
+    if not (where / SPEC).exists():
+        if masters not in (0, old.masters):
+            old = replace(old, masters=masters, store=None, stores={})
+        return replace(old, subnet=subnet or _subnet_for(where, old))
     spec = load_spec(where)
     if spec.engine != "raft":
         raise UsageError(
@@ -244,16 +339,42 @@ def _spec_for(where: Path, masters: int, subnet: int) -> ClusterSpec:
             raise UsageError(
                 f"cluster {where.name!r} has {known}", place=option, remedy="choose another cluster with --name"
             )
-    return spec
+    if inferred and old.subnet == spec.subnet:  # the folder is of that cluster, and knows more than its objects
+        return spec
+    # The folder's certificates are for its subnet and its masters, and its code was chosen by its user.
+    return replace(
+        old, subnet=spec.subnet, masters=spec.masters, store=spec.store, stores=spec.stores, replace=spec.replace
+    )
+
+
+def _subnet_for(where: Path, spec: ClusterSpec) -> int:
+    """The subnet of `spec`, unless its ports are in use or a cluster beside `where` will need them at its next `up`."""
+    neighbours = set()
+    for file in where.parent.glob(f"*/{SPEC}"):
+        with suppress(UsageError, OSError):
+            neighbours.add(load_spec(file.parent).subnet)
+    if spec.subnet not in neighbours and not any(check_ports(spec)):
+        return spec.subnet
+    free = (free_subnet(f"{where}{attempt or ''}") for attempt in range(200))
+    return next((subnet for subnet in free if subnet not in (*neighbours, spec.subnet)), 0) or free_subnet(str(where))
+
+
+def _require_empty(layout: Layout) -> None:
+    for name in member_folders(layout):
+        if any(layout.data(name).iterdir()):
+            remedy = f"{suggest(layout.root, 'down --wipe')} first if it is not needed any more, or another --name"
+            raise UsageError("there is data already", place=str(layout.data(name)), remedy=remedy, status=1)
 
 
 async def build(file: Path, layout: Layout, spec: ClusterSpec, bump: int) -> dict[str, Any]:
-    """Write the data folder of each member. UsageError, and nothing is written, if one has data already."""
+    """Write the data folder of each member, with all stored addresses in the subnet of `spec`. UsageError, and nothing
+    is written, if a member has data already."""
+
+    def move_addresses(space: Space) -> None:
+        plan_move(space, spec.subnet).apply(space)
+
     names = members(spec)
-    for name in names:
-        if layout.data(name).exists() and any(layout.data(name).iterdir()):
-            remedy = "`down --wipe` first if it is not needed any more, or another --name"
-            raise UsageError("there is data already", place=str(layout.data(name)), remedy=remedy, status=1)
+    _require_empty(layout)
     layout.prepare()
     try:
         disks = {}
@@ -262,13 +383,13 @@ async def build(file: Path, layout: Layout, spec: ClusterSpec, bump: int) -> dic
             disks[name] = ProcDisk(layout.data(name))
         try:
             with backup_file(file) as source:
-                head = await restore(source, disks, bump=bump)
+                head = await restore(source, disks, bump=bump, edit=move_addresses)
         finally:
             for disk in disks.values():
                 disk.close()
     except BaseException:
         for name in names:
-            shutil.rmtree(layout.data(name), ignore_errors=True)
+            remove_tree(layout.data(name))
         raise
     finally:
         layout.clear_all()
@@ -283,23 +404,35 @@ async def recover(where: Path, member: str = "", *, accepted: bool = False) -> d
     lock = take_folder(layout)
     try:
         layout.check_version()
-        found = await survey_disks(layout, spec)
-        disk = choose_disk(where, found, member)
-        if found.quorum:
-            remedy = f"{suggest(where, 'doctor')} shows a way that loses nothing"
-            raise UsageError("a majority of the disks is intact", place="store recover", remedy=remedy, status=1)
+        census = await take_census(layout, spec)
+        disk = census.choose(where, member)
+        at_risk = await _at_risk(layout, spec, census, disk)
         if not accepted:
-            text = f"all members would begin with the data of {disk.name}: {risk(disk.name)}"
+            text = f"all members would begin with the data of {disk.name}: {at_risk}"
             raise UsageError(text, place="store recover", remedy="add --accept-data-loss", status=1)
-        return await _found_anew(layout, spec, disk)
+        return {**await _found_anew(layout, spec, disk), "risk": at_risk}
     finally:
         os.close(lock)
+
+
+async def _at_risk(layout: Layout, spec: ClusterSpec, census: Census, disk: MemberDisk) -> str:
+    """What is lost if the store is founded from `disk`. Raises UsageError if there is no reason to do that."""
+    if disk.name in census.foreign:
+        return f"the objects that only {', '.join(members(spec))} had are lost"
+    if not census.survey.quorum:
+        return risk(disk.name)
+    if set(service_subnets((await state_of(layout, spec, disk.name)).space).values()) <= {spec.subnet}:
+        remedy = f"{suggest(layout.root, 'doctor')} shows a way that loses nothing"
+        raise UsageError("a majority of the disks is intact", place="store recover", remedy=remedy, status=1)
+    # The newest disk of a majority has every committed entry.
+    lost = "no acknowledged write is lost" if disk is census.survey.newest else risk(disk.name)
+    return f"stored addresses move to 127.{spec.subnet}.x.y, and {lost}"
 
 
 async def _found_anew(layout: Layout, spec: ClusterSpec, disk: MemberDisk) -> dict[str, Any]:
     """If it fails, the old disks are in their places again."""
     kept = Path(tempfile.mkdtemp(prefix=time.strftime("before-recovery-%Y%m%d-"), dir=layout.root))
-    old = [name for name in members(spec) if layout.data(name).exists()]
+    old = member_folders(layout)
     try:
         saved = await write_from_disk(layout, spec, disk, kept / "backup")
         sync_folder(layout.root)

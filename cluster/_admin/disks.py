@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 
 from cluster._admin.session import suggest
@@ -19,10 +21,68 @@ READS = 5
 """Of a disk that seems damaged: a member that runs may have written or removed a file while it was read."""
 
 
+@dataclass(frozen=True, slots=True)
+class Census:
+    """Every member's folder in data/, whether cluster.json names it or not.
+
+    `survey` is of the cluster's store: the members in cluster.json, and those in the store's own configuration.
+    `foreign` are the disks of another store, which has no member in common with it. `leftovers` are all others."""
+
+    survey: Survey
+    foreign: Mapping[str, MemberDisk]
+    leftovers: Mapping[str, MemberDisk]
+
+    def choose(self, where: Path, member: str) -> MemberDisk:
+        """As `choose_disk`, but `member` may also be of the other store."""
+        return self.foreign.get(member) or choose_disk(where, self.survey, member)
+
+
+def member_folders(layout: Layout) -> list[str]:
+    return by_number(
+        path.name for path in layout.root.glob("data/store-*") if path.name[6:].isdecimal() and path.is_dir()
+    )
+
+
+def by_number(names: Iterable[str]) -> list[str]:
+    return sorted(names, key=lambda name: (len(name), name))
+
+
 async def survey_disks(layout: Layout, spec: ClusterSpec) -> Survey:
+    return (await take_census(layout, spec)).survey
+
+
+async def take_census(layout: Layout, spec: ClusterSpec) -> Census:
     if spec.engine != "raft":
         raise UsageError(f"not possible with engine {spec.engine}", remedy="a cluster of `up --store raft`")
-    return survey({name: await _read(layout, name) for name in members(spec)})
+    listed = members(spec)
+    disks = {name: await _read(layout, name) for name in by_number({*listed, *member_folders(layout)})}
+    related = _related(disks, listed)
+    newest = survey(related).newest
+    if newest is None:  # a disk that cannot be read may be the only one with data
+        ours = {*listed, *(name for name, disk in disks.items() if disk.damage)}
+    else:
+        ours = {*listed, newest.name, *newest.configuration.members}
+    others = {name: disk for name, disk in disks.items() if name not in ours}
+    foreign = {name: disk for name, disk in others.items() if disk.index and name not in related}
+    return Census(
+        survey({name: disks.get(name, MemberDisk(name)) for name in by_number(ours)}),
+        foreign,
+        {name: disk for name, disk in others.items() if name not in foreign},
+    )
+
+
+def _related(disks: Mapping[str, MemberDisk], listed: Sequence[str]) -> dict[str, MemberDisk]:
+    """The disks with entries that are of the cluster's store: that of the `listed` members, if they have entries.
+
+    Names and terms cannot tell two stores apart, because each store begins with store-0 and term 1. Disk ids can."""
+    written = {name: disk for name, disk in disks.items() if disk.index}
+    ids = {name: {disk.disk_id, *disk.configuration.ids} - {0} for name, disk in written.items()}
+    found = {name for name in listed if name in written}
+    if not found and (newest := survey(written).newest):
+        found = {newest.name}
+    while more := {name for name in written.keys() - found if any(ids[name] & ids[other] for other in found)}:
+        found |= more
+    return {name: disk for name, disk in written.items() if name in found}
 
 
 async def _read(layout: Layout, name: str) -> MemberDisk:

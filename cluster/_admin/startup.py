@@ -10,7 +10,7 @@ from pathlib import Path
 
 from cluster._admin.doctor.finding import Finding, some
 from cluster._admin.notices import notice
-from cluster._admin.session import Session, has_run, suggest
+from cluster._admin.session import SPEC, Session, has_run, save_spec, suggest
 from cluster.backoff import Backoff
 from cluster.config import ClusterSpec
 from cluster.errors import UsageError
@@ -32,26 +32,32 @@ def report(findings: Iterable[Finding]) -> None:
 
 
 async def check_before_start(where: Path, spec: ClusterSpec) -> None:
-    """Reads the members' logs only if one of them has none."""
+    """Reads the members' logs only if one of them has none, or data/ has the folder of a member that is not listed."""
     from cluster._admin.doctor import folder, keys, machine
 
     layout = Layout.of(where)
     report(folder.check_writable(layout))
     layout.check_version()
     report([*machine.check_ports(spec), *machine.check_limits(spec), *keys.check_keys(where, spec)])
-    if has_run(where) and not all(any(layout.data(name).glob("wal/*")) for name in members(spec)):
-        report(await disk_findings(layout, spec))
+    logs = {path.parent.parent.name for path in layout.root.glob("data/store-*/wal/*")}
+    if has_run(where) and logs != set(members(spec)):
+        found = await disk_findings(layout, spec)
+        if any(each.level == "error" and each.fix for each in found) and not (layout.root / SPEC).exists():
+            save_spec(where, spec)  # `up` was to make the lost file again, and `doctor --fix` needs one to correct
+        report(found)
 
 
 async def disk_findings(layout: Layout, spec: ClusterSpec) -> list[Finding]:
-    """Errors only if there is no majority: a member is replaced while the cluster is up."""
+    """Errors only if the members that `up` starts are no majority: all else can wait until the cluster is up."""
     if spec.engine != "raft":
         return []
-    from cluster._admin.disks import survey_disks
+    from cluster._admin.disks import take_census
     from cluster._admin.doctor.members import check_disks
+    from cluster._admin.doctor.membership import can_elect, check_membership
 
-    disks = await survey_disks(layout, spec)
-    return [replace(found, level="warning") if disks.quorum else found for found in check_disks(layout, disks)]
+    census = await take_census(layout, spec)
+    found = [*check_membership(layout, spec, census), *check_disks(layout, census.survey)]
+    return [replace(each, level="warning") for each in found] if can_elect(spec, census.survey) else found
 
 
 def _last_step(spec: ClusterSpec, host: str) -> str:

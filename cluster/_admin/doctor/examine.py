@@ -7,13 +7,14 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
-from cluster._admin.disks import survey_disks
+from cluster._admin.disks import take_census
 from cluster._admin.doctor import running
 from cluster._admin.doctor.finding import Finding
 from cluster._admin.doctor.folder import check_audit_policy, check_leftovers, check_private, check_spec, check_writable
 from cluster._admin.doctor.keys import check_issued, check_keys
 from cluster._admin.doctor.machine import check_limits, check_ports
-from cluster._admin.doctor.members import check_disks, check_encrypted
+from cluster._admin.doctor.members import check_disks, check_objects
+from cluster._admin.doctor.membership import check_membership
 from cluster._admin.session import SPEC, Session, has_run, load_spec, suggest
 from cluster.config import ClusterSpec
 from cluster.errors import UsageError
@@ -60,9 +61,10 @@ async def examine(layout: Layout) -> list[Finding]:
     lost: Collection[str] = ()
     if spec.engine == "raft":
         with looking_at("store"):
-            disks = await survey_disks(layout, spec)
-            lost = disks.lost
-            found += [*check_disks(layout, disks), *await check_encrypted(layout, spec, disks)]
+            census = await take_census(layout, spec)
+            lost = census.survey.lost
+            found += [*check_membership(layout, spec, census), *check_disks(layout, census.survey)]
+            found += await check_objects(layout, spec, census.survey)
     with looking_at("processes"):
         if is_running(layout):
             await _examine_running(where, found, lost)

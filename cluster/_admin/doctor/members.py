@@ -1,4 +1,4 @@
-"""The disks of the store's members (engine raft), and whether what they hold can be decrypted."""
+"""The disks of the store's members (engine raft), and whether the objects on them fit the cluster's keys and subnet."""
 
 from __future__ import annotations
 
@@ -7,12 +7,15 @@ from collections.abc import Iterator
 from cluster._admin.certificates import PKI
 from cluster._admin.disks import encrypted_values, from_backup, risk, state_of
 from cluster._admin.doctor.finding import Finding, some
+from cluster._admin.doctor.membership import when_down
 from cluster._admin.session import suggest
+from cluster._admin.stored_objects import service_subnets
 from cluster.config import ClusterSpec
 from cluster.errors import UsageError
 from cluster.pki.certificate_store import ENCRYPTION_FILE, CertificateStore
 from cluster.world.proc.layout import Layout
 from store.offline import Survey
+from store.server.state_machine import StateMachine
 
 
 def check_disks(layout: Layout, found: Survey) -> Iterator[Finding]:
@@ -36,14 +39,28 @@ def check_disks(layout: Layout, found: Survey) -> Iterator[Finding]:
         )
 
 
-async def check_encrypted(layout: Layout, spec: ClusterSpec, found: Survey) -> list[Finding]:
+async def check_objects(layout: Layout, spec: ClusterSpec, found: Survey) -> list[Finding]:
     if found.newest is None:
         return []
+    try:
+        machine = await state_of(layout, spec, found.newest.name)
+    except UsageError:  # the member runs, so the apiservers are asked
+        return []
+    return [*_check_subnet(layout, spec, machine), *_check_encrypted(layout, machine)]
+
+
+def _check_subnet(layout: Layout, spec: ClusterSpec, machine: StateMachine) -> Iterator[Finding]:
+    if outside := sorted(name for name, subnet in service_subnets(machine.space).items() if subnet != spec.subnet):
+        text = f"these Services have addresses outside of the cluster's 127.{spec.subnet}.x.y: {some(outside)}"
+        remedy = f"{when_down(layout, 'store recover --accept-data-loss')} moves them and keeps every object"
+        yield Finding("error", "addresses", text, remedy)
+
+
+def _check_encrypted(layout: Layout, machine: StateMachine) -> list[Finding]:
     where, store = layout.root, CertificateStore(layout.root / PKI)
     try:
         known = store.encryption_config().keys if (store.directory / ENCRYPTION_FILE).exists() else {}
-        needed = encrypted_values(await state_of(layout, spec, found.newest.name))
-    except UsageError:  # `check_keys` reports the file; if the member runs, the apiservers are asked
+    except UsageError:  # `check_keys` reports the file
         return []
     return [
         Finding(
@@ -53,6 +70,6 @@ async def check_encrypted(layout: Layout, spec: ClusterSpec, found: Survey) -> l
             f"{suggest(where, 'secrets import COPY')}; if there is no copy, {suggest(where, f'secrets discard {key}')}",
             f"without it, {some([name.removeprefix('/registry/') for name in names])} cannot be read",
         )
-        for key, names in needed.items()
+        for key, names in encrypted_values(machine).items()
         if key not in known
     ]

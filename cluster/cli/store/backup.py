@@ -29,7 +29,7 @@ def _summary(data: dict[str, Any]) -> str:
 
 
 def _say(output: str, data: dict[str, Any], text: str) -> int:
-    lines = [text, *(f"warning: {warning}" for warning in data["warnings"])]
+    lines = [text, *data["notes"], *(f"warning: {warning}" for warning in data["warnings"])]
     print(out.to_json(data) if output == "json" else "\n".join(lines))
     return 0
 
@@ -46,7 +46,9 @@ def _say(output: str, data: dict[str, Any], text: str) -> int:
 @out.as_json
 @command
 async def backup_command(file: Path, member: str, output: str, cluster: str, from_disk: bool = False) -> int:
-    """Write the whole key space at one revision to FILE, and check it. The store goes on serving."""
+    """Write all objects at one revision and the cluster's options to FILE, and check it.
+
+    The store goes on serving. The contents of volumes, built images and the keys of Secrets are not in the file."""
     if from_disk:
         data = await take_from_disk(folder(cluster), file, member)
         return _say(output, data, f"{file} from the disk of {data['member']}: {_summary(data)}")
@@ -65,8 +67,7 @@ async def backup_command(file: Path, member: str, output: str, cluster: str, fro
 def verify_command(file: Path, output: str) -> int:
     """Read a whole backup and check every byte. Exit status 1 if it is damaged."""
     data = inspect(file)
-    print(out.to_json(data) if output == "json" else f"{file} is intact: {_summary(data)}")
-    return 0
+    return _say(output, data, f"{file} is intact: {_summary(data)}")
 
 
 # ── a new cluster from one ───────────────────────────────────────────────────────────────────────────────────
@@ -78,13 +79,13 @@ def verify_command(file: Path, output: str) -> int:
     "--masters",
     type=click.IntRange(min=1),
     default=None,
-    help="Number of masters, with a member of the store each.  [default: 3]",
+    help="Number of masters, with a member of the store each.  [default: as in the backup]",
 )
 @click.option(
     "--subnet",
     type=click.IntRange(min=1),
     default=None,
-    help="Use the addresses 127.SUBNET.x.y; stored objects contain them.",
+    help="Move stored addresses to 127.SUBNET.x.y.  [default: the backup's subnet, or a free one if that is taken]",
 )
 @click.option("--keys", type=click.Path(path_type=Path), help="The file pki/encryption.yaml of the old cluster.")
 @click.option(
@@ -93,7 +94,7 @@ def verify_command(file: Path, output: str) -> int:
 @out.as_json
 @command
 async def restore_command(file: Path, keys: Path | None, output: str, cluster: str, **options: Any) -> int:
-    """Create a new cluster with the data of a backup; `up` then starts it.
+    """Create a new cluster with the objects and the options of a backup; `up` then starts it.
 
     Its revisions begin above every one that the old cluster can have used, so that no watch goes back."""
     where = folder(cluster)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import click
 
 from cluster._admin.backup import recover
-from cluster._admin.disks import risk
 from cluster._admin.session import folder, suggest
 from cluster.cli import output as out
 from cluster.cli.session import command
@@ -21,7 +20,7 @@ async def recover_command(member: str, accepted: bool, output: str, cluster: str
     where = folder(cluster)
     data = await recover(where, member, accepted=accepted)
     text = (
-        f"{', '.join(data['members'])} begin with the {data['keys']} keys of {data['member']}; {risk(data['member'])}\n"
+        f"{', '.join(data['members'])} begin with the {data['keys']} keys of {data['member']}; {data['risk']}\n"
         f"the old disks and a backup are in {data['kept']}; {suggest(where, 'up')} starts the cluster"
     )
     print(out.to_json(data) if output == "json" else text)
