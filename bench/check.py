@@ -13,6 +13,7 @@ from typing import Any
 from bench.rows import Options, Row, missing, row
 from cluster.checkers.linearizability.check import Budget, check_history
 from cluster.checkers.registry import ManualCheckRequest, evaluate
+from cluster.errors import UsageError
 from cluster.history.formats import WRITABLE, dump, load
 from cluster.history.jepsen import from_log
 from cluster.history.record import Kind, Operation
@@ -24,6 +25,7 @@ UNKNOWN = 0.01
 """Share of operations whose outcome is not known."""
 MANY, FEW, READ = 100_000, 5_000, 20_000
 """Operations of histories: most of them, one that is hard to check, one that is read from files."""
+_PARTS = ("recorded", "registers", "lists", "sessions", "files")
 
 
 def instants(rng: Random, count: int, clients: int) -> list[tuple[int, float, float]]:
@@ -130,19 +132,24 @@ def files(history: Sequence[Operation], rounds: int) -> list[Row]:
 
 
 def run(options: Options) -> list[Row]:
-    rounds = options.times(5)
-    many, few = registers(1, MANY, 10, 500), registers(2, FEW, 20, 1)
-    lists = transactions(3, MANY, 10)
-    jobs: list[tuple[str, Callable[[], None]]] = [
-        (f"linearizable, {MANY:,} operations, 500 registers, 10 clients", judged(many, "linearizable")),
-        (f"linearizable, {FEW:,} operations, one register, 20 clients", judged(few, "linearizable")),
-        (f"linearizable by revisions, {MANY:,} operations", judged(many, "linearizable", model="keyspace")),
-        (f"list-append, {MANY:,} transactions", judged(lists, "list-append")),
-        (f"session guarantees, {MANY:,} operations", judged(many, "serializable-sessions")),
-        (f"staleness, {MANY:,} operations", judged(many, "staleness", atMost=1)),
-        (f"lost writes, {MANY:,} operations", judged(many, "lost-writes")),
-    ]
-    rows = recorded(rounds)
-    for what, work in jobs:
-        rows.append(row("check", what, [took(work) for _ in range(rounds)], "s"))
-    return rows + files(registers(4, READ, 10, 1), rounds)  # the format log has one register
+    parts, rounds = options.only or _PARTS, options.times(5)
+    if unknown := set(parts) - set(_PARTS):
+        raise UsageError(f"no part {min(unknown)!r}", place="--only", remedy=f"some of {', '.join(_PARTS)}")
+    many = registers(1, MANY, 10, 500)
+    jobs: dict[str, Callable[[], None]] = {}
+    if "registers" in parts:
+        few = registers(2, FEW, 20, 1)
+        jobs[f"linearizable, {MANY:,} operations, 500 registers, 10 clients"] = judged(many, "linearizable")
+        jobs[f"linearizable, {FEW:,} operations, one register, 20 clients"] = judged(few, "linearizable")
+        jobs[f"linearizable by revisions, {MANY:,} operations"] = judged(many, "linearizable", model="keyspace")
+    if "lists" in parts:
+        jobs[f"list-append, {MANY:,} transactions"] = judged(transactions(3, MANY, 10), "list-append")
+    if "sessions" in parts:
+        jobs[f"session guarantees, {MANY:,} operations"] = judged(many, "serializable-sessions")
+        jobs[f"staleness, {MANY:,} operations"] = judged(many, "staleness", atMost=1)
+        jobs[f"lost writes, {MANY:,} operations"] = judged(many, "lost-writes")
+    rows = recorded(rounds) if "recorded" in parts else []
+    rows += [row("check", what, [took(work) for _ in range(rounds)], "s") for what, work in jobs.items()]
+    if "files" in parts:
+        rows += files(registers(4, READ, 10, 1), rounds)  # the format log has one register
+    return rows

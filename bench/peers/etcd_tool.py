@@ -1,7 +1,7 @@
 """etcd's own load tool (etcd: tools/benchmark), where CAPSTAN_ETCD_BENCHMARK names a build of it.
 
 It has no guarded updates, and does not measure the delay from a put to its event.
-Debian's source package of etcd builds it, in GOPATH mode on golang-etcd-server-dev (docs/benchmarks.md).
+Debian's source package of etcd builds it, in GOPATH mode on golang-etcd-server-dev.
 """
 
 from __future__ import annotations
