@@ -5,11 +5,13 @@ from pathlib import Path
 
 import pytest
 
+from cluster.cli.main import main
 from cluster.cli.reference import page
 
 ROOT = Path(__file__).resolve().parents[1]
 PAGES = sorted([ROOT / "README.md", *(ROOT / "docs").glob("*.md")])
-LINK = re.compile(r"\]\(([^)#\s]+)(#[^)]*)?\)")
+README = (ROOT / "README.md").read_text()
+LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)]*))?\)")
 FILE = re.compile(r"`((?:cluster|nodes|store|tests|scenarios|docs|bench)/[\w./-]*\w)`")
 MANUAL = re.compile(r"docs/[\w-]+\.md")
 
@@ -21,12 +23,54 @@ def test_the_command_reference_is_in_step(rewrite):
     assert file.read_text() == page(), "pytest --rewrite tests/test_docs.py"
 
 
+def anchors(file):
+    """The anchors that GitHub gives to the headings of a page."""
+    prose = re.sub(r"^```.*?^```", "", file.read_text(), flags=re.MULTILINE | re.DOTALL)
+    headings = re.findall(r"^#+ (.*)", prose, re.MULTILINE)
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def broken_links(file):
+    broken = []
+    for path, anchor in LINK.findall(file.read_text()):
+        target = file.parent / path if path else file
+        if "://" not in path and not (target.exists() and (not anchor or anchor in anchors(target))):
+            broken.append(f"{path}#{anchor}")
+    return broken
+
+
 @pytest.mark.parametrize("file", PAGES, ids=lambda file: file.name)
 def test_links_and_files_that_are_named_exist(file):
-    text = file.read_text()
-    links = [target for target, _ in LINK.findall(text) if "://" not in target and not (file.parent / target).exists()]
-    files = [name for name in FILE.findall(text) if not (ROOT / name).exists()]
-    assert (links, files) == ([], [])
+    files = [name for name in FILE.findall(file.read_text()) if not (ROOT / name).exists()]
+    assert (broken_links(file), files) == ([], [])
+
+
+def test_a_missing_page_or_heading_is_found(tmp_path):
+    file = tmp_path / "a.md"
+    file.write_text("## One `of`, two\n```\n# code\n```\n[](#one-of-two) [](a.md#one-of-two) [](#code) [](b.md)")
+    assert broken_links(file) == ["#code", "b.md#"]
+
+
+def test_the_readme_links_to_every_page():
+    linked = {ROOT / path for path, _ in LINK.findall(README)}
+    assert [file.name for file in PAGES if file not in linked] == ["README.md"]
+
+
+def test_the_picture_is_small():
+    assert (ROOT / "docs" / "live-page.png").stat().st_size < 200_000
+
+
+def test_the_scenario_of_the_readme_prints_what_the_readme_shows(tmp_path, monkeypatch, capsys):
+    """In the README, `...` stands for any text."""
+    scenario, console = (README.partition(f"```{kind}\n")[2].partition("```")[0] for kind in ("yaml", "console"))
+    command, _, shown = console.partition("\n")
+    words = command.split()[2:]
+    monkeypatch.chdir(tmp_path)
+    Path(words[1]).write_text(scenario)
+    assert len(scenario.splitlines()) == 10
+    assert main(words) == 0
+    printed = capsys.readouterr().out
+    assert re.fullmatch(".*".join(map(re.escape, shown.split("..."))), printed, re.DOTALL), printed
 
 
 def test_pages_that_the_source_names_exist():
