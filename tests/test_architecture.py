@@ -511,6 +511,7 @@ def test_every_module_is_pure_unless_it_is_listed(modules):
 def test_every_exception_to_purity_is_needed(modules):
     assert stale(SHELLS, effects, modules) == []
     assert [shell for shell in SHELLS if shell.startswith(REAL_BY_NATURE)] == []
+    # These two start and stop real clusters, even if they leave every call of the system to lower layers.
     assert set(stale(REAL_BY_NATURE, real_uses, modules)) <= {"capstan/", "cluster/_admin/"}
     assert stale(("store/raft/log.py", "gone.py"), effects, modules) == ["store/raft/log.py", "gone.py"]
 
