@@ -14,6 +14,7 @@ from typing import Any
 
 from cluster.api import meta, views
 from cluster.api.views import is_pod_active
+from cluster.controllers._index_set import IndexSet
 from cluster.controllers.controller import Context, Controller, Failure, View, workload_keys
 from cluster.controllers.controller_ref import claim_objects
 from cluster.controllers.job_backoff import JobMemory, finished_at, index_wait, observe, replacement_wait
@@ -83,7 +84,7 @@ class _Sync:
     tally: Tally
     active: list[Object]
     outcome: Outcome | None = None
-    failed_indexes: set[int] | None = None
+    failed_indexes: IndexSet | None = None
     """With backoffLimitPerIndex only."""
     kept: dict[int, Object] = field(default_factory=dict)
     """With backoffLimitPerIndex: by index, the failed pod that waits for its successor, which takes over its count."""
@@ -183,10 +184,10 @@ def _judge_indexes(sync: _Sync) -> None:
     job, tally = sync.job, sync.tally
     failed = parse_indexes((job.get("status") or {}).get("failedIndexes") or "", int(job["spec"]["completions"]))
     ended = [pod for pod in sync.pods if is_tracked(pod) and valid_index(job, pod) and has_failed(job, pod)]
-    sync.failed_indexes = failed | {index_of(pod) for pod in ended if index_has_failed(job, pod)}
+    sync.failed_indexes = failed.union(index_of(pod) for pod in ended if index_has_failed(job, pod))
     if sync.outcome is None:
         sync.outcome = failed_indexes_outcome(job, sync.failed_indexes, tally.indexes)
-    gone_on = {*tally.indexes, *sync.failed_indexes, *map(index_of, sync.active)}
+    gone_on = tally.indexes.union(sync.failed_indexes, map(index_of, sync.active))
     for pod in sorted(ended, key=lambda pod: (sum(failures_of(pod)), finished_at(pod))):
         if index_of(pod) not in gone_on:
             sync.kept[index_of(pod)] = pod
@@ -216,7 +217,7 @@ def _manage(sync: _Sync) -> None:
 
 def _next_indexes(sync: _Sync, count: int) -> list[int]:
     """The lowest indexes that need a pod, without those that still wait after a failure."""
-    taken = {*sync.tally.indexes, *(sync.failed_indexes or ()), *map(index_of, sync.active)}
+    taken = sync.tally.indexes.union(sync.failed_indexes or (), map(index_of, sync.active))
     if replaces_failed_only(sync.job):
         taken.update(map(index_of, sync.terminating))
     due = []

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable
 from typing import Any, NamedTuple
 
 from cluster.api import meta, views
-from cluster.controllers.job_indexes import failures_of, parse_ranges
+from cluster.controllers.job_indexes import failures_of, parse_indexes
 from cluster.controllers.plan import Object
 
 
@@ -174,9 +174,9 @@ def success_rule(job: Object, succeeded: Collection[int]) -> Outcome | None:
         if wanted is None:
             holds = count is not None and len(succeeded) >= count
         else:
-            ranges = parse_ranges(wanted, int(job["spec"]["completions"]))
-            have = sum(1 for index in succeeded if any(index in each for each in ranges))
-            holds = bool(ranges) and (have >= sum(map(len, ranges)) or (count is not None and have >= count))
+            named = parse_indexes(wanted, int(job["spec"]["completions"]))
+            have = len(named) + len(succeeded) - len(named.union(succeeded))
+            holds = bool(named) and (have == len(named) or (count is not None and have >= count))
         if holds and succeeded:
             return Outcome("SuccessCriteriaMet", "SuccessPolicy", f"Matched rules at index {number}")
     return None

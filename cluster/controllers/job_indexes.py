@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
+from itertools import islice
 from typing import Any
 
 from cluster.api import meta
+from cluster.controllers._index_set import IndexSet
 from cluster.controllers.plan import Object
 
 INDEX = "batch.kubernetes.io/job-completion-index"
@@ -37,31 +39,20 @@ def parse_ranges(text: str, completions: int) -> list[range]:
     return [each for each in found if each]
 
 
-def parse_indexes(text: str, completions: int) -> set[int]:
-    """The same as single numbers."""
-    return {index for each in parse_ranges(text, completions) for index in each}
+def parse_indexes(text: str, completions: int) -> IndexSet:
+    """The same as a set."""
+    return IndexSet().union(*parse_ranges(text, completions))
 
 
 def format_indexes(indexes: Iterable[int]) -> str:
     """ "1,3-5,7,8": three or more in a row become a range."""
-    runs: list[list[int]] = []
-    for index in sorted(indexes):
-        if runs and index == runs[-1][1] + 1:
-            runs[-1][1] = index
-        else:
-            runs.append([index, index])
+    runs = ((each[0], each[-1]) for each in IndexSet(indexes).ranges())
     return ",".join(str(a) if a == b else f"{a},{b}" if b == a + 1 else f"{a}-{b}" for a, b in runs)
 
 
 def free_indexes(taken: Collection[int], count: int, completions: int) -> list[int]:
     """The lowest indexes that are not taken, at most `count`."""
-    found: list[int] = []
-    index = 0
-    while len(found) < count and index < completions:
-        if index not in taken:
-            found.append(index)
-        index += 1
-    return found
+    return list(islice(IndexSet(taken).gaps(completions), max(0, count)))
 
 
 # ── pods ─────────────────────────────────────────────────────────────────────────────────────────────────────────

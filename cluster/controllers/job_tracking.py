@@ -18,6 +18,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from cluster.api import meta, views
+from cluster.controllers._index_set import IndexSet
 from cluster.controllers.job_failures import Outcome, counts, has_failed
 from cluster.controllers.job_indexes import format_indexes, index_of, is_indexed, parse_indexes, valid_index
 from cluster.controllers.plan import Object, Patch
@@ -53,7 +54,7 @@ class Tally:
     failed: int
     uncounted_succeeded: list[str]
     uncounted_failed: list[str]
-    indexes: set[int]
+    indexes: IndexSet
     new_succeeded: int = 0
     new_failed: int = 0
     full: bool = False
@@ -96,15 +97,16 @@ def read_tally(job: Object, pods: list[Object]) -> Tally:
             continue
         if views.pod_phase(pod) == "Succeeded":
             tally.new_succeeded += 1
-            tally.indexes |= {index_of(pod)} if is_indexed(job) else set()
+            if is_indexed(job):
+                tally.indexes.add(index_of(pod))
         elif has_failed(job, pod) and counts(job, pod):
             tally.new_failed += 1
     return tally
 
 
-def _indexes_before(job: Object) -> set[int]:
+def _indexes_before(job: Object) -> IndexSet:
     if not is_indexed(job):
-        return set()
+        return IndexSet()
     return parse_indexes((job.get("status") or {}).get("completedIndexes") or "", int(job["spec"]["completions"]))
 
 

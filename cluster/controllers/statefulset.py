@@ -17,7 +17,7 @@ from cluster.controllers.controller import Context, Controller, View, workload_k
 from cluster.controllers.controller_ref import claim_objects
 from cluster.controllers.controller_revisions import HASH
 from cluster.controllers.plan import DONE, Action, Create, Delete, Emit, Object, Plan, PlanBuilder, Update, Verify
-from cluster.controllers.replicaset import desired_replicas
+from cluster.controllers.replicaset import BURST, CREATE_BURST, desired_replicas
 
 _ALWAYS = ("replicas", "availableReplicas", "collisionCount")
 """Fields of the status that are there even if they are 0."""
@@ -43,6 +43,8 @@ class _SyncState:
     claims: list[Action] = field(default_factory=list)
     created: list[Action] = field(default_factory=list)
     deleted: list[Action] = field(default_factory=list)
+    creations: int = 0
+    """Pods and claims that this plan creates."""
 
     @property
     def ordinals(self) -> range:
@@ -117,11 +119,16 @@ def _current_revision(
 
 def _keep_pods(state: _SyncState) -> bool:
     """Replaces missing and ended pods, in order. Whether the look may go on: with OrderedReady only if each pod is
-    available."""
+    available.
+
+    The walk ends when the plan has enough to create. Every ordinal before that has a pod or a claim, so the work grows
+    with the objects that exist, and not with `replicas`."""
     pods = {identity.ordinal_of(pod): pod for pod in state.pods}
     for ordinal in state.ordinals:
         if not _keep_pod(state, ordinal, pods.get(ordinal)) and state.ordered:
             return False
+        if state.creations >= CREATE_BURST:
+            break
     return True
 
 
@@ -150,6 +157,7 @@ def _create_pod(state: _SyncState, ordinal: int) -> None:
     pod = identity.pod_for(state.statefulset, revision.template, revision.name, ordinal)
     if _create_claims(state, ordinal):
         state.created += [Create(pod), _event(state, "create", pod)]
+        state.creations += 1
 
 
 def needs_current_revision(statefulset: Object, ordinal: int) -> bool:
@@ -172,6 +180,7 @@ def _create_claims(state: _SyncState, ordinal: int) -> bool:
             text = f"create Claim {meta.name_of(claim)} Pod {name} in StatefulSet"
             text += f" {meta.name_of(state.statefulset)} success"
             state.claims += [Create(claim), Emit(state.statefulset, "Normal", "SuccessfulCreate", text)]
+            state.creations += 1
         elif meta.deleting(found):
             usable = False
             state.claims.append(_failure_event(state, "create", name, f"pvc {meta.name_of(claim)} is being deleted"))
@@ -211,7 +220,7 @@ def _roll(state: _SyncState) -> None:
     rolling = strategy.get("rollingUpdate") or {}
     first = state.ordinals.start + int(rolling.get("partition") or 0)
     pods = {identity.ordinal_of(pod): pod for pod in state.pods if identity.ordinal_of(pod) in state.ordinals}
-    unavailable = sum(1 for ordinal in state.ordinals if ordinal not in pods or not state.available(pods[ordinal]))
+    unavailable = desired_replicas(state.statefulset) - sum(map(state.available, pods.values()))
     old = [
         pod
         for ordinal, pod in sorted(pods.items(), reverse=True)
@@ -234,6 +243,8 @@ def max_unavailable(statefulset: Object) -> int:
 
 
 def _delete_pod(state: _SyncState, pod: Object) -> None:
+    if len(state.deleted) >= 2 * BURST:  # each has its Event; the next look deletes the others
+        return
     delete = Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod))
     state.deleted += [delete, _event(state, "delete", pod)]
 
@@ -323,4 +334,5 @@ CONTROLLER = Controller(
     kinds=("StatefulSet", "Pod", "ControllerRevision", identity.CLAIM),
     keys=_keys,
     reconcile=reconcile,
+    paced=True,
 )

@@ -9,7 +9,7 @@ import pytest
 
 from cluster.api.meta import deleting, name_of, uid_of
 from cluster.api.views import pod_node, pod_ready
-from tests.scenarios.clusters import Cluster, run_scenario
+from tests.scenarios.clusters import Cluster, manifest, run_scenario
 
 WEB = {"app": "web"}
 
@@ -111,3 +111,17 @@ def test_no_pod_is_created_twice_when_controller_managers_crash(seed, policy):
         assert sorted(images(c)) == ["web-0", "web-1", "web-2"]
 
     run_scenario(scenario, seed, masters=2, store=1)
+
+
+def test_a_huge_set_leaves_the_other_controllers_working_and_can_be_deleted():
+    async def scenario(c: Cluster) -> None:
+        (huge,) = [obj for obj in manifest("statefulset-web") if obj["kind"] == "StatefulSet"]
+        huge["spec"] |= {"replicas": 2**31 - 1, "podManagementPolicy": "Parallel", "volumeClaimTemplates": []}
+        huge["spec"]["template"]["spec"]["nodeSelector"] = {"no": "node"}
+        await c.client.create(huge)
+        await c.apply("deployment-nginx")
+        await c.until(lambda: c.pods() and len(c.pods(WEB)) > 127, "pods of both")
+        await c.client.delete("StatefulSet", "web", "default")
+        await c.until(lambda: c.rolled_out() and not c.pods(WEB), "only the Deployment's pods")
+
+    run_scenario(scenario, masters=1, workers=1)
