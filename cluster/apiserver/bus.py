@@ -11,7 +11,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, Any
 
 from cluster.api.kinds import KINDS, Kind
 from cluster.apiserver.apiextensions.served_kinds import UNKNOWN
@@ -114,12 +114,6 @@ def http_verb(verb: str, args: Mapping[str, Any]) -> tuple[str, str]:
     return means, subresource
 
 
-async def _not_allowed(kind: Kind, call: Call) -> NoReturn:
-    """The handler of a verb that the kind does not have."""
-    verb, known = http_verb(call.verb, {})[0], ", ".join(kind.verbs)
-    raise StatusError("MethodNotAllowed", f"{kind.group_resource} do not have the verb {verb}, only: {known}")
-
-
 def audit_record(kind: RequestKind, verb: str, body: Any, user: UserInfo) -> AuditRecord:
     """What the audit log says of a request on the bus: the URL and the verb that it has over HTTPS."""
     args = body if type(body) is dict else {}
@@ -219,8 +213,8 @@ class BusHandlers:
         async def open_watch(kind: Kind, call: Call) -> Callable[[], Awaitable[None]]:
             if kind is ANY_KIND:
                 return partial(server.all_kinds.watch, call.args, sink)
-            if "watch" not in kind.verbs:
-                await _not_allowed(kind, call)
+            if "watch" not in kind.verbs:  # a stream that is not served would look broken, and be opened again
+                raise StatusError("MethodNotAllowed", f"{kind.group_resource} cannot be watched")
             return partial(server.reads.watch, kind, call.args, sink)
 
         request = BusRequest(server, kind, message, open_watch)

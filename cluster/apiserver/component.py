@@ -18,7 +18,7 @@ from cluster.apiserver.arguments import Arguments
 from cluster.apiserver.audit.log import AuditLog
 from cluster.apiserver.audit.policy import parse_policy
 from cluster.apiserver.bootstrap import bootstrap
-from cluster.apiserver.bus import BusHandlers, _not_allowed, http_verb
+from cluster.apiserver.bus import BusHandlers, http_verb
 from cluster.apiserver.call import Call, VerbHandler
 from cluster.apiserver.config import Config, HttpsConfig
 from cluster.apiserver.offload import Offload
@@ -210,9 +210,7 @@ class Apiserver:
             "delete": writes.delete,
             "delete-collection": partial(writes.delete_collection, reads=reads),
         }
-        for verb in handlers:
-            if http_verb(verb, {})[0] not in kind.verbs:
-                handlers[verb] = _not_allowed
+        handlers = {verb: handler for verb, handler in handlers.items() if http_verb(verb, {})[0] in kind.verbs}
         if kind.status:
             handlers |= {"update-status": writes.update_status, "patch-status": writes.patch_status}
         if kind.scale:
