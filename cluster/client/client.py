@@ -24,7 +24,7 @@ from cluster.backoff import Backoff
 from cluster.client.events import EventRecorder
 from cluster.errors import StatusError
 from cluster.rpc import Rpc, Stream
-from cluster.wire import unpack
+from cluster.wire import _MAX_OBJECT_DEPTH, _nests_deeper, pack, unpack
 from cluster.world.host import Address
 
 Object = dict[str, Any]
@@ -292,6 +292,7 @@ class Client:
         return answer
 
     async def _write(self, kind: str, verb: str, **body: Any) -> Object:
+        _check_depth(body.get("object") or body.get("patch"))
         if self.user:
             body["user"] = self.user
         answer: Object = await self._call(*_bus_request(kind, verb, _request_body(**body)))
@@ -369,6 +370,18 @@ def _bus_request(kind: str, verb: str, body: dict[str, Any]) -> tuple[str, dict[
         key, _, version = kind.partition("/")
         return f"custom.{verb}", {**body, "kind": key, **({"version": version} if version else {})}
     return f"{kind.lower()}.{verb}", body
+
+
+def _check_depth(sent: Any) -> None:
+    """Raises BadRequest for an object that is too deep. The bus would drop its request without an answer."""
+    try:
+        deep = _nests_deeper(sent, pack(sent), _MAX_OBJECT_DEPTH)
+    except UnicodeError:
+        raise
+    except ValueError:  # msgpack's own limit of depth
+        deep = True
+    if deep:
+        raise StatusError("BadRequest", f"the object is more than {_MAX_OBJECT_DEPTH} levels deep")
 
 
 def _request_body(**values: Any) -> dict[str, Any]:

@@ -13,7 +13,7 @@ from cluster.apiserver.registry.strategy import stored_metadata
 from cluster.apiserver.storage.watch_cache import StoreEvent, VersionedObject
 from cluster.errors import StatusError
 from cluster.pki.encryption_at_rest import ENCRYPTED_PREFIX, DecryptionError, EncryptionKeys
-from cluster.wire import WireError, pack, unpack
+from cluster.wire import _MAX_OBJECT_DEPTH, WireError, _nests_deeper, pack, unpack
 from store.engines import KeySpace
 from store.mvcc.values import Compare, Delete, KeyValue, Op, Put, Range, RangeResult, prefix_end
 
@@ -177,8 +177,13 @@ class ObjectStorage:
 
 
 def encode(obj: Object) -> bytes:
-    """The value of a key: msgpack of the object without resourceVersion, which is the key's mod_revision."""
-    return pack({**obj, "metadata": stored_metadata(obj)})
+    """The value of a key: msgpack of the object without resourceVersion, which is the key's mod_revision. Raises
+    BadRequest for an object that is too deep for a client to send back, which admission can make of any."""
+    value = pack({**obj, "metadata": stored_metadata(obj)})
+    if _nests_deeper(obj, value, _MAX_OBJECT_DEPTH):
+        text = f"the object is more than {_MAX_OBJECT_DEPTH} levels deep with its managed fields and after admission"
+        raise StatusError("BadRequest", text)
+    return value
 
 
 def decode(
