@@ -24,6 +24,7 @@ from cluster import compiled
 from cluster.errors import StatusError, UsageError
 from cluster.program import _cluster_command, _split_folder, program
 from cluster.wire import WireError
+from cluster.world.proc._platform import require_linux
 from cluster.world.proc.os_errors import explain
 
 SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
@@ -96,6 +97,10 @@ SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
 }
 """By section of the help: command to its module and its line."""
 COMMANDS = {name: entry for section in SECTIONS.values() for name, entry in section.items()}
+_PORTABLE = frozenset(
+    {*SECTIONS["Experiments"], "ui", "image", "container", "create", "apply", "store", "certs", "secrets"}
+)
+"""Commands that can do something without real processes, and so on a system other than Linux."""
 
 
 class LazyGroup(click.Group):
@@ -125,6 +130,8 @@ class LazyGroup(click.Group):
             near = difflib.get_close_matches(args[0], COMMANDS, n=1)
             remedy = f"did you mean {near[0]!r}?" if near else f"see `{program()} --help`"
             raise UsageError(f"unknown command {args[0]!r}", remedy=remedy)
+        if args and args[0] not in _PORTABLE and not {"-h", "--help"} & set(args):
+            require_linux()
         return super().resolve_command(ctx, args)
 
 

@@ -15,6 +15,7 @@ from typing import Any
 from cluster.config import parse
 from cluster.durable import replace_file
 from cluster.errors import UsageError
+from cluster.world.proc._platform import require_linux
 from cluster.world.proc._remove_tree import remove_tree
 from cluster.world.proc.layout import _HALF_WIPED, Layout
 from cluster.world.proc.process_table import FORK_SERVER, RootProcess, root_processes
@@ -33,6 +34,7 @@ def launch(directory: Path | str, config: ProcConfig | Mapping[str, Any] | None 
     """Start a tree in `directory` and wait until its supervisor answers. It outlives the calling process.
 
     UsageError if it is up already, a port is in use, the folder is of another version, or the tree fails."""
+    require_linux()
     layout = Layout.of(directory)
     config = config if isinstance(config, ProcConfig) else parse(ProcConfig, config or {}, place="proc")
     end_orphans(layout)
