@@ -11,6 +11,9 @@ def main() -> None:
     if sys.getfilesystemencoding() == "ascii" and "-Xutf8" not in sys.orig_argv:
         # The locale C with Python's UTF-8 mode turned off: paths and arguments beyond ASCII would not be text.
         _restart("-Xutf8")
+    root = os.path.dirname(os.path.realpath(__file__))
+    if root not in sys.path:  # the script of an editable installation: `bench` and `zoo` need the rest of the checkout
+        sys.path.append(root)
     from cluster import compiled
     from cluster.program import _split_folder
 
