@@ -66,13 +66,14 @@ SAME = "install the same version on every worker, and start the workers anew"
 
 
 def source() -> str:
-    """What runs here: a digest of every source file that can change a run."""
+    """Returns a digest of every source file that can change a run, which a checkout and its wheel have in common."""
     root = Path(cluster.__file__).parents[1]
     digest = hashlib.blake2b(digest_size=8)
     for package in ("cluster", "nodes", "store"):
         for path in sorted((root / package).rglob("*.py")):
-            digest.update(str(path.relative_to(root)).encode())
-            digest.update(path.read_bytes())
+            if not path.is_relative_to(root / "cluster/labs/course"):  # only a wheel has the labs there
+                digest.update(str(path.relative_to(root)).encode())
+                digest.update(path.read_bytes().replace(b"\r\n", b"\n"))  # Git for Windows changes line ends
     return digest.hexdigest()
 
 

@@ -1,4 +1,4 @@
-"""The commands of setuptools that put compiled cores into a wheel.
+"""The commands of setuptools that put the compiled cores, the scenarios and the labs into a wheel.
 
 Where the cores cannot be compiled, the build warns and the wheel is plain Python; with CAPSTAN_CORES=compiled it fails.
 """
@@ -14,6 +14,23 @@ from pathlib import Path
 
 from setuptools.command.bdist_wheel import bdist_wheel
 from setuptools.command.build_py import build_py
+
+_SHIPPED = {
+    "scenarios": ("cluster/scenarios", ("**/*.yaml",)),
+    "labs": ("cluster/labs/course", ("[0-9]*/**/*.py", "[0-9]*/**/*.yaml", "[0-9]*/*.md")),
+}
+"""For each folder of the checkout: where its files lie in a wheel, and which ones."""
+
+
+def _shipped_files() -> dict[Path, Path]:
+    """Maps each shipped file of the checkout to its place in a wheel."""
+    files = {}
+    for folder, (target, patterns) in _SHIPPED.items():
+        found = sorted(path for pattern in patterns for path in Path(folder).glob(pattern))
+        if not found:
+            sys.exit(f"error: the folder {folder} is missing or empty; build from a whole checkout")
+        files |= {path: target / path.relative_to(folder) for path in found}
+    return files
 
 
 @cache
@@ -43,9 +60,15 @@ def _warn(text: str) -> None:
 class BuildPy(build_py):  # type: ignore[misc]
     def run(self) -> None:
         super().run()
-        for path in () if self.editable_mode else _library():
-            self.mkpath(str(self.build_lib / path.parent))
-            self.copy_file(str(path), str(self.build_lib / path))
+        if self.editable_mode:
+            return
+        for path, target in (_shipped_files() | {path: path for path in _library()}).items():
+            self.mkpath(str(self.build_lib / target.parent))
+            self.copy_file(str(path), str(self.build_lib / target))
+
+    def get_source_files(self) -> list[str]:
+        """Returns the files for an sdist."""
+        return [*super().get_source_files(), *map(str, _shipped_files())]
 
 
 class Wheel(bdist_wheel):  # type: ignore[misc]

@@ -16,7 +16,9 @@ from cluster.errors import UsageError
 from cluster.labs.process import values
 from cluster.program import program
 
-COURSE = Path(__file__).with_name("course").resolve()
+_INSTALLED = Path(__file__).resolve().with_name("course")
+COURSE = _INSTALLED if _INSTALLED.is_dir() else _INSTALLED.parents[2] / "labs"
+"""The folder of the shipped labs: `labs/` in a checkout, and a copy of it in an installed package."""
 OTHER_RULES = "other-rules"
 """The check for all rules that have none of their own."""
 MAX_FILES, MAX_BYTES = 50, 256 << 10

@@ -16,8 +16,9 @@ from cluster.scenario.yaml_source import Problems, YamlPart
 if TYPE_CHECKING:
     from cluster.api.kind import Kind
 
-SHIPPED = (Path(__file__).parents[1] / "scenarios").resolve()
-"""The folder of the shipped scenarios: in a checkout a link to `scenarios/`, in an installed package a copy of it."""
+_INSTALLED = Path(__file__).resolve().parents[1] / "scenarios"
+SHIPPED = _INSTALLED if _INSTALLED.is_dir() else _INSTALLED.parents[1] / "scenarios"
+"""The folder of the shipped scenarios: `scenarios/` in a checkout, and a copy of it in an installed package."""
 MANIFESTS = SHIPPED / "manifests"
 """The shipped manifests."""
 

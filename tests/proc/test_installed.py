@@ -1,4 +1,4 @@
-"""Capstan from its wheel, in an environment without the checkout, called in a folder whose path has a space."""
+"""Capstan from a wheel of its sdist, in an environment without the checkout, in a folder whose path has a space."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from pathlib import Path
 import pytest
 
 from cluster import compiled
+from cluster.campaign.dask_pool import source
 from cluster.experiments.run_directory import load
 from cluster.experiments.runner import simulate
 from cluster.scenario import files
@@ -23,7 +24,7 @@ from cluster.scenario import files
 pytestmark = pytest.mark.proc
 
 ROOT = Path(__file__).resolve().parents[2]
-BUILD = "from setuptools import build_meta; build_meta.build_wheel('..')"
+BUILD = "from setuptools import build_meta; build_meta.build_{}('..')"
 STORY = "minority-with-leader"
 
 
@@ -45,7 +46,17 @@ class Installed:
 def _done(command: Sequence[str], folder: Path) -> subprocess.CompletedProcess[str]:
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTHON")}
     environment[compiled.VARIABLE] = compiled.PLAIN if compiled.obstacle() else ""  # compiling takes minutes
+    environment["PATH"] = f"{Path(command[0]).parent}:{environment['PATH']}"
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
+
+
+def _build(kind: str, sources: Path) -> Path:
+    """Builds an sdist or a wheel beside the sources, and deletes the sources."""
+    built = _done([sys.executable, "-c", BUILD.format(kind)], sources)
+    assert built.returncode == 0, built.stderr
+    shutil.rmtree(sources)
+    (archive,) = sources.parent.glob("*.whl" if kind == "wheel" else "*.tar.gz")
+    return archive
 
 
 @pytest.fixture(scope="module")
@@ -54,10 +65,12 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> Installed:
     # A copy: what earlier builds have left in the checkout would get into the wheel.
     ignored = shutil.ignore_patterns(".*", "__pycache__", "build", "dist", "*.egg-info")
     shutil.copytree(ROOT, place / "sources", symlinks=True, ignore=ignored)
-    built = _done([sys.executable, "-c", BUILD], place / "sources")
-    assert built.returncode == 0, built.stderr
-    (wheel,) = place.glob("*.whl")
-    shutil.rmtree(place / "sources")
+    assert [path for path in place.rglob("*") if path.is_symlink()] == [], "Git for Windows checks out no links"
+    subprocess.run(["tar", "xf", _build("sdist", place / "sources")], cwd=place, check=True)
+    (unpacked,) = place.glob("capstan-*/")
+    if not compiled.obstacle():  # so that the build finds them up to date
+        shutil.copytree(ROOT / compiled.LIBRARY, unpacked / compiled.LIBRARY)
+    wheel = _build("wheel", unpacked)
     venv.create(place / "env", symlinks=True)
     programs = place / "env" / "bin"
     pip = [sys.executable, "-m", "pip", "--python", str(programs / "python"), "--disable-pip-version-check"]
@@ -74,22 +87,29 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> Installed:
 def test_nothing_comes_from_the_checkout(installed: Installed) -> None:
     code = (
         "import importlib.util, json;"
-        "names = ('launch', 'cluster', 'nodes', 'store', 'bench', 'tests', 'scenarios');"
+        "names = ('launch', 'capstan', 'cluster', 'nodes', 'store', 'bench', 'tests', 'scenarios');"
         "found = {name: importlib.util.find_spec(name) for name in names};"
         "print(json.dumps({name: spec and spec.origin for name, spec in found.items()}))"
     )
     done = _done([str(installed.programs / "python"), "-c", code], installed.folder)
     found = json.loads(done.stdout)
     there = {name for name, origin in found.items() if origin}
-    assert there == {"launch", "cluster", "nodes", "store"}
+    assert there == {"launch", "capstan", "cluster", "nodes", "store"}
     assert all(Path(found[name]).is_relative_to(installed.programs.parent) for name in there)
 
 
 def test_shipped_scenarios_are_listed(installed: Installed) -> None:
     stories = json.loads(installed.run("scenario", "list", "-o", "json"))
     assert {story["name"] for story in stories} == {file.stem for file in (ROOT / "scenarios").glob("*.yaml")}
+    (folder,) = installed.programs.parent.glob("lib/*/site-packages/cluster/scenarios")
+    assert len(list(folder.rglob("*.yaml"))) == len(list((ROOT / "scenarios").rglob("*.yaml")))
     assert [story["title"] for story in stories if "cannot be read" in story["title"]] == []
     assert installed.run("scenario", "show", STORY) == (ROOT / "scenarios" / f"{STORY}.yaml").read_text()
+
+
+def test_dask_takes_the_wheel_for_the_same_capstan(installed: Installed) -> None:
+    ask = "from cluster.campaign.dask_pool import source; print(source())"
+    assert _done([str(installed.programs / "python"), "-c", ask], installed.folder).stdout.strip() == source()
 
 
 def test_a_scenario_gives_the_same_result_as_in_the_checkout(installed: Installed) -> None:
@@ -125,9 +145,18 @@ def test_the_engines_are_compared(installed: Installed) -> None:
 
 
 def test_the_tour_passes(installed: Installed) -> None:
-    told = json.loads(installed.run("tour", "--json"))
-    assert told["failed"] == []
-    assert told["down"]["left"] == []
+    data = json.loads(installed.run("tour", "--json"))
+    assert data["failed"] == []
+    assert len(data["up"]["pids"]) == 19
+    assert all(data["deployment"]["answers"].values())
+    ledger = {(row["side"], row["what"]): row for row in data["cap"]["ledger"]}
+    assert ledger["minority", "write"]["answered"] == 0
+    assert ledger["minority", "serializable read"]["stale"] > 0
+    assert ledger["majority", "write"]["answered"] > 0
+    assert data["cap"]["linearizable"] == "ok"
+    assert [s["name"] for s in data["failover"]["steps"] if s["seconds"] is None] == []
+    assert max(data["daemonset"]["most_per_node"].values()) == 1
+    assert (data["down"]["left"], data["down"]["ports"], data["down"]["sockets"]) == ([], [], [])
 
 
 @pytest.mark.parametrize(

@@ -1,8 +1,7 @@
-"""The main job, as a user runs it: every expectation of the tour holds, and its data says what was seen."""
+"""A tour that is interrupted leaves no process. test_installed.py runs the whole tour, from a wheel."""
 
 from __future__ import annotations
 
-import json
 import signal
 import subprocess
 import sys
@@ -17,24 +16,6 @@ from cluster.world.proc.layout import Layout
 from tests.proc.trees import pids, survivors
 
 LAUNCH = Path(__file__).resolve().parents[2] / "launch.py"
-
-
-@pytest.mark.proc
-def test_the_tour_passes_and_prints_json(tmp_path: Path) -> None:
-    done = subprocess.run([sys.executable, str(LAUNCH), "tour", "--json"], cwd=tmp_path, capture_output=True, text=True)
-    data = json.loads(done.stdout)
-    assert data["failed"] == [], done.stderr
-    assert done.returncode == 0
-    assert len(data["up"]["pids"]) == 19
-    assert all(data["deployment"]["answers"].values())
-    ledger = {(row["side"], row["what"]): row for row in data["cap"]["ledger"]}
-    assert ledger["minority", "write"]["answered"] == 0
-    assert ledger["minority", "serializable read"]["stale"] > 0
-    assert ledger["majority", "write"]["answered"] > 0
-    assert data["cap"]["linearizable"] == "ok"
-    assert [s["name"] for s in data["failover"]["steps"] if s["seconds"] is None] == []
-    assert max(data["daemonset"]["most_per_node"].values()) == 1
-    assert (data["down"]["left"], data["down"]["ports"], data["down"]["sockets"]) == ([], [], [])
 
 
 @pytest.mark.proc
