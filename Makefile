@@ -1,4 +1,4 @@
-# make tour: the main job. make test: all tests. make coverage: of the raft core. make check: what must hold before a commit.
+# make tour: the main job. make quick: the tests that fit into 90 s. make test: all tests. make soak: more seeds (docs/testing.md).
 # make cores: compile the store and the simulator, if there is a C compiler. make core-types: would they compile on every Python?
 # Everything is installed into .venv and nowhere else; needs Python >= 3.11 and a package registry.
 PYTHON ?= python3
@@ -8,24 +8,44 @@ SEEDS ?= 200
 JOBS ?= $(shell n=$$(nproc); echo $$((n < 8 ? n : 8)))
 CORES = $(if $(shell $(BIN)/python -m cluster.compiled.build --list),compiled,plain)
 PIP := $(BIN)/python -m pip install --disable-pip-version-check
-PYTEST := $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 20
+PYTEST := $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 10
+SHARED = nice $(PYTEST) -n $(JOBS) --dist worksteal $(MORE)
+SIDE_BY_SIDE := --no-print-directory --keep-going --output-sync=recurse
 # Tests start hundreds of commands, and each would compile its modules anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: tour test pure plain cores core-types check coverage sim proc bench bytecode clean
+.PHONY: tour quick test soak durations pure plain cores core-types check coverage sim proc bench bytecode clean
 
 tour: bytecode
 	$(BIN)/python launch.py tour
 
-# Tests on real processes mostly wait, so the others run beside them, at a lower priority.
-test: $(VENV)/.installed bytecode cores
-	$(MAKE) --no-print-directory --jobs 2 --keep-going --output-sync=target proc check coverage pure plain
+quick: $(VENV)/.installed
+	$(BIN)/ruff check .
+	$(BIN)/ruff format --check .
+	@$(BIN)/python -m tests.quick $(JOBS)
+
+# Checks and coverage run while the cores compile. Tests on real processes often wait, so plain and pure run beside them, at a
+# lower priority. A lane that fails does not stop the others.
+test: $(VENV)/.installed bytecode
+	+@$(MAKE) $(SIDE_BY_SIDE) --jobs 3 timed-cores timed-check timed-coverage; first=$$?; \
+		$(MAKE) $(SIDE_BY_SIDE) --jobs 2 timed-proc timed-plain timed-pure && exit $$first
+
+timed-%:
+	+@began=$$(date +%s); $(MAKE) $(if $(filter cores,$*),,--assume-old cores) $*; status=$$?; \
+		echo "== make $* $$([ $$status = 0 ] && echo passed || echo FAILED) after $$(($$(date +%s) - began)) s"; exit $$status
 
 pure: cores
-	CAPSTAN_CORES=$(CORES) nice $(PYTEST) -n $(JOBS) --dist worksteal -m "not proc and not plain" --ignore tests/test_architecture.py tests
+	CAPSTAN_CORES=$(CORES) $(SHARED) --lane pure
 
 plain: $(VENV)/.installed
-	nice $(PYTEST) -n $(JOBS) --dist worksteal -m "not proc and (plain or core)" --ignore tests/test_architecture.py tests
+	$(SHARED) --lane plain
+
+soak: SEEDS = 10
+soak: MORE = --seeds $(SEEDS)
+soak: plain pure
+
+durations: $(VENV)/.installed
+	$(PYTEST) --seeds 1 -p tests.record_durations -m "not proc"
 
 cores: $(VENV)/.installed
 	$(BIN)/python -m cluster.compiled.build
@@ -35,21 +55,20 @@ core-types: $(VENV)/.installed
 
 # The raft core's own tests run every line and branch of it, without the help of chance; what they no longer do is named.
 coverage: $(VENV)/.installed
-	nice $(BIN)/python -m pytest -q --cov store.raft --cov-branch --cov-fail-under 100 --cov-report term-missing:skip-covered tests/store/raft \
+	$(BIN)/python -m pytest -q --cov store.raft --cov-branch --cov-fail-under 100 --cov-report term-missing:skip-covered tests/store/raft \
 		--ignore tests/store/raft/test_fuzz.py --ignore tests/store/raft/test_bugs.py
 
 check: $(VENV)/.installed
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
-	$(BIN)/python -m pytest -q tests/test_architecture.py
+	$(BIN)/python -m pytest -q --lane check
 
 sim: $(VENV)/.installed
 	$(BIN)/python -m pytest -n 2 --seeds $(SEEDS) tests/sim tests/scenarios
 
-# A cluster under load needs two cores.
-proc: $(VENV)/.installed
-	$(PYTEST) -n $$((($(JOBS) + 1) / 2)) --dist loadfile -m proc tests
+proc: bytecode cores
+	$(PYTEST) -n 4 --dist loadfile --no-loadscope-reorder --lane proc
 
 bench: bytecode cores
 	$(BIN)/python launch.py bench all

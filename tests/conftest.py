@@ -1,4 +1,4 @@
-"""Options and fixtures of every test: how many seeds, and whether golden files are rewritten.
+"""Options and fixtures of every test: which lane, how many seeds, and whether golden files are rewritten.
 
 Must not hold anything that only one folder needs.
 """
@@ -7,32 +7,23 @@ from __future__ import annotations
 
 import gc
 import signal
+from collections import Counter
 from collections.abc import Generator
+from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
+
+from tests import lanes
 
 # How fast a loaded machine draws examples decides no test.
 settings.register_profile("capstan", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("capstan")
 
-PLAIN = ("tests/cluster/labs/", "tests/store/bugs/", "tests/store/raft/test_bugs.py", "tests/test_moved.py")
-CORE = (
-    "tests/store/test_",
-    "tests/store/mvcc/",
-    "tests/store/proof/",
-    "tests/conformance/",
-    "tests/sim/test_drift",
-    "tests/sim/test_killed",
-    "tests/sim/test_world",
-    "tests/cluster/test_rpc",
-    "tests/cluster/test_wire",
-)
-"""`make coverage` runs raft's own tests on plain Python."""
-
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--seeds", type=int, default=10, help="how many seeds randomized tests run")
+    parser.addoption("--lane", choices=lanes.LANES, help="run only the tests of this part of `make test`")
+    parser.addoption("--seeds", type=int, default=10, help="how many seeds randomized tests run, costly ones too")
     parser.addoption("--rewrite", action="store_true", help="write what came out into the golden files")
 
 
@@ -42,15 +33,39 @@ def pytest_configure(config: pytest.Config) -> None:
         signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    if (lane := config.getoption("--lane")) and collection_path.match("test_*.py"):
+        return lane not in lanes.lanes_of_file(collection_path.relative_to(lanes.ROOT).as_posix()) or None
+    return None
+
+
 @pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Further seeds of a core's test run on compiled cores only: tests/sim/test_compiled.py shows that both agree."""
     for item in items:
-        seed = getattr(getattr(item, "callspec", None), "params", {}).get("seed", 0)
-        if item.nodeid.startswith(PLAIN):
+        if item.nodeid.startswith(lanes.PLAIN):
             item.add_marker("plain")
-        elif item.nodeid.startswith(CORE) and not seed:
+        elif item.nodeid.startswith(lanes.CORE) and not lanes.seed_of(item):
             item.add_marker("core")
+    if lane := config.getoption("--lane"):
+        items[:] = _of_lane(lane, items)
+    if lane in ("plain", "pure"):
+        # Files of long tests come first, so that no worker ends long after the others.
+        seconds, count = lanes.durations(), Counter(map(lanes.file_of, items))
+        items.sort(key=lambda item: -seconds.get(file := lanes.file_of(item), 1.0) / count[file])
+
+
+def _of_lane(lane: str, items: list[pytest.Item]) -> Generator[pytest.Item]:
+    importing = {file: lanes.lanes_of_file(file) for file in set(map(lanes.file_of, items))}
+    for item in items:
+        wanted = lanes.lanes_of_test(lanes.file_of(item), {marker.name for marker in item.iter_markers()})
+        if missed := wanted - importing[lanes.file_of(item)]:
+            raise pytest.UsageError(
+                f"{item.nodeid} belongs to the lane {min(missed)}, which does not import its file; "
+                "write its marker in that file"
+            )
+        if lane in wanted:
+            yield item
 
 
 def pytest_collection_finish() -> None:
@@ -63,9 +78,9 @@ def pytest_collection_finish() -> None:
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """A test with an argument `seed` runs once for each, from 0: a failing one has its number in its name."""
     if "seed" in metafunc.fixturenames:
-        seeds = int(metafunc.config.getoption("--seeds"))
-        is_costly = metafunc.definition.get_closest_marker("costly")
-        metafunc.parametrize("seed", range(max(1, seeds // 5) if is_costly else seeds))
+        costly = metafunc.definition.get_closest_marker("costly")
+        usual = costly.kwargs.get("seeds", 1) if costly else metafunc.config.getoption("--seeds")
+        metafunc.parametrize("seed", range(lanes.asked_seeds(metafunc.config) or usual))
 
 
 @pytest.fixture

@@ -1,0 +1,71 @@
+"""Which part of `make test` runs which test. `pytest --lane NAME` imports only the files that have tests for it."""
+
+import re
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[1]
+DURATIONS = ROOT / "tests/durations.txt"
+LANES = ("check", "plain", "pure", "proc")
+
+CHECK = ("tests/test_architecture.py",)
+PLAIN = ("tests/cluster/labs/", "tests/store/bugs/", "tests/store/raft/test_bugs.py", "tests/test_moved.py")
+"""These patch or extend the cores, like single tests that are marked `plain`."""
+CORE = (
+    "tests/store/test_",
+    "tests/store/mvcc/",
+    "tests/store/proof/",
+    "tests/conformance/",
+    "tests/sim/test_drift",
+    "tests/sim/test_killed",
+    "tests/sim/test_world",
+    "tests/cluster/test_rpc",
+    "tests/cluster/test_wire",
+)
+"""These test the cores, and so run on plain and on compiled ones. `make coverage` runs raft's tests on plain ones."""
+ALL_PROC = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.proc\b", re.MULTILINE)
+
+
+def all_files(root=ROOT):
+    return sorted(path.relative_to(root).as_posix() for path in (root / "tests").rglob("test_*.py"))
+
+
+def file_of(item):
+    return item.nodeid.partition("::")[0]
+
+
+def seed_of(item):
+    return item.callspec.params.get("seed", 0) if hasattr(item, "callspec") else 0
+
+
+def asked_seeds(config):
+    """The value of --seeds, or 0 if it was not given."""
+    given = any(str(word).startswith("--seeds") for word in config.invocation_params.args)
+    return config.getoption("--seeds") if given else 0
+
+
+def lanes_of_test(file, markers):
+    if "proc" in markers:
+        return {"proc"}
+    if file in CHECK:
+        return {"check"}
+    if "plain" in markers:
+        return {"plain"}
+    return {"plain", "pure"} if "core" in markers else {"pure"}
+
+
+def lanes_of_file(file, root=ROOT):
+    """The lanes that import the file, read from its text. If that misses a test's lane, the collection fails."""
+    path = root / file
+    text = path.read_text()
+    if ALL_PROC.search(text):
+        return {"proc"}
+    if (fixtures := path.with_name("conftest.py")).exists():
+        text += fixtures.read_text()
+    lanes = lanes_of_test(file, {"plain"} if file.startswith(PLAIN) else {"core"} if file.startswith(CORE) else set())
+    return lanes | set(re.findall(r"\bmark\.(proc|plain)\b", text))
+
+
+def durations():
+    """The CPU seconds that each file's tests without real processes took with one seed, as far as they are recorded."""
+    rows = (line.split() for line in DURATIONS.read_text().splitlines() if not line.startswith("#"))
+    return {file: float(seconds) for seconds, file in rows}

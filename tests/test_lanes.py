@@ -1,0 +1,137 @@
+"""`make test` runs every test file, and `make quick` chooses what a change concerns and fails when a test fails."""
+
+import os
+import re
+import shutil
+import subprocess  # noqa: TID251  # for make, git and pytest
+import sys
+
+import pytest
+
+from tests import lanes, quick
+
+PASSES, FAILS = "def test_it():\n    assert 1 + 1 == 2\n", "def test_it():\n    assert 1 + 1 == 3\n"
+# The names of markers are put together here, so that this file is not taken for one that has them.
+MARKED = "import pytest\n@pytest.mark.{}\ndef test_marked():\n    pass\n".format
+
+
+@pytest.fixture
+def project(tmp_path):
+    """A project with our lanes and tests of its own, whose durations are not recorded."""
+    (tmp_path / "tests/store").mkdir(parents=True)
+    for name in ("__init__.py", "store/__init__.py", "conftest.py", "lanes.py", "quick.py", "durations.txt"):
+        shutil.copy(lanes.ROOT / "tests" / name, tmp_path / "tests" / name)
+    shutil.copy(lanes.ROOT / "pyproject.toml", tmp_path)
+    return tmp_path
+
+
+def python(project, *words):
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
+    environment |= {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_PLUGINS": "xdist.plugin,pytest_timeout"}
+    done = subprocess.run([sys.executable, "-m", *words], cwd=project, env=environment, capture_output=True, text=True)
+    return done.returncode, done.stdout + done.stderr
+
+
+def recipes_of(target):
+    environment = {name: value for name, value in os.environ.items() if not name.startswith(("MAKE", "SEEDS"))}
+    return subprocess.check_output(["make", "--dry-run", target], cwd=lanes.ROOT, env=environment, text=True)
+
+
+def test_make_soak_runs_ten_seeds():
+    assert re.findall(r"--seeds (\d+) --lane (\w+)", recipes_of("soak")) == [("10", "plain"), ("10", "pure")]
+
+
+def test_make_test_runs_every_lane_and_some_lane_imports_each_file():
+    assert set(re.findall(r"--lane (\w+)", recipes_of("test"))) == set(lanes.LANES)
+    assert "--cov-fail-under 100" in recipes_of("test")
+    files = lanes.all_files()
+    assert len(files) > 400
+    assert [file for file in files if not lanes.lanes_of_file(file) & set(lanes.LANES)] == []
+
+
+def test_the_lanes_together_run_every_test(project):
+    (project / "tests/test_architecture.py").write_text(PASSES)
+    (project / "tests/test_mixed.py").write_text(MARKED("proc") + PASSES)
+    (project / "tests/test_patching.py").write_text(MARKED("plain"))
+    (project / "tests/store/test_core.py").write_text("def test_it(seed):\n    pass\n")
+    found = {lane: python(project, "pytest", "-q", "--co", "--seeds=2", "--lane", lane)[1] for lane in lanes.LANES}
+    assert {lane: sorted(re.findall(r"test_(\w+)\.py::test_(\S+)", text)) for lane, text in found.items()} == {
+        "check": [("architecture", "it")],
+        "plain": [("core", "it[0]"), ("patching", "marked")],
+        "pure": [("core", "it[0]"), ("core", "it[1]"), ("mixed", "it")],
+        "proc": [("mixed", "marked")],
+    }
+
+
+def test_a_test_that_its_lane_would_miss_stops_the_run(project):
+    (project / "tests/marks.py").write_text("import pytest\nreal = pytest.mark.{}\n".format("proc"))
+    (project / "tests/test_hidden.py").write_text(f"from tests.marks import real\n@real\n{PASSES}")
+    status, text = python(project, "pytest", "--lane", "pure")
+    assert status == pytest.ExitCode.USAGE_ERROR
+    assert "tests/test_hidden.py::test_it belongs to the lane proc" in text
+
+
+def test_quick_fails_when_a_test_fails(project):
+    (project / "tests/test_new.py").write_text(MARKED("proc") + FAILS)
+    status, text = python(project, "tests.quick", "1")
+    assert (status, "1 failed in" in text) == (1, True), text
+
+
+def test_quick_begins_no_test_after_its_time_and_names_the_file(project):
+    (project / "tests/test_architecture.py").write_text(PASSES)
+    (project / "tests/test_late.py").write_text(FAILS)
+    status, text = python(project, "pytest", "-p", "tests.quick", "--until", "0")
+    assert (status, "1 passed, 1 skipped" in text) == (0, True), text
+    assert "Left out for lack of time: 1 of the tests in tests/test_late.py" in text
+
+
+DURATIONS = {
+    "tests/test_architecture.py": 3.0,
+    "tests/cluster/labs/test_course.py": 9.0,
+    "tests/nodes/dns/test_names.py": 0.5,
+    "tests/nodes/proxy/test_table.py": 2.0,
+    "tests/store/raft/test_log.py": 20.0,
+    "tests/store/raft/test_node.py": 10.0,
+}
+
+
+@pytest.mark.parametrize(
+    ("changed", "budget", "chosen"),
+    [
+        ("", 6, "architecture names table"),
+        ("", 4, "architecture names"),
+        ("store/raft/log.py", 6, "architecture log node"),
+        ("store/raft/new/thing.py", 34, "architecture node log names"),
+        ("tests/store/raft/test_log.py", 6, "architecture log"),
+        ("tests/store/raft/network.py", 6, "architecture node log"),
+        ("tests/store/raft/test_deleted.py", 4, "architecture names"),
+        ("labs/01-once/lab.yaml", 4, "architecture course"),
+    ],
+)
+def test_quick_takes_the_tests_of_a_change_and_then_the_cheapest(changed, budget, chosen):
+    files = quick.choose(list(DURATIONS), changed.split(), DURATIONS, budget)
+    assert [re.search(r"test_(\w+)\.py", file)[1] for file in files] == chosen.split()
+
+
+def test_a_change_is_what_is_not_pushed_or_else_the_last_commit(tmp_path):
+    def git(line):
+        identity = ("-c", "user.name=Ada", "-c", "user.email=ada@example.org", "-c", "commit.gpgsign=false")
+        subprocess.run(["git", *identity, *line.split()], cwd=tmp_path, check=True, capture_output=True)
+
+    def commit(name):
+        (tmp_path / name).write_text(name)
+        git(f"add {name}")
+        git(f"commit -m {name}")
+
+    assert quick.changed_files(tmp_path) == set()
+    git("init")
+    commit("a")
+    commit("b")
+    git("branch pushed")
+    git("branch --set-upstream-to pushed")
+    assert quick.changed_files(tmp_path) == {"b"}
+    commit("c")
+    commit("d")
+    (tmp_path / "a").write_text("edited")
+    (tmp_path / "e").write_text("new")
+    assert quick.changed_files(tmp_path) == {"a", "c", "d", "e"}
