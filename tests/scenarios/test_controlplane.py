@@ -77,9 +77,9 @@ def test_a_leader_crashes_in_the_middle_of_a_rollout(lease: str, after: int) -> 
     run_scenario(scenario)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("wanted", [1, 8])
-@pytest.mark.parametrize("rng", range(3))
-def test_the_store_leader_is_cut_off_while_a_deployment_scales(rng: int, wanted: int) -> None:
+def test_the_store_leader_is_cut_off_while_a_deployment_scales(seed: int, wanted: int) -> None:
     async def scenario(c: Cluster) -> None:
         await running(c, 4)
         at_most(c, max(wanted, 4))
@@ -95,7 +95,7 @@ def test_the_store_leader_is_cut_off_while_a_deployment_scales(rng: int, wanted:
         assert c.settled(NGINX, wanted)
         await c.until(lambda: len(c.addresses()) == wanted, "endpoints follow")
 
-    run_scenario(scenario, seed=rng)
+    run_scenario(scenario, seed=seed)
 
 
 def test_a_master_loses_power_and_returns() -> None:
@@ -186,14 +186,14 @@ async def nemesis(c: Cluster, rng: Random, seconds: int) -> None:
         task.cancel()
 
 
-@pytest.mark.parametrize("rng", range(5))
-def test_any_process_crashes_every_second(rng: int) -> None:
+@pytest.mark.costly
+def test_any_process_crashes_every_second(seed: int) -> None:
     async def scenario(c: Cluster) -> None:
         await running(c, 4)
         await c.apply("daemonset-log-agent")
         writer = Writer(c)
         writing = asyncio.create_task(writer.run())
-        ordeal = asyncio.create_task(nemesis(c, Random(f"{rng}/nemesis"), 30))
+        ordeal = asyncio.create_task(nemesis(c, Random(f"{seed}/nemesis"), 30))
         await asyncio.sleep(8.0)
         await c.retry(lambda: c.client.scale("Deployment", "nginx", "default", 6))
         await asyncio.sleep(8.0)
@@ -222,4 +222,4 @@ def test_any_process_crashes_every_second(rng: int) -> None:
         assert sorted(map(key_of, live)) == sorted(key_of(pod) for pod in c.event_log.kind("Pod"))
         await writer.check()
 
-    run_scenario(scenario, seed=rng)
+    run_scenario(scenario, seed=seed)

@@ -76,8 +76,8 @@ async def deployed(client: Client, replicas: int) -> None:
     await running(client, replicas)
 
 
-@pytest.mark.parametrize("rng", range(3))
-def test_a_deployment_survives_the_loss_of_a_master_and_its_return(rng: int) -> None:
+@pytest.mark.costly
+def test_a_deployment_survives_the_loss_of_a_master_and_its_return(seed: int) -> None:
     async def scenario(world: SimWorld, client: Client) -> None:
         await deployed(client, 3)
         await world.poweroff("master-0")
@@ -88,11 +88,11 @@ def test_a_deployment_survives_the_loss_of_a_master_and_its_return(rng: int) -> 
         await scale(client, 2)
         await running(client, 2)
 
-    run_scenario(scenario, rng)
+    run_scenario(scenario, seed)
 
 
-@pytest.mark.parametrize("rng", range(3))
-def test_both_sides_of_a_partition_work_and_converge_after_healing(rng: int) -> None:
+@pytest.mark.costly
+def test_both_sides_of_a_partition_work_and_converge_after_healing(seed: int) -> None:
     async def scenario(world: SimWorld, client: Client) -> None:
         await deployed(client, 3)
         others = ("master-1", "master-2", *workers(SPEC))
@@ -117,7 +117,7 @@ def test_both_sides_of_a_partition_work_and_converge_after_healing(rng: int) -> 
             names = [obj["metadata"]["name"] for obj in (await side.list("ConfigMap", "default"))["items"]]
             assert {"here", "there"} <= set(names), "what each side took is on both"
 
-    run_scenario(scenario, rng)
+    run_scenario(scenario, seed)
 
 
 def test_the_cap_experiment_with_a_running_cluster() -> None:

@@ -55,9 +55,9 @@ def check(clock: FailoverTimeline, since: float, timing: Timing) -> None:
     assert order == sorted(order, key=lambda s: s or 0.0)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("profile", sorted(PROFILES))
-@pytest.mark.parametrize("rng", range(2))
-def test_pods_of_a_lost_worker_are_replaced_in_the_predicted_time(profile: str, rng: int) -> None:
+def test_pods_of_a_lost_worker_are_replaced_in_the_predicted_time(profile: str, seed: int) -> None:
     timing = PROFILES[profile]
     reach = timing.node_monitor_grace + timing.default_toleration + 30.0
 
@@ -82,7 +82,7 @@ def test_pods_of_a_lost_worker_are_replaced_in_the_predicted_time(profile: str, 
         assert c.containers(lost) == []
         await c.until(lambda: len(c.addresses()) == 3 and c.rolled_out(), "counted right")
 
-    run_scenario(scenario, seed=rng, profile=profile)
+    run_scenario(scenario, seed=seed, profile=profile)
 
 
 @pytest.mark.parametrize("profile", sorted(PROFILES))
@@ -158,8 +158,8 @@ def test_nothing_is_evicted_while_all_nodes_are_unreachable(profile: str) -> Non
     run_scenario(scenario, profile=profile)
 
 
-@pytest.mark.parametrize("rng", range(3))
-def test_a_node_is_ready_as_soon_as_it_renews_its_lease(rng: int) -> None:
+@pytest.mark.costly
+def test_a_node_is_ready_as_soon_as_it_renews_its_lease(seed: int) -> None:
     """The node does not wait for the kubelet's watches to be opened again, which takes seconds."""
 
     async def scenario(c: Cluster) -> None:
@@ -175,4 +175,4 @@ def test_a_node_is_ready_as_soon_as_it_renews_its_lease(rng: int) -> None:
         await eventually(renewed_again, within=10.0, every=0.01, what="the lease is renewed")
         await c.until(lambda: c.node_status("worker-1") == "True", "it is Ready", within=0.1)
 
-    run_scenario(scenario, seed=rng)
+    run_scenario(scenario, seed=seed)

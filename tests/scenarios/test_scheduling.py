@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 from random import Random
 
+import pytest
+
 from cluster.api.core.volume_views import SELECTED_NODE
 from cluster.api.meta import annotations_of, name_of
 from cluster.api.views import pod_node
@@ -21,6 +23,7 @@ def places(c):
     return {name_of(pod): pod_node(pod) for pod in c.pods(WEB)}
 
 
+@pytest.mark.costly
 def test_volumes_are_made_where_their_pods_go_and_keep_them_there(seed):
     """Whatever dies: the leading scheduler ends again and again meanwhile."""
 

@@ -6,6 +6,7 @@ Each runs under one seed, or under N with `--seeds N`. Seeds that have shown an 
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -34,6 +35,7 @@ PATTERNS = {
 """Scenarios that have to exist."""
 
 
+@cache
 def load(name: str) -> Scenario:
     file = FILES[name]
     return read(file.read_text(), f"scenarios/{file.name}", file.parent, CHECKS)
@@ -44,16 +46,10 @@ def play(scenario: Scenario, seed: int) -> tuple[Run, Verdict]:
     return run, evaluate(run, scenario.checks)
 
 
-def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    if "scenario" in metafunc.fixturenames:
-        asked = any(str(word).startswith("--seeds") for word in metafunc.config.invocation_params.args)
-        count = int(metafunc.config.getoption("--seeds")) if asked else 1
-        metafunc.parametrize("rng", range(count))
-        metafunc.parametrize("scenario", [name for name in FILES if "sim" in load(name).worlds])
-
-
-def test_a_shipped_scenario_has_its_expected_outcome(scenario: str, rng: int) -> None:
-    run, verdict = play(load(scenario), rng)
+@pytest.mark.costly
+@pytest.mark.parametrize("scenario", [name for name in FILES if "sim" in load(name).worlds])
+def test_a_shipped_scenario_has_its_expected_outcome(scenario: str, seed: int) -> None:
+    run, verdict = play(load(scenario), seed)
     assert verdict.outcome == "holds", f"{verdict.reason} {run.meta.problem}"
     assert run.meta.complete
     for strike in run.strikes:

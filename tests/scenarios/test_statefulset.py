@@ -97,6 +97,7 @@ def test_a_lost_node_keeps_its_pods_name():
     run_scenario(scenario, masters=1)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("policy", ["OrderedReady", "Parallel"])
 def test_no_pod_is_created_twice_when_controller_managers_crash(seed, policy):
     async def scenario(c: Cluster):

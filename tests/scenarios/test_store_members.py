@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 from dataclasses import replace
 
+import pytest
+
 from cluster.rpc import Rpc
 from cluster.topology import members, store_machines, store_spec
 from store.client.admin import AdminClient
@@ -12,6 +14,7 @@ from store.client.client import StoreClient
 from tests.scenarios.clusters import NGINX, Cluster, run_scenario
 
 
+@pytest.mark.costly
 def test_the_cluster_follows_its_store_to_other_members(seed: int) -> None:
     async def scenario(c: Cluster) -> None:
         await c.apply("deployment-nginx", replicas=2)

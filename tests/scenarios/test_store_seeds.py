@@ -31,6 +31,7 @@ def run(plan: Plan, seed: int) -> Outcome:
     return outcome
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", PLANS)
 def test_no_seed_violates_a_guarantee(seed: int, name: str) -> None:
     outcome = run(PLANS[name], seed)

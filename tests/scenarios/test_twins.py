@@ -1,7 +1,10 @@
-"""No shipped scenario holds when its faults miss. One twin of each; with `--seeds N` all its twins under N seeds."""
+"""No shipped scenario holds when its faults miss. One twin of each runs; with more than one seed, all do."""
 
 from dataclasses import replace
 
+import pytest
+
+from tests.lanes import asked_seeds
 from tests.scenarios.test_shipped_scenarios import FILES, load
 from tests.scenarios.twins import ABOUT_CONNECTIONS, WAYS, for_the_sim, objection, twin
 
@@ -29,14 +32,14 @@ def ways_to_miss(name):
 
 def pytest_generate_tests(metafunc):
     if "way" in metafunc.fixturenames:
-        sweep = any(str(word).startswith("--seeds") for word in metafunc.config.invocation_params.args)
+        sweep = asked_seeds(metafunc.config) > 1
         cases = [(name, way) for name in FILES for way in ways_to_miss(name)[: None if sweep else 1]]
         metafunc.parametrize(("name", "way"), cases)
-        metafunc.parametrize("rng", range(int(metafunc.config.getoption("--seeds")) if sweep else 1))
 
 
-def test_a_twin_that_misses_does_not_hold(name, way, rng):
-    assert objection(twin(for_the_sim(load(name)), way), rng), "await a consequence, or set atLeast of faults-hit"
+@pytest.mark.costly
+def test_a_twin_that_misses_does_not_hold(name, way, seed):
+    assert objection(twin(for_the_sim(load(name)), way), seed), "await a consequence, or set atLeast of faults-hit"
 
 
 def test_a_twin_holds_if_its_scenario_asks_too_little():

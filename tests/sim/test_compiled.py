@@ -10,6 +10,7 @@ import pytest
 from bench.sim_cores import play_on_both
 from cluster import compiled
 from cluster.compiled.build import SOURCES
+from tests.lanes import asked_seeds
 
 needs_library = pytest.mark.skipif(
     bool(compiled.obstacle()) and not os.environ.get("CAPSTAN_REQUIRE_CORES"), reason="run `make cores`"
@@ -42,7 +43,7 @@ def copy(tmp_path):
 
 @needs_library
 def test_store_runs_have_the_same_digests(request):
-    pairs = list(play_on_both(range(4 * request.config.getoption("--seeds"))))
+    pairs = list(play_on_both(range(4 * (asked_seeds(request.config) or 2))))
     assert {(plain.is_compiled, fast.is_compiled) for plain, fast in pairs} == {(False, True)}
     assert [seed for seed, (plain, fast) in enumerate(pairs) if plain.digest != fast.digest] == []
     assert len({plain.digest for plain, _ in pairs}) == len(pairs)

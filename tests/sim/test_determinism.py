@@ -39,12 +39,12 @@ def first_difference(seed: int) -> str:
     return "the records print alike"
 
 
-@pytest.mark.parametrize("rng", range(2))
-def test_two_interpreters_write_the_same_journal(rng: int) -> None:
-    one, other = both(rng, "digest")
+@pytest.mark.costly
+def test_two_interpreters_write_the_same_journal(seed: int) -> None:
+    one, other = both(seed, "digest")
     assert int(one.split()[1]) > 5000, "too little happened"
     if one != other:
-        pytest.fail(f"seed {rng}: {one.strip()} and {other.strip()}; {first_difference(rng)}")
+        pytest.fail(f"seed {seed}: {one.strip()} and {other.strip()}; {first_difference(seed)}")
 
 
 def test_another_seed_gives_another_journal() -> None:

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections import Counter
 
+import pytest
+
 from tests.store.proof.plan import THEMES, draw
 from tests.store.proof.random_run import run_seed
 
 
+@pytest.mark.costly(seeds=2)
 def test_all_checks_hold(seed: int) -> None:
     for number in range(4 * seed, 4 * seed + 4):
         run_seed(number)

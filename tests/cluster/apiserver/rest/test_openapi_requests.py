@@ -1,4 +1,4 @@
-"""Ten thousand random requests, made from the OpenAPI documents of the HTTPS API, to a working cluster.
+"""Random requests, made from the OpenAPI documents of the HTTPS API, to a working cluster.
 
 None gets a 5xx, none an error that is no Status, none waits for ever, none raises; and the cluster goes on. A failure
 names the seed, the number of the request, and the request.
@@ -12,6 +12,8 @@ import traceback
 from pathlib import Path
 from random import Random
 from typing import Any
+
+import pytest
 
 from cluster.api.conversion import served_versions
 from cluster.api.kinds import KINDS
@@ -39,7 +41,7 @@ from tests.cluster.apiserver.rest.valid_objects import SOUND
 
 Object = dict[str, Any]
 EACH = 1000
-"""Requests of one seed; ten seeds unless `--seeds` says otherwise."""
+"""Requests of one seed."""
 PATIENCE = 70.0
 """Seconds of the cluster's time; the apiserver's own limit is 60."""
 ENOUGH = 20
@@ -150,6 +152,7 @@ async def everything_can_be_shown(handlers: Handlers, documents: list[Object]) -
     return problems
 
 
+@pytest.mark.costly
 def test_no_request_breaks_the_apiserver_or_the_cluster(seed: int, tmp_path: Path) -> None:
     (tmp_path / "sa.key").write_bytes(new_signing_key())
     problems: list[str] = []
