@@ -72,7 +72,7 @@ def bench_command(name: str, output: str, **chosen: Any) -> int:
         raise UsageError(
             "the benchmarks are part of the source tree, and are not installed with the program",
             place="bench",
-            remedy="run `python launch.py bench` in a checkout of the sources",
+            remedy="run `.venv/bin/capstan bench` in a checkout of the sources",
         ) from None
     options = Options(**{option: value for option, value in chosen.items() if value is not None})
     rows: list[Row] = []

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import gc
 import io
-import shlex
 import time
 from collections.abc import Sequence
 from dataclasses import replace
@@ -24,7 +23,7 @@ from cluster.errors import UsageError
 from cluster.history import formats
 from cluster.history.record import Operation
 from cluster.history.run import Meta, Run
-from cluster.program import program
+from cluster.program import _command_line
 from cluster.report.verdict import headline, to_data
 
 ALL_MODELS = (*KINDS, *MODELS)
@@ -76,7 +75,7 @@ def run_of(history: Sequence[Operation], path: Path) -> Run:
     """A run of which only the clients' history is known."""
     ends = [o.end for o in history if o.outcome == "ok"]
     seconds = max([0.0, *ends, *(o.start for o in history)])
-    meta = Meta(path.stem, path.name, "", 0, "", seconds, "", f"{program()} check {shlex.quote(str(path))}")
+    meta = Meta(path.stem, path.name, "", 0, "", seconds, "", _command_line("check", path))
     return Run(meta, "", tuple(history))
 
 
@@ -221,7 +220,7 @@ def _check(file: str, requests: Sequence[CheckRequest], chosen: dict[str, Any]) 
             return _convert(run.operations, chosen["to"], chosen["output"])
         return _print_verdict(_evaluate(run, requests or _checks_of(run, path)), chosen["output"], "; ".join(missing))
     if path.name in PARTS and (path.parent / "run.json").exists():
-        whole = f"{program()} check {shlex.quote(str(path.parent))}"
+        whole = _command_line("check", path.parent)
         remedy = f"{whole}, or with --to FORMAT for its operations in another format"
         raise UsageError("this is one part of a run's folder", place=file, remedy=remedy)
     loaded = _read(path, file, chosen["format"] or "", chosen["salvage"])

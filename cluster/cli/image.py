@@ -16,7 +16,7 @@ from cluster.images.build import build
 from cluster.images.catalogue import CATALOGUE, why_missing
 from cluster.images.reference import Reference
 from cluster.images.registry import REGISTRY, Registry, StoredImage
-from cluster.program import program
+from cluster.program import _command_line
 from cluster.units import format_size
 
 
@@ -117,7 +117,8 @@ def _new_name(text: str) -> Reference:
 
 def _not_built(reference: Reference) -> UsageError:
     what = "no such image" if why_missing(reference) else "it is built in"
-    return UsageError(what, place=str(reference), remedy=f"see `{program()} image ls`", status=1)
+    listing = _command_line("image", "ls", folder=Path.cwd())
+    return UsageError(what, place=str(reference), remedy=f"see `{listing}`", status=1)
 
 
 def _data(reference: Reference, image: StoredImage) -> dict[str, Any]:

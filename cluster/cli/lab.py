@@ -26,7 +26,7 @@ from cluster.labs.simulation import Solution
 from cluster.labs.submission import IDENTITY, Submission, grade_submission, read_submission
 from cluster.labs.trials.registry import validate
 from cluster.labs.verify import verify
-from cluster.program import program
+from cluster.program import _command_line, program
 
 KEY_BYTES = 16
 EXPLAINED = 2
@@ -95,7 +95,7 @@ def start_command(name: str, folder: Path | None, student: str) -> None:
     folder, student = folder or Path(f"lab-{lab.name}"), student or getpass.getuser()
     files = handout.start(lab, student, folder)
     click.echo(f"{lab.title}, for {student}. Read {folder / 'README.md'}, write {' and '.join(files)}, and run")
-    click.echo(f"    {program()} lab check {shlex.quote(str(folder))}")
+    click.echo(f"    {_command_line('lab', 'check', folder)}")
 
 
 @lab_command.command("check")
@@ -162,7 +162,7 @@ def _replay(lab: Lab, submission: Submission, student: str, seed: int, rule: str
     trace, page = folder / "trace.txt", folder / "report.html"
     lines = [line for each in sims if each.trace for line in (f"== {each.trial}", *each.trace.lines, "")]
     replace_file(trace, "\n".join(lines).encode(), sync=False)
-    replace_file(page, render_trial(sim, explain.replay_command(".", options, seed, rule)).encode(), sync=False)
+    replace_file(page, render_trial(sim, explain.replay_command(str(folder), options, seed, rule)).encode(), sync=False)
     address = f"{page.resolve().as_uri()}#t={failure.time if failure else sim.now:.6f}"
     click.echo(f"\nevery call: {trace}\nthe page:   {address}")
     if show:
@@ -252,7 +252,7 @@ def new_command(folder: Path, name: str) -> None:
     """Begin a lab of your own as a copy of another."""
     handout.copy_lab(_lab(name), folder)
     click.echo(f"Change {folder / 'lab.yaml'} and the files beside it, and run")
-    click.echo(f"    {program()} lab verify {shlex.quote(str(folder))}")
+    click.echo(f"    {_command_line('lab', 'verify', folder)}")
 
 
 @lab_command.command("verify")

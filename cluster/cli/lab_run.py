@@ -30,7 +30,7 @@ from cluster.maelstrom.runner import TRANSCRIPT, NodeRun
 from cluster.maelstrom.settings import Settings
 from cluster.maelstrom.topologies import TOPOLOGIES
 from cluster.maelstrom.workloads import WORKLOADS
-from cluster.program import program
+from cluster.program import _command_line
 from cluster.report.verdict import headline, to_data
 from cluster.units import parse_share
 
@@ -159,8 +159,8 @@ def _words(text: str, known: Collection[str], place: str) -> tuple[str, ...]:
 
 
 def _replay(seed: int) -> str:
-    """This command for one seed."""
-    context, words = click.get_current_context(), [program(), "lab", "run"]
+    """Returns this command for one seed. Its program and arguments may name files, so it keeps the current folder."""
+    context, words = click.get_current_context(), ["lab", "run"]
     for option in context.command.params:
         name = str(option.name)
         if name in ("args", "seed", "test_count") or context.get_parameter_source(name) is ParameterSource.DEFAULT:
@@ -172,7 +172,7 @@ def _replay(seed: int) -> str:
             for each in value if option.multiple else [value]:
                 words += [option.opts[0], str(each).removesuffix(".0" if isinstance(each, float) else "")]
     args = context.params["args"]
-    return shlex.join([*words, "--seed", str(seed), *(("--", *args) if args else ())])
+    return _command_line(*words, "--seed", str(seed), *(("--", *args) if args else ()), folder=Path.cwd())
 
 
 def _print_files(files: Sequence[Path]) -> None:
@@ -193,6 +193,6 @@ def _print(played: NodeRun, verdict: Verdict, folder: Path) -> None:
     for line in played.stderr:
         print(f"stderr    {line}")
     print(f"{WORDS[verdict.outcome]}: {headline(verdict)}")
-    print(f"logs and messages are in {folder}; its page: {program()} report {folder} --open")
+    print(f"logs and messages are in {folder}; its page: {_command_line('report', folder, '--open')}")
     if verdict.status:
         print(f"{'the same again' if played.in_turns else 'the same faults again'}: {meta.replay}")

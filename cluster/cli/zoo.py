@@ -46,7 +46,7 @@ def load_seeded_bugs() -> SeededBugs:
         raise UsageError(
             "the planted bugs are part of the source tree's tests, and are not installed with the program",
             place="zoo",
-            remedy="run `python launch.py zoo` in a checkout of the sources",
+            remedy="run `.venv/bin/capstan zoo` in a checkout of the sources",
         )
     try:
         load = importlib.import_module

@@ -121,7 +121,8 @@ def test_a_scenario_gives_the_same_result_as_in_the_checkout(installed: Installe
 
 
 def test_labs_travel_in_the_wheel(installed: Installed) -> None:
-    assert "capstan lab check lab-04-disks" in installed.run("lab", "start", "4", "--student", "ada")
+    said = installed.run("lab", "start", "4", "--student", "ada")
+    assert f"capstan lab check '{installed.folder}/lab-04-disks'" in said
     assert "reference: full points" in installed.run("lab", "verify", "10", "--seeds", "1", "--sets", "1")
     (course,) = installed.programs.parent.glob("lib/*/site-packages/cluster/labs/course")
     shipped = [file for file in (ROOT / "labs").glob("[0-9]*/**/*.*") if file.suffix != ".pyc"]
