@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
@@ -16,12 +15,10 @@ import pytest
 
 from tests.clients import operator as its_module
 from tests.clients.place import GROUP, LEAVES_SOCKETS, PLURAL, VERSION, Place, needed, pond
-from tests.kubectl.kubectl import LAUNCH
+from tests.proc import harness
 
 pytestmark = [pytest.mark.proc, LEAVES_SOCKETS]
 HERE = (GROUP, VERSION, "default", PLURAL)
-PATIENCE = 240.0
-"""Seconds until something must have happened."""
 
 
 @contextmanager
@@ -40,29 +37,21 @@ def operating(place: Place) -> Iterator[Path]:
 
 def until(what: str, holds: Callable[[], Any], log: Path) -> Any:
     """What `holds` says once it says something; the apiserver may be away meanwhile."""
-    end, last = time.monotonic() + PATIENCE, ""
-    while time.monotonic() < end:
+    last = ""
+
+    def tolerant() -> Any:
+        nonlocal last
         try:
-            if found := holds():
-                return found
+            return holds()
         except Exception as error:
             last = repr(error)[:300]
-        time.sleep(0.2)
-    pytest.fail(f"not within {PATIENCE:g} s: {what} {last}\n{log.read_text()[-3000:]}", pytrace=False)
 
-
-def launch(place: Place, *words: str) -> None:
-    done = subprocess.run(
-        [sys.executable, LAUNCH, words[0], "--name", place.name, *words[1:]],
-        cwd=place.folder,
-        text=True,
-        capture_output=True,
-    )
-    assert done.returncode == 0, done.stdout + done.stderr
+    return harness.until(tolerant, lambda: f"{what} {last}\n{log.read_text()[-3000:]}")
 
 
 def test_an_operator_outlives_the_apiserver_that_it_talks_to(place: Place) -> None:
     needed("kopf")
+    shell = harness.Shell(place.folder, place.name)
     kubernetes = needed("kubernetes")
     kubernetes.config.load_kube_config(place.config)
     core, custom = kubernetes.client.CoreV1Api(), kubernetes.client.CustomObjectsApi()
@@ -94,10 +83,10 @@ def test_an_operator_outlives_the_apiserver_that_it_talks_to(place: Place) -> No
         until("an event says so", said, log)
         ticks = until("the timer ticks", lambda: status().get("ticks"), log)
         for number in range(3):  # whichever it is that the operator is connected to
-            launch(place, "kill", f"apiserver-{number}")
+            shell.run("kill", f"apiserver-{number}")
             until("a change", partial(changed, 10 + number), log)
             until("it is heard of", partial(heard, 10 + number), log)
-            launch(place, "restart", f"apiserver-{number}")
+            shell.run("restart", f"apiserver-{number}")
         until("the timer goes on", lambda: status().get("ticks", 0) > ticks, log)
         custom.delete_namespaced_custom_object(*HERE, "op")
         until("the pond is drained", lambda: there("op-drained"), log)

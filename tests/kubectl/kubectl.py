@@ -12,8 +12,6 @@ import re
 import shlex
 import shutil
 import subprocess
-import sys
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -21,12 +19,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-import launch
 from tests.kubectl.row import Row
-
-LAUNCH = str(Path(launch.__file__).absolute())
-PATIENCE = 20.0
-"""Seconds that one command may take, and that a row which waits for a controller is repeated."""
+from tests.proc.harness import PATIENCE, Shell, running, until
 
 
 def found() -> str:
@@ -48,19 +42,18 @@ def minor_of(path: str) -> int:
 
 
 class Kubectl:
-    """`folder`: where a cluster called `name` is up, and where kubectl keeps what it keeps."""
+    """kubectl for the cluster of `shell`, in whose folder it also keeps its cache."""
 
-    def __init__(self, path: str, folder: Path, name: str) -> None:
-        self.path = path
-        self.folder = folder
-        self.name = name
-        self.home = folder / "home"
+    def __init__(self, shell: Shell) -> None:
+        self.path = found()
+        self.shell, self.folder = shell, shell.folder
+        self.home = shell.folder / "home"
         self.home.mkdir(exist_ok=True)
-        self.config = folder / ".capstan" / name / "kubeconfig"
+        self.config = shell.home / "kubeconfig"
 
     def inside(self, namespace: str) -> Kubectl:
         """The same, with another namespace to begin with, which is made."""
-        one = Kubectl(self.path, self.folder, self.name)
+        one = Kubectl(self.shell)
         config = yaml.safe_load(self.config.read_text())
         config["contexts"][0]["context"]["namespace"] = namespace
         one.config = self.folder / f"kubeconfig-{namespace}"
@@ -89,17 +82,19 @@ class Kubectl:
         """Run a row; what it printed."""
         words = shlex.split(row.command)
         env = {"KUBE_EDITOR": f"sed -i -e {shlex.quote(row.editor)}"} if row.editor else {}
-        end = time.monotonic() + PATIENCE
-        while True:
+        text = complaint = ""
+
+        def is_right() -> bool:
+            nonlocal text, complaint
             status, text = self.run(*words, stdin=row.stdin, **env)
             wrong = _wrong(row, status, text)
-            if not wrong:
-                return text
-            if not row.until or time.monotonic() > end:
-                pytest.fail(
-                    f"kubectl {row.command}: {wrong}\nexit status {status}, and it printed:\n{text}", pytrace=False
-                )
-            time.sleep(0.1)
+            complaint = f"kubectl {row.command}: {wrong}\nexit status {status}, and it printed:\n{text}"
+            if wrong and not row.until:
+                pytest.fail(complaint, pytrace=False)
+            return not wrong
+
+        until(is_right, lambda: complaint)
+        return text
 
     def _env(self, **more: str) -> dict[str, str]:
         kept = {name: os.environ[name] for name in ("PATH", "LANG", "TMPDIR") if name in os.environ}
@@ -118,25 +113,8 @@ def _wrong(row: Row, status: int, text: str) -> str:
 
 
 @contextmanager
-def running(folder: Path, name: str, subnet: int, *options: str) -> Iterator[Path]:
-    """A cluster that is up for as long as it is needed; its own folder."""
-
-    def call(*words: str) -> None:
-        done = subprocess.run(
-            [sys.executable, LAUNCH, words[0], "--name", name, *words[1:]], cwd=folder, text=True, capture_output=True
-        )
-        assert done.returncode == 0, f"{words}: {done.stdout}{done.stderr}"
-
-    try:
-        call("up", "--subnet", str(subnet), *options)
-        yield folder / ".capstan" / name
-    finally:
-        call("down", "--wipe")
-
-
-@contextmanager
-def cluster(folder: Path, name: str, subnet: int, *options: str) -> Iterator[Kubectl]:
-    """The same, and the kubectl that is pointed at it."""
-    path = found()
-    with running(folder, name, subnet, *options):
-        yield Kubectl(path, folder, name)
+def cluster(folder: Path, *options: str, name: str = "dev") -> Iterator[Kubectl]:
+    """Yields the kubectl of a cluster that is up for the block: see `Shell.up`."""
+    found()
+    with running(folder, *options, name=name) as shell:
+        yield Kubectl(shell)

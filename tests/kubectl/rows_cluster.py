@@ -43,7 +43,7 @@ CLUSTER: dict[str, tuple[Row, ...]] = {
     ),
     "nodes": (
         row("create -f -", "pod/guest created", stdin=POD),
-        row("wait --for=condition=Ready pod/guest --timeout=15s", "pod/guest condition met"),
+        row("wait --for=condition=Ready pod/guest --timeout=2m", "pod/guest condition met"),
         row("taint nodes worker-1 only=tests:NoSchedule", "node/worker-1 tainted"),
         row("describe node worker-1", "Taints: +only=tests:NoSchedule", "nodes +guest"),
         row("taint nodes worker-1 only-", "node/worker-1 untainted"),

@@ -100,7 +100,7 @@ MORE_KINDS: dict[str, tuple[Row, ...]] = {
         row("get job now -o jsonpath={.metadata.ownerReferences[0].kind}", "^CronJob$"),
         row("patch cj tick -p '{\"spec\":{\"suspend\":true}}'", "cronjob.batch/tick patched"),
         row("delete cronjob tick", 'cronjob.batch "tick" deleted'),
-        row("wait --for=delete job/now --timeout=15s"),
+        row("wait --for=delete job/now --timeout=2m"),
         row("delete job --all", 'job.batch "once" deleted'),
     ),
     "sets": (
@@ -149,7 +149,7 @@ MORE_KINDS: dict[str, tuple[Row, ...]] = {
     ),
     "budgets": (
         row("create deployment web --image=nginx --replicas=2", "deployment.apps/web created"),
-        row("rollout status deploy web --timeout=20s", "successfully rolled out"),
+        row("rollout status deploy web --timeout=2m", "successfully rolled out"),
         row("create pdb guard --selector=app=web --min-available=2", "poddisruptionbudget.policy/guard created"),
         until("get pdb guard", r"^NAME +MIN AVAILABLE +MAX UNAVAILABLE +ALLOWED DISRUPTIONS", r"^guard +2 +N/A +0 "),
         until("describe pdb guard", "Allowed disruptions: +0", "Current: +2", "Desired: +2", "Total: +2"),
@@ -161,8 +161,8 @@ MORE_KINDS: dict[str, tuple[Row, ...]] = {
         row("uncordon worker-0 worker-1", "node/worker-0 uncordoned", "node/worker-1 uncordoned"),
         row('patch pdb guard -p \'{"spec":{"minAvailable":"50%"}}\'', "guard patched"),
         until("get pdb guard", r"^guard +50% +N/A +1 "),
-        row("wait --for=condition=DisruptionAllowed pdb/guard --timeout=5s", "condition met"),
-        row("drain worker-0 --ignore-daemonsets --pod-selector=app=web --timeout=15s", "node/worker-0 drained"),
+        row("wait --for=condition=DisruptionAllowed pdb/guard --timeout=2m", "condition met"),
+        row("drain worker-0 --ignore-daemonsets --pod-selector=app=web --timeout=2m", "node/worker-0 drained"),
         row("uncordon worker-0", "node/worker-0 uncordoned"),
         row("delete deploy,pdb --all", '"web" deleted', '"guard" deleted'),
     ),

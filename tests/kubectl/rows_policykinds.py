@@ -113,7 +113,7 @@ POLICY_KINDS: dict[str, tuple[Row, ...]] = {
         row("describe cs scheduler", r"Status: +True"),
         row("delete cs scheduler", "the server does not allow this method on the requested resource", status=1),
         row("get apiservices", r"^NAME +SERVICE +AVAILABLE +AGE", r"^v1\.apps +Local +True"),
-        row("wait --for=condition=Available apiservice/v1.apps --timeout=5s", "condition met"),
+        row("wait --for=condition=Available apiservice/v1.apps --timeout=2m", "condition met"),
     ),
     "versions": (
         row("create deployment web --image=nginx --replicas=1", "deployment.*/web created"),

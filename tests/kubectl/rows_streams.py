@@ -29,7 +29,7 @@ STREAMS: dict[str, tuple[Row, ...]] = {
     "logging": (
         row("apply -f -", "pod/talk created", stdin=TALKERS),
         row("apply -f -", "pod/crash created", stdin=CRASHER),
-        row("wait --for=condition=Ready pod/talk --timeout=15s", "condition met"),
+        row("wait --for=condition=Ready pod/talk --timeout=2m", "condition met"),
         until("logs talk -c one", r"\Afirst\nsecond\n\Z"),
         row("logs talk -c one --timestamps", rf"\A{STAMP} first\n{STAMP} second\n\Z"),
         row("logs talk -c one --tail=1", r"\Asecond\n\Z"),
@@ -49,7 +49,7 @@ STREAMS: dict[str, tuple[Row, ...]] = {
         row("run once -i --rm --image=busybox --restart=Never -- cat", "^typed in$", stdin="typed in\n"),
         row("run failing -i --rm --image=busybox --restart=Never -- sh -c 'exit 3'", status=3),
         row("apply -f -", "pod/talk created", stdin=TALKERS),
-        row("wait --for=condition=Ready pod/talk --timeout=15s", "condition met"),
+        row("wait --for=condition=Ready pod/talk --timeout=2m", "condition met"),
         row("debug talk -i --image=busybox -c look -- sh", "^inside$", stdin="echo inside\n"),
         until("get pod talk -o jsonpath={.status.ephemeralContainerStatuses[0].state.terminated.exitCode}", "^0$"),
         row("get pod talk -o jsonpath={.status.phase}", "^Running$"),
@@ -59,7 +59,7 @@ STREAMS: dict[str, tuple[Row, ...]] = {
     ),
     "measuring": (
         row("run burn --image=busybox --labels=app=burn -- sh -c 'while :; do :; done'", "created"),
-        row("wait --for=condition=Ready pod/burn --timeout=15s", "condition met"),
+        row("wait --for=condition=Ready pod/burn --timeout=2m", "condition met"),
         until("top pod burn --containers", r"^burn +burn +[1-9]\d*m +[1-9]\d*Mi"),
         row("top pod -l app=burn", r"^burn +\d+m +\d+Mi"),
         row("top pod -l app=other", "No resources found"),

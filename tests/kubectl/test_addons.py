@@ -12,7 +12,6 @@ from datetime import UTC, datetime
 import pytest
 
 from cluster.addresses import dns_ip, machine_ip
-from cluster.cli.main import main
 from cluster.pki.ca import Subject, create_ca, issue_certificate
 from cluster.scenario.parse_context import MANIFESTS
 from cluster.world import faults
@@ -20,8 +19,9 @@ from cluster.world.proc.layout import Layout
 from cluster.world.proc.network import seccomp
 from cluster.world.proc.supervisor.control_protocol import call_blocking
 from nodes.network.ports import local_port
-from tests.kubectl.kubectl import LAUNCH, cluster
+from tests.kubectl.kubectl import cluster
 from tests.kubectl.row import row
+from tests.proc.harness import LAUNCH, PATIENCE, shows
 from tests.subnets import SUBNET
 
 pytestmark = [
@@ -31,23 +31,16 @@ pytestmark = [
 ]
 # This sends nothing. It makes sure that no query will reach the machine's own server.
 NAME_SERVER = "import socket; s = socket.socket(2, 2); s.connect(('127.0.0.1', 53)); print(s.getpeername())"
+RUN_ON = ("run-on", "--cluster-dns", "worker-1", "--")
 
 
 @pytest.fixture(scope="module")
 def kubectl(tmp_path_factory):
-    options = "--masters=1 --workers=2 --profile=kubernetes --dns --ingress --cloud"
-    with cluster(tmp_path_factory.mktemp("addons"), "dev", SUBNET, *options.split()) as one:
+    options = "--workers=2 --dns --ingress --cloud"
+    with cluster(tmp_path_factory.mktemp("addons"), *options.split()) as one:
         names = ("blue-and-green", "lesson-services", "lesson-ingress", "lesson-gateway")
         one.check(row("apply " + " ".join(f"-f '{MANIFESTS / name}.yaml'" for name in names), hides="Warning"))
         yield one
-
-
-def shows(text, attempt):
-    end = time.monotonic() + 90
-    while text not in (printed := attempt()):
-        assert time.monotonic() < end, printed
-        time.sleep(0.3)
-    return printed
 
 
 def curl(words, text):
@@ -56,12 +49,11 @@ def curl(words, text):
 
 
 class User:
-    def __init__(self, capfd):
-        self._capfd = capfd
+    def __init__(self, shell):
+        self._shell = shell
 
     def run(self, *words):
-        main(list(words))
-        return "".join(self._capfd.readouterr())
+        return self._shell.attempt(*words).text
 
     def get(self, what, text=""):
         return json.loads(shows(text, lambda: self.run("get", *what.split(), "-o", "json")))
@@ -74,16 +66,12 @@ class User:
 
 
 @pytest.fixture
-def user(kubectl, monkeypatch, capfd):
+def user(kubectl, monkeypatch):
     monkeypatch.chdir(kubectl.folder)
-    one = User(capfd)
+    one = User(kubectl.shell)
     one.in_pod(f'python -ISc "{NAME_SERVER}"', dns_ip(SUBNET))
     yield one
     one.run("heal")
-
-
-def run_on(*words):
-    return [sys.executable, LAUNCH, "run-on", "--cluster-dns", "worker-1", "--", *words]
 
 
 def test_services_and_their_names(user):
@@ -91,7 +79,7 @@ def test_services_and_their_names(user):
         user.in_pod(f"curl -sm 10 {name}", f"pod: {pod}")
     user.in_pod("curl -sm 10 broken; echo status $?", "status 7")
     script = f'{sys.executable} -ISc "{NAME_SERVER}" | grep -q {dns_ip(SUBNET)} && curl --noproxy "*" -sm 10 green'
-    shows("pod: green", lambda: subprocess.run(run_on("sh", "-c", script), text=True, capture_output=True).stdout)
+    shows("pod: green", lambda: user.run(*RUN_ON, "sh", "-c", script))
 
 
 def test_a_load_balancer_with_the_policy_local_and_an_external_address(kubectl, user):
@@ -153,11 +141,12 @@ def test_a_foreign_watch_is_late_frozen_loses_an_event_and_is_half_open(kubectl,
         user.run("create", "namespace", name)
         shows("True", lambda: str(any(count[2] for count in call_blocking(control, "evidence").get(id, ()))))
 
-    def following(timeout=60):
+    def following(timeout=PATIENCE):
         return json.loads(events.get(timeout=timeout))["object"]["metadata"]["name"]
 
     others = ",".join(f"metadata.name!={each['metadata']['name']}" for each in user.get("namespaces")["items"])
-    command = run_on(kubectl.path, "get", "--raw", f"/api/v1/namespaces?watch=true&fieldSelector={others}")
+    path = f"/api/v1/namespaces?watch=true&fieldSelector={others}"
+    command = [sys.executable, LAUNCH, *RUN_ON, kubectl.path, "get", "--raw", path]
     back = {"src": ("master-0",), "dst": ("worker-1",), "kinds": ("tcp.*",)}
     with subprocess.Popen(command, stdout=subprocess.PIPE, env=kubectl._env()) as watch:
         reader = threading.Thread(target=lambda: [events.put(line) for line in watch.stdout])

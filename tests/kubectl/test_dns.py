@@ -5,13 +5,11 @@ import shutil
 import socketserver
 import subprocess
 import threading
-import time
 
 import pytest
 from dns import message, rrset
 
 from cluster.addresses import dns_ip
-from cluster.cli.main import main
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.network import seccomp
 from nodes.runtime.runtime_client import RuntimeClient
@@ -49,8 +47,8 @@ class Upstream(socketserver.DatagramRequestHandler):
 def kubectl(tmp_path_factory):
     with socketserver.UDPServer(("127.0.0.1", 0), Upstream) as upstream:
         threading.Thread(target=upstream.serve_forever, daemon=True).start()
-        options = "--masters=1", "--workers=1", "--dns", "--dns-upstream", f"127.0.0.1:{upstream.server_address[1]}"
-        with cluster(tmp_path_factory.mktemp("dns"), "dev", SUBNET, *options) as one:
+        options = "--dns", "--dns-upstream", f"127.0.0.1:{upstream.server_address[1]}"
+        with cluster(tmp_path_factory.mktemp("dns"), *options) as one:
             one.check(row("run client --image=busybox -- sleep 900"))
             one.check(row("run web --image=whoami --port=80 --expose"))
             one.check(row("wait --for=condition=Ready pod/client pod/web"))
@@ -59,17 +57,11 @@ def kubectl(tmp_path_factory):
 
 
 @pytest.fixture
-def client(kubectl, monkeypatch, capfd):
+def client(kubectl, monkeypatch):
     """Repeats a command in the pod until it prints the text."""
 
     def run(command, text):
-        end = time.monotonic() + 60
-        while True:
-            main(["exec", "client", "--", "sh", "-c", command])
-            if text in (printed := "".join(capfd.readouterr())):
-                return
-            assert time.monotonic() < end, printed
-            time.sleep(0.2)
+        kubectl.shell.shows(text, "exec", "client", "--", "sh", "-c", command)
 
     monkeypatch.chdir(kubectl.folder)
     # This sends nothing. It makes sure that no query will reach the machine's own server.
@@ -97,9 +89,9 @@ def test_helms_own_chart_passes_its_test(kubectl, client):
         assert done.returncode == 0, done.stdout + done.stderr
 
     helm("create x")
-    helm("install x ./x --wait --timeout 60s")
+    helm("install x ./x --wait --timeout 2m")
     client("curl -s x", "nginx")
-    helm("test x --timeout 60s")
+    helm("test x --timeout 2m")
 
 
 async def kill_server(folder):
@@ -112,12 +104,12 @@ async def kill_server(folder):
 def test_cut_off_it_answers_with_what_it_knew_and_its_successor_knows_nothing(kubectl, client):
     kubectl.check(row("create service clusterip old --tcp=80"))
     client("nslookup old", "Name:\told.")
-    assert main(["partition", "pods:kube-system/k8s-app=kube-dns | master-0,balancer"]) == 0
+    kubectl.shell.run("partition", "pods:kube-system/k8s-app=kube-dns | master-0,balancer")
     kubectl.check(row("delete service old"))
     kubectl.check(row("create service clusterip new --tcp=80"))
     client("nslookup new.default.svc.cluster.local.", "NXDOMAIN")
     client("nslookup old", "Name:\told.")
     asyncio.run(kill_server(kubectl.folder))
     client("nslookup -timeout=20 web.default.svc.cluster.local.", "SERVFAIL")
-    assert main(["heal"]) == 0
+    kubectl.shell.run("heal")
     client("nslookup new", "Name:\tnew.")

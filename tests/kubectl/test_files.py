@@ -1,14 +1,11 @@
 """kubectl and `apply` read the same in a file, and take turns on it without changing anything."""
 
 import json
-import subprocess
-import sys
 
 import pytest
 
 from tests.cluster.documents.cases import VALUES, manifest
-from tests.kubectl.kubectl import LAUNCH, cluster
-from tests.subnets import SUBNET
+from tests.kubectl.kubectl import cluster
 
 pytestmark = pytest.mark.proc
 DEFINITION = """\
@@ -30,11 +27,12 @@ spec:
 
 def test_in_turn_on_a_file_that_powershell_wrote(tmp_path):
     def apply():
-        words = [sys.executable, LAUNCH, "apply", "--name", "files", "-f", "f.yaml"]
-        return subprocess.run(words, cwd=tmp_path, text=True, capture_output=True, check=True).stdout.split()[1::2]
+        done = kubectl.shell.attempt("apply", "-f", "f.yaml")
+        assert done.status == 0, done.text
+        return done.out.split()[1::2]
 
     (tmp_path / "f.yaml").write_text(DEFINITION + manifest(VALUES), "utf-16", newline="\r\n")
-    with cluster(tmp_path, "files", SUBNET, "--masters", "1", "--workers", "1") as kubectl:
+    with cluster(tmp_path) as kubectl:
         assert apply() == ["created", "created"]
         assert kubectl.run("apply", "--validate=false", "-f", "f.yaml")[1].split()[1::2] == ["unchanged", "unchanged"]
         assert apply() == ["unchanged", "unchanged"]

@@ -9,11 +9,9 @@ from pathlib import Path
 import pymysql
 import pytest
 
-from cluster.cli.main import main
 from nodes.network.ports import local_port
 from tests.kubectl.kubectl import cluster
 from tests.kubectl.row import row, until
-from tests.subnets import SUBNET
 
 pytestmark = pytest.mark.proc
 ROOT = Path(__file__).resolve().parents[2]
@@ -49,20 +47,15 @@ AUTOSCALING = (
 def kubectl(tmp_path_factory):
     folder = tmp_path_factory.mktemp("images")
     (folder / "scenarios").symlink_to(ROOT / "scenarios")
-    with cluster(folder, "dev", SUBNET, "--masters", "1", "--workers", "1", "--strict-images") as one:
+    # The autoscaler of the profile `kubernetes` looks only every 15 s.
+    with cluster(folder, "--profile", "fast", "--strict-images") as one:
         yield one
 
 
 @pytest.fixture
-def capstan(kubectl, monkeypatch, capfd):
-    def call(line, status=0):
-        found = main(shlex.split(line))
-        text = "".join(capfd.readouterr())
-        assert found == status, text
-        return text
-
+def capstan(kubectl, monkeypatch):
     monkeypatch.chdir(kubectl.folder)
-    return call
+    return lambda line, status=0: kubectl.shell.run(*shlex.split(line), status=status)
 
 
 @pytest.fixture

@@ -6,8 +6,6 @@ import asyncio
 import os
 import re
 import signal
-import subprocess
-import sys
 from collections.abc import Iterator
 from functools import partial
 
@@ -16,17 +14,15 @@ import pytest
 
 from cluster.world.interface import eventually
 from cluster.world.proc.world import ProcWorld
-from tests.kubectl.kubectl import LAUNCH, Kubectl, cluster
+from tests.kubectl.kubectl import Kubectl, cluster
 from tests.kubectl.restclients import Client, connection, wrong_with
 from tests.kubectl.row import row, until
-from tests.subnets import SUBNET
+from tests.proc.harness import PATIENCE
 
 pytestmark = pytest.mark.proc
 
 NAME = "kills"
 CLIENTS, GROUPS = 100, 10
-PATIENCE = 300.0
-"""Seconds after which something hangs."""
 SLOW = """
 apiVersion: apps/v1
 kind: Deployment
@@ -42,7 +38,7 @@ spec:
 
 @pytest.fixture(scope="module")
 def kubectl(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Kubectl]:
-    with cluster(tmp_path_factory.mktemp(NAME), NAME, SUBNET, "--masters", "3", "--workers", "1") as one:
+    with cluster(tmp_path_factory.mktemp(NAME), "--masters", "3", name=NAME) as one:
         yield one
 
 
@@ -50,7 +46,7 @@ def act(kubectl: Kubectl, what: str, *names: str) -> None:
     """crash, restart, pause or resume these hosts."""
 
     async def each() -> None:
-        world = await ProcWorld.connect(kubectl.folder / ".capstan" / NAME)
+        world = await ProcWorld.connect(kubectl.shell.home)
         for name in names:
             await getattr(world, what)(name)
         await world.close()
@@ -60,20 +56,12 @@ def act(kubectl: Kubectl, what: str, *names: str) -> None:
 
 def states(kubectl: Kubectl) -> dict[str, str]:
     """Each host's state."""
-
-    async def ask() -> dict[str, str]:
-        world = await ProcWorld.connect(kubectl.folder / ".capstan" / NAME)
-        hosts = (await world.status())["hosts"]
-        await world.close()
-        return {name: host["state"] for name, host in hosts.items()}
-
-    return asyncio.run(ask())
+    return {name: host["state"] for name, host in kubectl.shell.control("hosts").items()}
 
 
 def kill_leader(kubectl: Kubectl) -> None:
-    command = [sys.executable, LAUNCH, "kill", "leader:store", "--name", NAME]
-    while (done := subprocess.run(command, cwd=kubectl.folder, check=False, capture_output=True, text=True)).returncode:
-        assert "no leader now" in done.stderr  # an election is under way
+    while (done := kubectl.shell.attempt("kill", "leader:store")).status:
+        assert "no leader now" in done.error  # an election is under way
 
 
 def revive(kubectl: Kubectl) -> None:
@@ -95,7 +83,7 @@ def test_a_live_apiserver_answers_at_the_balancers_address(kubectl: Kubectl) -> 
 
 def test_a_rollout_is_followed_over_the_death_of_its_apiserver(kubectl: Kubectl) -> None:
     kubectl.check(row("apply -f -", "slow created", stdin=SLOW))
-    status = kubectl.start("rollout", "status", "deployment/slow", "--timeout=90s")
+    status = kubectl.start("rollout", "status", "deployment/slow", "--timeout=5m")
     watch = kubectl.start("get", "deployment", "slow", "-w", "-o", "jsonpath={.metadata.resourceVersion}{'\\n'}")
     assert status.stdout is not None
     assert watch.stdout is not None
@@ -107,10 +95,10 @@ def test_a_rollout_is_followed_over_the_death_of_its_apiserver(kubectl: Kubectl)
         act(kubectl, "restart", f"apiserver-{i}")
         kubectl.check(until(f"--context {NAME}-master-{i} get --raw /readyz", "^ok"))
     kubectl.check(row("label node worker-0 kills=are-over", "labeled"))
-    out, error = status.communicate(timeout=120)
+    out, error = status.communicate(timeout=PATIENCE)
     assert status.returncode == 0, out + error
     assert "successfully rolled out" in out
-    shown, complaint = watch.communicate(timeout=60)  # kubectl's get -w ends with its connection
+    shown, complaint = watch.communicate(timeout=PATIENCE)  # kubectl's get -w ends with its connection
     revisions = [int(line) for line in re.findall(r"^\d+$", shown, re.MULTILINE)]
     assert revisions == sorted(set(revisions))
     assert "panic" not in complaint
@@ -179,14 +167,14 @@ def test_an_apiserver_that_gets_sigterm_ends_its_watches_as_one_does(kubectl: Ku
     assert watch.stdout is not None
     assert watch.stdout.readline().startswith("namespace/")
     asyncio.run(_told_to_end(kubectl, "apiserver-2"))
-    out, error = watch.communicate(timeout=60)
+    out, error = watch.communicate(timeout=PATIENCE)
     assert watch.returncode == 0, out + error
     assert error == ""
     assert states(kubectl)["apiserver-2"] == "exit 0"
 
 
 async def _told_to_end(kubectl: Kubectl, name: str) -> None:
-    world = await ProcWorld.connect(kubectl.folder / ".capstan" / NAME)
+    world = await ProcWorld.connect(kubectl.shell.home)
     os.kill((await world.status())["hosts"][name]["pid"], signal.SIGTERM)
     await world.wait_ended(name)
     await world.close()

@@ -20,7 +20,6 @@ from tests.kubectl.rows_objects import OBJECTS
 from tests.kubectl.rows_policykinds import POLICY_KINDS
 from tests.kubectl.rows_statefulset import STATEFUL_SETS, WALK_THROUGH
 from tests.kubectl.rows_workloads import WORKLOADS
-from tests.subnets import SUBNET
 
 pytestmark = pytest.mark.proc
 ROOT = Path(__file__).resolve().parents[2]
@@ -71,9 +70,9 @@ def since(each: Row) -> int:
 
 @pytest.fixture(scope="module")
 def kubectl(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Kubectl]:
-    with cluster(tmp_path_factory.mktemp("kubectl"), "kubectl", SUBNET, "--masters", "1", "--workers", "2") as one:
+    with cluster(tmp_path_factory.mktemp("kubectl"), "--workers", "2", name="kubectl") as one:
         yield one
-        logs = (one.folder / ".capstan" / one.name / "log").glob("*.log")
+        logs = (one.shell.home / "log").glob("*.log")
         errors = [error for log in logs for error in re.findall("(?s)(?: ERROR |Traceback).{,3000}", log.read_text())]
         assert not errors, "\n".join(errors)  # such as why a process ended in the middle of the rows
 

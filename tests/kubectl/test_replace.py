@@ -8,8 +8,6 @@ from cluster.cli.main import main
 from nodes.runtime.dns_hint import HINT, DnsHint
 from tests.kubectl.kubectl import cluster
 from tests.kubectl.row import row, until
-from tests.proc.test_cli import Shell
-from tests.subnets import SUBNET
 
 pytestmark = pytest.mark.proc
 
@@ -36,8 +34,8 @@ UNRESOLVED = """python -ISc 'import socket; socket.getaddrinfo("web", 80, flags=
 def kubectl(tmp_path_factory):
     folder = tmp_path_factory.mktemp("replace")
     (folder / "mine.py").write_text(MINE)
-    options = "--masters=1 --workers=1 --profile=kubernetes --replace scheduler=mine:run --without proxy"
-    with cluster(folder, "cli", SUBNET, *options.split()) as one:
+    options = "--replace scheduler=mine:run --without proxy"
+    with cluster(folder, *options.split()) as one:
         one.check(row("cordon worker-0"))  # our scheduler would place no pod now
         one.check(until("get serviceaccount default"))
         yield one
@@ -58,16 +56,15 @@ def test_the_hint_comes_once_after_a_whole_line_and_not_with_kube_dns():
         assert b"".join(hint.add_to(bytes([letter])) for letter in line * 2) == line + note + line
 
 
-def test_objects_that_wait_for_an_addon_name_it(kubectl, monkeypatch, capfd):
+def test_objects_that_wait_for_an_addon_name_it(kubectl):
     kubectl.check(row("create service loadbalancer web --tcp=80", "Warning: .* up --cloud"))
     kubectl.check(row("create ingress web --rule=a.test/=web:80", "Warning: .* up --ingress"))
-    monkeypatch.chdir(kubectl.folder)
-    assert main(["get", "services,ingresses", "--name", "cli"]) == 0
-    assert [line.split()[-1] for line in capfd.readouterr().err.splitlines()] == ["--cloud`", "--ingress`"]
+    done = kubectl.shell.attempt("get", "services,ingresses")
+    assert (done.status, [line.split()[-1] for line in done.error.splitlines()]) == (0, ["--cloud`", "--ingress`"])
 
 
 def test_the_next_up_keeps_what_it_is_not_given(kubectl):
-    shell = Shell(kubectl.folder)
+    shell = kubectl.shell
     assert "proxy-0" not in shell.run("status")
     shell.run("down")
     assert f"scheduler is {kubectl.folder}/mine:run" in shell.run("up", "--without", "none", "--no-wait")

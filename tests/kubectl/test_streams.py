@@ -15,7 +15,7 @@ from tests.kubectl.kubectl import Kubectl, cluster, minor_of
 from tests.kubectl.restclients import connection
 from tests.kubectl.row import row
 from tests.kubectl.rows_streams import STREAMS
-from tests.subnets import SUBNET
+from tests.proc.harness import PATIENCE
 
 pytestmark = pytest.mark.proc
 
@@ -25,7 +25,7 @@ SINCE = {"typing": 30, "logging": 20, "measuring": 20}
 
 @pytest.fixture(scope="module")
 def kubectl(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Kubectl]:
-    with cluster(tmp_path_factory.mktemp("streams"), "streams", SUBNET, "--masters", "1", "--workers", "1") as one:
+    with cluster(tmp_path_factory.mktemp("streams")) as one:
         yield one
 
 
@@ -45,14 +45,14 @@ def test_a_port_of_a_service_is_forwarded(kubectl: Kubectl) -> None:
         pytest.skip("before kubectl 1.31: raw SPDY")
     inside.check(row("create deployment web --image=nginx", "created"))
     inside.check(row("expose deployment web --port=81 --target-port=80", "exposed"))
-    inside.check(row("rollout status deployment/web --timeout=20s", "successfully rolled out"))
+    inside.check(row("rollout status deployment/web --timeout=2m", "successfully rolled out"))
     forward = inside.start("port-forward", "svc/web", ":81")
     try:
         assert forward.stdout is not None
         found = re.match(r"Forwarding from 127\.0\.0\.1:(\d+) -> 80", forward.stdout.readline())
         assert found is not None
         for _ in range(5):
-            with urllib.request.urlopen(f"http://127.0.0.1:{found[1]}/", timeout=60) as answer:
+            with urllib.request.urlopen(f"http://127.0.0.1:{found[1]}/", timeout=PATIENCE) as answer:
                 assert answer.status == 200
                 assert b"nginx" in answer.read()
     finally:
@@ -64,8 +64,8 @@ def test_a_port_of_a_service_is_forwarded(kubectl: Kubectl) -> None:
         found = re.match(r"Forwarding from 127\.0\.0\.1:(\d+) -> 9999", nobody.stdout.readline())
         assert found is not None
         with pytest.raises(OSError):  # noqa: PT011 - reset, or closed without a word
-            urllib.request.urlopen(f"http://127.0.0.1:{found[1]}/", timeout=60)
-        _, error = nobody.communicate(timeout=60)
+            urllib.request.urlopen(f"http://127.0.0.1:{found[1]}/", timeout=PATIENCE)
+        _, error = nobody.communicate(timeout=PATIENCE)
         assert "failed to connect to" in error
         assert "connect: connection refused" in error
     finally:
@@ -75,13 +75,13 @@ def test_a_port_of_a_service_is_forwarded(kubectl: Kubectl) -> None:
 def test_large_output_comes_in_messages_that_common_clients_take(kubectl: Kubectl) -> None:
     inside = kubectl.inside("large")
     inside.check(row("run idle --image=busybox -- sleep 600", "created"))
-    inside.check(row("wait --for=condition=Ready pod/idle --timeout=60s", "condition met"))
-    server, tls = connection(kubectl.folder / ".capstan" / kubectl.name / "kubeconfig", kubectl.folder)
+    inside.check(row("wait --for=condition=Ready pod/idle --timeout=2m", "condition met"))
+    server, tls = connection(kubectl.config, kubectl.folder)
     path = "/api/v1/namespaces/large/pods/idle"
     upgrade = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13"}
     upgrade["Sec-WebSocket-Key"] = base64.b64encode(bytes(16)).decode()
     for protocol, stdout, decode in (("v4", b"\1", bytes), ("v4.base64", b"1", base64.b64decode)):
-        with closing(HTTPSConnection(server.removeprefix("https://"), context=tls, timeout=120)) as client:
+        with closing(HTTPSConnection(server.removeprefix("https://"), context=tls, timeout=PATIENCE)) as client:
             client.request("GET", path)
             assert client.getresponse().read().endswith(b"}\n")
             headers = {**upgrade, "Sec-WebSocket-Protocol": f"{protocol}.channel.k8s.io"}

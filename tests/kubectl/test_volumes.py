@@ -10,7 +10,6 @@ import pytest
 
 from tests.kubectl.kubectl import cluster, found, minor_of
 from tests.kubectl.row import row, until
-from tests.subnets import SUBNET
 from tests.zoo.workloads.volumes import mounting
 
 pytestmark = pytest.mark.proc
@@ -48,7 +47,7 @@ WALK_THROUGH = (
 def kubectl(tmp_path_factory):
     if minor_of(found()) < 30:
         pytest.skip("exec needs kubectl 1.30")
-    with cluster(tmp_path_factory.mktemp("volumes"), "volumes", SUBNET, "--masters", "1", "--workers", "2") as one:
+    with cluster(tmp_path_factory.mktemp("volumes"), "--workers", "2") as one:
         (one.folder / "scenarios").symlink_to(ROOT / "scenarios")
         yield one
 

@@ -13,6 +13,7 @@ from cluster.world.proc.launch import down, launch
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.supervisor.standstill import LOOK_EVERY, LOOKS
 from cluster.world.proc.world import ProcWorld
+from tests.proc.harness import PATIENCE
 from tests.proc.trees import pids, play, survivors, tree
 from tests.subnets import SUBNET
 
@@ -47,7 +48,7 @@ def test_a_tree_whose_folder_is_deleted_or_moved_ends_and_leaves_the_next_alone(
             launch(directory, {"subnet": SUBNET})
         finally:
             os.kill(second["supervisor"], signal.SIGCONT)
-        assert survivors(second, within=60) == []
+        assert survivors(second, within=PATIENCE) == []
         assert len(pids(directory)) == 2
 
 
@@ -88,12 +89,12 @@ def test_old_journals_are_removed_but_not_during_a_run(directory):
         await world.call("leash", end="heal")
         await world.start("p", "m", PROBE)
         for boot in range(1, 5):
-            await eventually(world.layout.journal("p", boot).exists, within=60)
+            await eventually(world.layout.journal("p", boot).exists, within=PATIENCE)
             await world.restart("p")
         await world.call("clear", limits={})
         assert world.layout.journal("p", 1).exists()
         await world.call("leash", end="")
-        await eventually(lambda: not world.layout.journal("p", 1).exists(), within=60)
+        await eventually(lambda: not world.layout.journal("p", 1).exists(), within=PATIENCE)
 
     play(directory, scenario)
 
@@ -105,7 +106,7 @@ def test_a_journal_that_cannot_be_written_ends_no_process_and_is_not_judged(dire
 
         world.layout.journal("q", 1).symlink_to("/dev/full")
         await world.start("q", "m", PROBE)
-        await eventually(reported, within=60)
+        await eventually(reported, within=PATIENCE)
         world.layout.journal("q", 1).unlink()
         assert world.running("q")
         with pytest.raises(UsageError, match="the journal is incomplete: .*q.1: the disk is full"):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import importlib.util
-import json
 import os
 import socket
 import subprocess
@@ -23,6 +22,7 @@ from cluster.campaign.pool import Event
 from cluster.campaign.worker_process import ROOT
 from cluster.errors import UsageError
 from tests.cluster.campaign.jobs import job
+from tests.proc.harness import PATIENCE, Shell
 from tests.proc.test_campaign_pool import STORY
 
 MISSING = importlib.util.find_spec("distributed") is None
@@ -68,9 +68,9 @@ class Cluster:
         """Until so many workers are there."""
         from distributed import Client
 
-        client = Client(f"tcp://127.0.0.1:{self.port}", timeout=60, set_as_default=False)
+        client = Client(f"tcp://127.0.0.1:{self.port}", timeout=PATIENCE, set_as_default=False)
         if workers:
-            client.wait_for_workers(workers, timeout=120)
+            client.wait_for_workers(workers, timeout=PATIENCE)
         client.close()
 
     def end(self) -> None:
@@ -171,10 +171,6 @@ def test_an_invalid_address_is_refused(where: str) -> None:
 def test_the_command_runs_a_scenario_on_dask(tmp_path: Path) -> None:
     (tmp_path / "short.yaml").write_text(STORY)
     with dask(tmp_path, 1) as cluster:
-        words = ["run", "short.yaml", "--world", "sim", "--seeds", "6", "--on", cluster.where, "-o", "json"]
-        process = subprocess.run(
-            [sys.executable, str(ROOT / "launch.py"), *words], cwd=tmp_path, capture_output=True, text=True
-        )
-    assert process.returncode == 0, process.stderr
-    data = json.loads(process.stdout)
+        words = ["run", "short.yaml", "--world", "sim", "--seeds", "6", "--on", cluster.where]
+        data = Shell(tmp_path).data(*words)
     assert (data["outcomes"], data["determinism"]["twice"]) == ({"holds": 6}, 3)

@@ -5,8 +5,6 @@ from __future__ import annotations
 import json
 import os
 import signal
-import subprocess
-import sys
 import time
 from pathlib import Path
 
@@ -15,9 +13,9 @@ import pytest
 from cluster.campaign.campaign import Campaign
 from cluster.campaign.pool import WorkerPool
 from cluster.campaign.statistics import CampaignStatistics
-from cluster.campaign.worker_process import ROOT
 from cluster.errors import UsageError
 from tests.cluster.campaign.jobs import job
+from tests.proc.harness import Command, Shell
 
 pytestmark = pytest.mark.proc
 
@@ -91,24 +89,21 @@ def test_workers_that_cannot_start_end_the_campaign() -> None:
 # ── the command ──────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def launch(tmp_path: Path, *words: str) -> subprocess.Popen[str]:
-    story = tmp_path / "short.yaml"
-    story.write_text(STORY)
-    command = [sys.executable, str(ROOT / "launch.py"), "run", "short.yaml", "--world", "sim", *words]
-    pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
-    return subprocess.Popen(command, cwd=tmp_path, text=True, **pipes)  # type: ignore[call-overload, no-any-return]
+def launch(tmp_path: Path, *words: str) -> Command:
+    shell = Shell(tmp_path)
+    return shell.start("run", shell.file("short.yaml", STORY), "--world", "sim", *words)
 
 
 def test_the_command_prints_text_or_json(tmp_path: Path) -> None:
-    out, err = launch(tmp_path, "--seeds", "10:14", "--jobs", "1").communicate()
+    _, out, err = launch(tmp_path, "--seeds", "10:14", "--jobs", "1").wait()
     assert "4 of 4 seeds: 4 holds" in out, err
     assert "kill: 4 strikes: 4 confirmed" in out
     assert "run twice, in other processes with another hash seed: the same to the byte" in out
     assert "\r" not in out + err
-    process = launch(tmp_path, "--seeds", "10:14", "--jobs", "1", "-o", "json")
-    data = json.loads(process.communicate()[0])
+    status, out, _ = launch(tmp_path, "--seeds", "10:14", "--jobs", "1", "-o", "json").wait()
+    data = json.loads(out)
     assert (data["outcome"], data["seeds"]["from"], data["seeds"]["to"]) == ("holds", 10, 13)
-    assert process.returncode == 0
+    assert status == 0
 
 
 @pytest.mark.parametrize(
@@ -121,11 +116,10 @@ def test_the_command_prints_text_or_json(tmp_path: Path) -> None:
     ],
 )
 def test_invalid_arguments_give_one_line(tmp_path: Path, words: tuple[str, ...], said: str) -> None:
-    process = launch(tmp_path, *words)
-    _, err = process.communicate()
+    status, _, err = launch(tmp_path, *words).wait()
     assert said in err
     assert len(err.strip().splitlines()) == 1
-    assert process.returncode == 2
+    assert status == 2
 
 
 @pytest.mark.skipif(not Path("/proc/self/task").exists(), reason="children of a process are listed by Linux only")
@@ -136,7 +130,7 @@ def test_ctrl_c_gives_the_summary_so_far_and_leaves_no_process(tmp_path: Path) -
         children = [int(word) for word in Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()]
         time.sleep(0.05)
     os.kill(process.pid, signal.SIGINT)
-    out, err = process.communicate()
+    status, out, err = process.wait()
     assert "of 100000 seeds, interrupted" in out, err
-    assert process.returncode == 130
+    assert status == 130
     assert not [child for child in children if Path(f"/proc/{child}").exists()]

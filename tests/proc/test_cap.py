@@ -3,10 +3,7 @@
 from __future__ import annotations
 
 import json
-import os
 import signal
-import subprocess
-import sys
 import time
 from collections.abc import Iterator
 from contextlib import suppress
@@ -18,22 +15,20 @@ from cluster.errors import UsageError
 from cluster.world.proc.launch import down
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.supervisor.os_process import is_alive
-from tests.proc.test_cli import LAUNCH
+from tests.proc.harness import PATIENCE, Command, Shell
 from tests.proc.trees import pids, survivors
 
 pytestmark = pytest.mark.proc
 
 
-def start(folder: Path, *words: str) -> subprocess.Popen[str]:
-    command = [sys.executable, LAUNCH, "cap", "--world", "proc", *words]
-    return subprocess.Popen(command, cwd=folder, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+def start(folder: Path, *words: str) -> Command:
+    return Shell(folder).start("cap", "--world", "proc", *words)
 
 
 def test_the_cap_experiment_on_real_processes(tmp_path: Path) -> None:
-    process = start(tmp_path, "--engines", "raft,eventual", "--seconds", "2.5", "--out", "page", "-o", "json")
-    said, complaint = process.communicate(timeout=100)
-    assert process.returncode == 0, complaint
-    raft, eventual = json.loads(said)["engines"]
+    done = start(tmp_path, "--engines", "raft,eventual", "--seconds", "2.5", "--out", "page", "-o", "json").wait()
+    assert done.status == 0, done.text
+    raft, eventual = json.loads(done.out)["engines"]
     assert (raft["problems"], eventual["problems"]) == ([], [])
     assert (raft["linearizable"], eventual["linearizable"]) == ("ok", "illegal")
     assert raft["lost"] == []
@@ -44,9 +39,9 @@ def test_the_cap_experiment_on_real_processes(tmp_path: Path) -> None:
 
 
 @pytest.fixture
-def running(tmp_path: Path) -> Iterator[tuple[subprocess.Popen[str], Path, dict[str, int]]]:
+def running(tmp_path: Path) -> Iterator[tuple[Command, Path, dict[str, int]]]:
     """A comparison whose members are up, its tree's folder, and who runs in it."""
-    process = start(tmp_path, "--engines", "raft", "--seconds", "30")
+    process = start(tmp_path, "--engines", "raft", "--seconds", "600")
     where = tmp_path / ".capstan" / f"cap-raft-{process.pid}"
     found: dict[str, int] = {}
     try:
@@ -58,32 +53,28 @@ def running(tmp_path: Path) -> Iterator[tuple[subprocess.Popen[str], Path, dict[
             time.sleep(0.05)
         yield process, where, found
     finally:
-        process.kill()
-        process.communicate(timeout=30)
+        process.close()
         if where.exists():
             down(where, wipe=True)
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_an_interrupted_command_ends_its_clusters(
-    running: tuple[subprocess.Popen[str], Path, dict[str, int]], number: signal.Signals
+    running: tuple[Command, Path, dict[str, int]], number: signal.Signals
 ) -> None:
     process, where, found = running
     process.send_signal(number)
-    process.communicate(timeout=60)
-    assert process.returncode == 130
-    assert survivors(found, 10) == []
+    process.end(130)
+    assert survivors(found, PATIENCE) == []
     assert not where.exists()
 
 
 def test_clusters_of_a_killed_command_are_removed_by_the_next_one(
-    running: tuple[subprocess.Popen[str], Path, dict[str, int]], tmp_path: Path
+    running: tuple[Command, Path, dict[str, int]], tmp_path: Path
 ) -> None:
     process, where, found = running
-    os.kill(process.pid, signal.SIGKILL)
-    process.communicate(timeout=30)
+    process.close()
     assert is_alive(found["supervisor"]), "nobody was left to take it down"
-    following = start(tmp_path, "--engines", "raft", "--seconds", "0.5")
-    following.communicate(timeout=100)
-    assert survivors(found, 10) == []
+    start(tmp_path, "--engines", "raft", "--seconds", "0.5").wait()
+    assert survivors(found, PATIENCE) == []
     assert not where.exists()

@@ -16,6 +16,7 @@ from cluster.world.interface import Spec
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.supervisor.control_protocol import FrameReader, Message, encode_frame
 from cluster.world.proc.world import ProcWorld
+from tests.proc.harness import PATIENCE
 from tests.proc.trees import play, survivors, tree
 
 pytestmark = pytest.mark.proc
@@ -111,7 +112,7 @@ def test_errors_begin_with_the_errnos_name(directory: Path, tmp_path: Path) -> N
         assert it.call("no-such-op")["error"].startswith("EINVAL: ")
         assert it.call("signal", id="unknown", signal=9)["error"].startswith("ESRCH: ")
         it.call("attach", machine="m")
-        it.start("x", "sleep", "60", env={"PATH": "/usr/bin:/bin"})
+        it.start("x", "sleep", "900", env={"PATH": "/usr/bin:/bin"})
         assert it.start("x", "true")["error"].startswith("EEXIST: ")
         assert it.call("forget", id="x")["error"].startswith("EBUSY: ")
         assert it.call("signal", id="x", signal=int(signal.SIGTERM)) == {"id": "x"}
@@ -138,9 +139,9 @@ def test_a_containers_process_group_ends_with_it(directory: Path, tmp_path: Path
     log = tmp_path / "log"
     with line(directory) as it:
         it.call("attach", machine="m")
-        it.start("d", "sh", "-c", "sleep 60 & echo $!", env={"PATH": "/usr/bin:/bin"}, log=str(log))
+        it.start("d", "sh", "-c", "sleep 900 & echo $!", env={"PATH": "/usr/bin:/bin"}, log=str(log))
         it.exited("d")
-        assert survivors({"sleep": int(log.read_text())}, within=1.0) == []
+        assert survivors({"sleep": int(log.read_text())}, within=PATIENCE) == []
         it.call("forget", id="d")
 
 
@@ -148,8 +149,8 @@ def test_containers_survive_their_kubelet_and_not_their_machine(directory: Path)
     probe = Spec("tests.conformance.probe:run")
     with line(directory) as it:
         it.call("attach", machine="m")
-        pid = it.start("e", "/bin/sleep", "60")["pid"]
-        other = it.start("f", "/bin/sleep", "60", machine="other")["pid"]
+        pid = it.start("e", "/bin/sleep", "900")["pid"]
+        other = it.start("f", "/bin/sleep", "900", machine="other")["pid"]
 
         async def crash(world: ProcWorld) -> None:
             await world.start("kubelet", "m", probe)

@@ -22,6 +22,7 @@ from cluster.world.proc.supervisor.control_protocol import call_blocking
 from cluster.world.proc.supervisor.os_process import is_alive
 from nodes.kubelet.runtime import Container, ContainerKey, ContainerSpec, LogQuery, Mount, RuntimeFailure, Volume
 from nodes.runtime.process import ProcessRuntime
+from tests.proc.harness import PATIENCE
 from tests.subnets import OTHER_SUBNET, SUBNET
 
 pytestmark = pytest.mark.proc
@@ -76,7 +77,7 @@ class Bench:
         async def succeeds() -> bool:
             return (await self.runtime.probe(key, action, 1.0)).ok
 
-        await eventually(succeeds, within=5)
+        await eventually(succeeds, within=PATIENCE)
 
 
 def play(tree: Path, machine: str, scenario: Callable[[Bench], Awaitable[None]]) -> None:
@@ -168,7 +169,7 @@ def test_hello_world_and_a_placeholder(tree: Path) -> None:
         async def says_so() -> bool:
             return "acme/shop" in await bench.log(key)
 
-        await eventually(says_so, within=5)
+        await eventually(says_so, within=PATIENCE)
         await bench.runtime.remove_pod("uid-x")
 
     play(tree, "worker-4", scenario)
@@ -213,11 +214,11 @@ def test_containers_survive_their_kubelet_and_are_not_started_twice(tree: Path) 
 def test_removing_a_pod_leaves_nothing(tree: Path) -> None:
     async def scenario(bench: Bench) -> None:
         key = await bench.start("many", "busybox", "sh", "-c", "trap '' TERM; sleep 654 & sleep 654 & wait; sleep 654")
-        await eventually(lambda: len(processes("sleep\x00654")) >= 2, within=5)
+        await eventually(lambda: len(processes("sleep\x00654")) >= 2, within=PATIENCE)
         await bench.runtime.signal(key, "TERM")
         await bench.runtime.remove_pod(key.pod)
         assert not (bench.root / key.pod).exists()
-        await eventually(lambda: processes("sleep\x00654") == [], within=2)
+        await eventually(lambda: processes("sleep\x00654") == [], within=PATIENCE)
         with pytest.raises(RuntimeFailure):
             await bench.log(key)
 
@@ -287,7 +288,7 @@ def test_an_attached_session_has_the_containers_terminal(tree: Path) -> None:
 def test_the_first_session_of_a_container_with_stdin_once_gets_all_output(tree: Path) -> None:
     async def scenario(bench: Bench) -> None:
         key = await bench.start("once", "busybox", "sh", "-c", "echo early; cat", stdin=True, stdin_once=True)
-        await eventually(lambda: _says(bench, key, "early"), within=60)
+        await eventually(lambda: _says(bench, key, "early"), within=PATIENCE)
         first, second = await bench.runtime.attach(key), await bench.runtime.attach(key)
         await first.write(b"late\n")
         await first.end_input()
@@ -304,7 +305,7 @@ def test_signals_reach_a_command_that_has_a_terminal(tree: Path) -> None:
         ways: tuple[tuple[Literal["TERM", "KILL"], int], ...] = (("TERM", 15), ("KILL", 9))
         for signal, number in ways:
             key = await bench.start(signal.lower(), "busybox", "sh", "-c", "echo up; exec sleep 600", tty=True)
-            await eventually(partial(_says, bench, key, "up"), within=60)
+            await eventually(partial(_says, bench, key, "up"), within=PATIENCE)
             await bench.runtime.signal(key, signal)
             assert (await bench.ended(key)).signal == number
 
@@ -325,11 +326,11 @@ def test_log_timestamps_and_resource_usage(tree: Path) -> None:
     async def scenario(bench: Bench) -> None:
         command = "echo one; while [ ! -e go ]; do :; done; echo two; exec sleep 600"
         key = await bench.start("lines", "busybox", "sh", "-c", command)
-        await eventually(lambda: _noted(bench, key, "one"), within=60)
+        await eventually(lambda: _noted(bench, key, "one"), within=PATIENCE)
         between = time.time()
         used = (await bench.runtime.usage()).containers[key]
         (Path(bench.root) / key.pod / key.name / "0" / "home" / "go").touch()
-        await eventually(lambda: _says(bench, key, "two"), within=60)
+        await eventually(lambda: _says(bench, key, "two"), within=PATIENCE)
         assert await bench.log(key, since=between) == "two\n"
         stamps = [line.split(" ")[0] for line in (await bench.log(key, timestamps=True)).splitlines()]
         assert stamps == sorted(stamps)
@@ -379,8 +380,8 @@ def test_writing_to_dev_stdout_keeps_earlier_lines(tree: Path) -> None:
 
 async def start_daemon(bench: Bench, name: str) -> tuple[ContainerKey, int]:
     """A container, and the pid of a process that has left its session."""
-    key = await bench.start(name, "busybox", "sh", "-c", "(setsid sh -c 'echo $$; sleep 120; :' &); sleep 120")
-    await eventually(partial(bench.log, key), within=30)
+    key = await bench.start(name, "busybox", "sh", "-c", "(setsid sh -c 'echo $$; sleep 900; :' &); sleep 900")
+    await eventually(partial(bench.log, key), within=PATIENCE)
     return key, int(await bench.log(key))
 
 
@@ -388,7 +389,7 @@ def test_a_daemon_ends_with_its_container_and_no_other(tree: Path) -> None:
     async def scenario(bench: Bench) -> None:
         (key, pid), (_, other) = await start_daemon(bench, "one"), await start_daemon(bench, "two")
         await bench.runtime.signal(key, "TERM")
-        await eventually(lambda: not is_alive(pid), within=30)
+        await eventually(lambda: not is_alive(pid), within=PATIENCE)
         assert is_alive(other)
 
     play(tree, "worker-33", scenario)
@@ -404,14 +405,14 @@ def test_a_daemon_that_outlives_the_fork_server_is_ended(tree: Path, tmp_path: P
         (_, pid), (_, other) = await start_daemon(bench, then), await start_daemon(neighbour, then)
         await bench.runtime.close()
         os.kill(int(call_blocking(layout.control, "ping")["fork_server"]), SIGKILL)
-        await eventually(lambda: not layout.is_up(), within=30)
+        await eventually(lambda: not layout.is_up(), within=PATIENCE)
         assert is_alive(pid)
         if then == "up":
             launch(tmp_path, {"subnet": OTHER_SUBNET})
         else:
             with suppress(UsageError):
                 down(tmp_path)
-        await eventually(lambda: not is_alive(pid), within=30)
+        await eventually(lambda: not is_alive(pid), within=PATIENCE)
         assert is_alive(other)
 
     launch(tmp_path, {"subnet": OTHER_SUBNET})

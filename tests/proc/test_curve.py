@@ -29,6 +29,7 @@ from cluster.world.proc.transport.curve_auth import CurveAuth
 from cluster.world.proc.transport.curve_keys import CLIENT_KEY_NAME, KeyPair
 from cluster.world.proc.transport.network_state import NetworkState, VersionPage
 from cluster.world.proc.world import ProcWorld
+from tests.proc.harness import PATIENCE
 from tests.proc.trees import journal, pids, play, tree
 
 pytestmark = pytest.mark.proc
@@ -116,7 +117,7 @@ def still_well(directory: Path, before: dict[str, int]) -> None:
     async def scenario(world: ProcWorld) -> None:
         rpc = Rpc(await world.join("client", "master-1"))
         for name in BOTH:
-            assert await rpc.call(name, "do", ["well?"], timeout=5) == ["well?"]
+            assert await rpc.call(name, "do", ["well?"], timeout=PATIENCE) == ["well?"]
 
     play(directory, scenario)
     assert pids(directory) == before
@@ -144,7 +145,7 @@ def test_a_key_of_another_cluster_is_refused_and_reported_once(directory: Path) 
 
 def greet_without_a_key(directory: Path) -> None:
     """ZeroMQ's own socket may see the mismatch first and leave before p has read its greeting; this one stays."""
-    with socket.create_connection(endpoint(directory), timeout=60) as sock:
+    with socket.create_connection(endpoint(directory), timeout=PATIENCE) as sock:
         sock.sendall(b"\xff" + bytes(8) + b"\x7f\x03\x01" + b"NULL".ljust(52, b"\0"))
         with suppress(ConnectionError):
             while sock.recv(64):
@@ -178,7 +179,7 @@ def test_peers_without_a_key_or_with_a_wrong_server_key_are_refused(directory: P
 )
 def test_bytes_that_are_not_zeromq(directory: Path, data: bytes) -> None:
     before, begun = pids(directory), refusals(directory)
-    with socket.create_connection(endpoint(directory), timeout=5) as sock:
+    with socket.create_connection(endpoint(directory), timeout=PATIENCE) as sock:
         sock.sendall(data)
         if data.endswith(b"\x7f"):  # p waits for the other half; two turns of its loop, and it has seen the connection
             assert sock.recv(10)
@@ -208,14 +209,14 @@ def test_a_host_that_is_added_later_is_accepted_by_those_that_run(directory: Pat
         rpc = Rpc(await world.join("client", "worker-0"))
         await world.resume("p")
         for name in ("late", *BOTH):
-            assert await rpc.call(name, "do", ["well?"], timeout=5) == ["well?"]
+            assert await rpc.call(name, "do", ["well?"], timeout=PATIENCE) == ["well?"]
         old = key(directory, "late")
         with dealer(directory, key(directory, "p"), old) as sock:
             sock.send(encode("late.kind", "late", "p", 1, 1, 0, 0.0, 1, None))
             until(lambda: delivered(directory, "late.kind"))
         await world.restart("late")
         assert key(directory, "late") == old
-        assert await rpc.call("late", "do", ["well?"], timeout=5) == ["well?"]
+        assert await rpc.call("late", "do", ["well?"], timeout=PATIENCE) == ["well?"]
         await world.remove("late")
         assert not path.exists()
         with dealer(directory, key(directory, "p"), old) as sock:
@@ -224,7 +225,7 @@ def test_a_host_that_is_added_later_is_accepted_by_those_that_run(directory: Pat
         assert not delivered(directory, "removed.kind")
         await world.start("late", "worker-0", PROBE)
         assert key(directory, "late") != old
-        assert await rpc.call("late", "do", ["well?"], timeout=5) == ["well?"]
+        assert await rpc.call("late", "do", ["well?"], timeout=PATIENCE) == ["well?"]
         await world.remove("late")
 
     had = sum("with key" in data["from"] for data in events(directory, "unheard"))
@@ -257,11 +258,11 @@ def test_a_request_is_deferred_while_a_newer_list_is_on_its_way(tmp_path: Path) 
             sock.setsockopt(zmq.CURVE_SECRETKEY, theirs.secret)
             sock.connect(network.peers["a"].endpoint)
             sock.send(encode("late.kind", "b", "a", 1, 1, 0, 0.0, 1, None))
-            await eventually(lambda: bool(auth.deferred), within=10)
+            await eventually(lambda: bool(auth.deferred), within=PATIENCE)
             assert not network.rejected_peers
             late = {"op": "peers", "set": {"b": ["right", "127.0.0.1", 9, theirs.public]}, "gone": []}
             far.sendall(encode_frame({**late, "version": 1, "lamport": 5}))
-            await eventually(lambda: bool(got), within=10)
+            await eventually(lambda: bool(got), within=PATIENCE)
         bus.close()
         auth.close()
         network.close()
@@ -294,9 +295,9 @@ def test_messages_of_a_host_that_a_fault_kills_arrive(directory: Path) -> None:
     async def scenario(world: ProcWorld) -> None:
         await world.start("doomed", "worker-0", PROBE)
         rpc = Rpc(await world.join("client", "worker-0"))
-        assert await rpc.call("doomed", "do", [0], timeout=5) == [0]
+        assert await rpc.call("doomed", "do", [0], timeout=PATIENCE) == [0]
         rule = await world.fault(KillAfter(src=("doomed",), n=3))
-        assert [await rpc.call("doomed", "do", [n], timeout=5) for n in range(3)] == [[0], [1], [2]]
+        assert [await rpc.call("doomed", "do", [n], timeout=PATIENCE) for n in range(3)] == [[0], [1], [2]]
         await world.wait_ended("doomed")
         await world.heal(rule)
         await world.remove("doomed")

@@ -10,7 +10,6 @@ import socket
 import stat
 import subprocess
 import sys
-import time
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -19,7 +18,7 @@ import pytest
 from cluster.cli.main import main
 from cluster.pki.certificate_store import CertificateStore
 from cluster.world.proc.launch import down
-from tests.proc.test_cli import LAUNCH
+from tests.proc.harness import LAUNCH, shows
 from tests.subnets import SUBNET
 
 pytestmark = pytest.mark.proc
@@ -39,10 +38,7 @@ def run(line, status=0):
 
 
 def until(line, wanted):
-    end = time.monotonic() + 90
-    while wanted not in (text := attempt(line)[1]):
-        assert time.monotonic() < end, f"{line}: {text}"
-        time.sleep(0.2)
+    shows(wanted, lambda: attempt(line)[1])
 
 
 def findings(status, options=""):

@@ -19,6 +19,7 @@ from cluster.topology import MODULES, apiservers, placements
 from cluster.world.interface import eventually
 from cluster.world.proc.launch import down, launch
 from cluster.world.proc.world import ProcWorld
+from tests.proc.harness import PATIENCE
 from tests.subnets import SUBNET
 
 pytestmark = pytest.mark.proc
@@ -93,7 +94,7 @@ async def _create_under_kills(world: ProcWorld) -> tuple[Creators, dict[str, str
     hosts = [p for p in placements(spec) if p.component in ("store", "apiserver")]
     await asyncio.gather(*(world.start(p.name, p.machine, p.spec) for p in hosts))
     client = await connect_client(world, spec)
-    await eventually(lambda: _serving(client), within=10)
+    await eventually(lambda: _serving(client), within=PATIENCE)
     creators, rng = Creators(), Random(1)
     own = [Client(client.rpc, apiservers(spec, i), timeout=0.5, user="admin") for i in range(3)]
     tasks = [asyncio.ensure_future(creators.run(c, i)) for i, c in enumerate(own)]
@@ -107,7 +108,7 @@ async def _create_under_kills(world: ProcWorld) -> tuple[Creators, dict[str, str
         task.cancel()
     ends = await asyncio.gather(*tasks, return_exceptions=True)
     assert all(isinstance(end, asyncio.CancelledError) for end in ends), ends
-    await eventually(lambda: _serving(client), within=10)
+    await eventually(lambda: _serving(client), within=PATIENCE)
     listed = await client.list("ConfigMap", "default")
     return creators, {o["metadata"]["name"]: o["data"]["a"] for o in listed["items"]}
 

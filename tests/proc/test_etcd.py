@@ -20,6 +20,7 @@ from store.engines.etcd.client import EtcdClient
 from store.engines.etcd.compaction import Round, compact_once
 from store.mvcc.values import Compare, Delete, Put, PutResult, Range, RangeResult, Txn, TxnResult, prefix_end
 from tests.proc.etcd_servers import Authority, EtcdServers, servers
+from tests.proc.harness import PATIENCE
 
 pytestmark = pytest.mark.proc
 
@@ -88,7 +89,7 @@ async def settled(store: EtcdClient) -> str:
                 continue
         return len(found) > len(store.members) // 2 and len(set(found)) == 1 and found[0] in store.members
 
-    await eventually(agreed, within=15, what="one leader")
+    await eventually(agreed, within=PATIENCE, what="one leader")
     return found[0]
 
 
@@ -213,7 +214,7 @@ def test_progress_never_runs_ahead_of_events(three: EtcdServers) -> None:
         for i in range(60):
             await store.put(b"in/k", b"%d" % i)
             last = (await store.put(b"out/k", b"%d" % i)).revision
-        await eventually(lambda: bool(told) and told[-1][0] >= last, within=10, what="the last revision")
+        await eventually(lambda: bool(told) and told[-1][0] >= last, within=PATIENCE, what="the last revision")
         task.cancel()
         await asyncio.gather(task, return_exceptions=True)
         assert [e.kv.value for e in events] == [b"%d" % i for i in range(60)]
@@ -299,7 +300,7 @@ def test_leases(three: EtcdServers) -> None:
         async def gone() -> bool:
             return (await store.range(b"leased/short")).count == 0
 
-        await eventually(gone, within=15, what="the end of the lease, and of its key")
+        await eventually(gone, within=PATIENCE, what="the end of the lease, and of its key")
 
     play(three.config, scenario)
 
@@ -358,7 +359,7 @@ def test_the_leader_is_killed_and_the_others_go_on(three: EtcdServers) -> None:
 
         task = asyncio.ensure_future(listen())
         sure = await near.put(b"f", b"1")
-        await eventually(lambda: watched == [sure.revision], within=5)
+        await eventually(lambda: watched == [sure.revision], within=PATIENCE)
         three.crash(leader)
         await asyncio.wait_for(task, 5)
         assert [error.reason for error in broken] == ["StreamBroken"]
@@ -404,7 +405,7 @@ def test_without_a_majority_writes_and_linearizable_reads_are_refused(three: Etc
         async def no_leader() -> bool:
             return (await refused(me.put(b"q", b"1"))).reason == "NoQuorum"
 
-        await eventually(no_leader, within=10, what="a refusal that is certain")
+        await eventually(no_leader, within=PATIENCE, what="a refusal that is certain")
         error = await refused(me.put(b"q", b"2"))
         assert (error.reason, error.definite) == ("NoQuorum", True)
         assert (await refused(me.range(b"q"))).reason == "NoQuorum"

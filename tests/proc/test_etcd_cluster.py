@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.proc.etcd_servers import EtcdServers, free_ports, servers
-from tests.proc.test_cli import Shell
+from tests.proc.harness import SMALL, Shell, until
 from tests.subnets import OTHER_SUBNET, SUBNET
 
 pytestmark = pytest.mark.proc
@@ -27,8 +27,8 @@ def shell(etcd: EtcdServers, tmp_path_factory: pytest.TempPathFactory) -> Iterat
     shell = Shell(tmp_path_factory.mktemp("cluster"))
     words = ",".join(f"master-{i}={url}" for i, url in enumerate(etcd.urls))
     try:
-        said = shell.run("up", "--store", "etcd", "--etcd", words, "--subnet", str(SUBNET))
-        assert "16 processes" in said, "no store members of ours"
+        said = shell.run("up", "--store", "etcd", "--etcd", words, "--subnet", SUBNET, *SMALL, "--masters", "3")
+        assert "12 processes" in said, "no store members of ours"
         yield shell
     finally:
         said = shell.run("down", "--wipe")
@@ -37,15 +37,7 @@ def shell(etcd: EtcdServers, tmp_path_factory: pytest.TempPathFactory) -> Iterat
 
 def leader_of(shell: Shell) -> int:
     """The member that leads, as `status` says it."""
-    found = ""
-
-    def known() -> bool:
-        nonlocal found
-        found = json.loads(shell.run("status", "-o", "json"))["leader"]
-        return bool(found)
-
-    shell.until(known)
-    return int(found.removeprefix("etcd-"))
+    return int(until(lambda: shell.data("status")["leader"]).removeprefix("etcd-"))
 
 
 def ready(shell: Shell, count: int) -> bool:
@@ -57,12 +49,11 @@ def scale(shell: Shell, count: int) -> None:
     """Again, if it is said that a change may or may not have been carried out: nothing is lost by it."""
 
     def done() -> bool:
-        process = shell.start("scale", "deployment", "web", f"--replicas={count}")
-        _, error = process.communicate(timeout=30)
-        assert process.returncode == 0 or "may or may not" in error, error
-        return process.returncode == 0
+        status, _, error = shell.attempt("scale", "deployment", "web", f"--replicas={count}")
+        assert status == 0 or "may or may not" in error, error
+        return status == 0
 
-    shell.until(done)
+    until(done)
 
 
 def pods(shell: Shell) -> list[str]:
@@ -71,18 +62,18 @@ def pods(shell: Shell) -> list[str]:
 
 def test_the_default_workload_while_the_etcd_leader_is_killed(shell: Shell, etcd: EtcdServers) -> None:
     shell.run("create", "deployment", "web", "--image=nginx", "--replicas=3")
-    shell.until(lambda: ready(shell, 3), within=30)
+    until(lambda: ready(shell, 3))
     leader = leader_of(shell)
     etcd.crash(leader)
     scale(shell, 5)
-    shell.until(lambda: ready(shell, 5), within=30)
+    until(lambda: ready(shell, 5))
     assert leader_of(shell) != leader
     etcd.start(leader)
     etcd.wait_healthy()
     scale(shell, 1)
-    shell.until(lambda: len(pods(shell)) == 1, within=30)
+    until(lambda: len(pods(shell)) == 1)
     shell.run("delete", "deployment", "web")
-    shell.until(lambda: not pods(shell), within=30)
+    until(lambda: not pods(shell))
     assert "etcd-" in shell.run("status")
 
 
@@ -113,7 +104,7 @@ def test_a_partition_cuts_an_apiserver_from_etcd(shell: Shell, etcd: EtcdServers
     shell.run("partition", "master-0 | master-1,master-2", "--for", "4s")
     shell.run("create", "deployment", "cut", "--image=nginx", "--replicas=1")
     shell.run("heal")
-    shell.until(lambda: "cut" in shell.run("get", "deployments", "--no-headers"))
+    until(lambda: "cut" in shell.run("get", "deployments", "--no-headers"))
     shell.run("delete", "deployment", "cut")
 
 
@@ -127,23 +118,24 @@ def test_up_checks_its_options_before_it_starts_anything(shell: Shell, etcd: Etc
         (("--store", "etcd", "--etcd", etcd.urls[0], "--etcd-user", "anna"), "--etcd-password-file"),
         (("--store", "etcd", "--etcd", etcd.urls[0], "--etcd-cert", "c.pem"), "--etcd-key"),
     ):
-        assert saying in shell.run("up", *words, status=2, name="refused"), words
+        assert saying in Shell(shell.folder, "refused").run("up", *words, status=2), words
 
 
 def test_up_checks_etcd_first(shell: Shell, etcd: EtcdServers) -> None:
-    said = shell.run("up", "--store", "etcd", "--etcd", etcd.urls[0], status=1, name="second")
+    second = Shell(shell.folder, "second")
+    said = second.run("up", "--store", "etcd", "--etcd", etcd.urls[0], status=1)
     assert "objects of another cluster" in said
     (port,) = free_ports(1)
-    said = shell.run("up", "--store", "etcd", "--etcd", f"http://127.0.0.1:{port}", status=1, name="second")
+    said = second.run("up", "--store", "etcd", "--etcd", f"http://127.0.0.1:{port}", status=1)
     assert "is it up" in said
-    assert not (shell.folder / ".capstan" / "second").exists()
+    assert not second.home.exists()
 
 
 def test_down_and_up_again_on_the_same_etcd(shell: Shell, etcd: EtcdServers) -> None:
     shell.run("create", "deployment", "kept", "--image=nginx", "--replicas=1")
     shell.run("down")
     said = shell.run("up")
-    assert "16 processes" in said, "the URLs are as they were"
+    assert "12 processes" in said, "the URLs are as they were"
     assert "kept" in shell.run("get", "deployments", "--no-headers")
     shell.run("delete", "deployment", "kept")
 
@@ -157,11 +149,9 @@ def test_certificates_and_passwords_on_the_command_line(tmp_path: Path) -> None:
         config = one.config
         words = ["--store", "etcd", "--etcd", one.urls[0], "--etcd-cacert", config.cacert]
         words += ["--etcd-cert", config.cert, "--etcd-key", config.key, "--masters", "1", "--workers", "1"]
-        assert "permission denied" in shell.run("up", *words, status=1, name="safe")
+        assert "permission denied" in shell.run("up", *words, status=1)
         words += ["--etcd-user", "root", "--etcd-password-file", "password", "--subnet", str(OTHER_SUBNET)]
-        try:
-            assert "all nodes Ready" in shell.run("up", *words, name="safe")
-            assert "worker-0" in shell.run("get", "nodes", name="safe")
-            assert "real etcd" in shell.run("kill", "leader:store", status=1, name="safe")
-        finally:
-            shell.run("down", "--wipe", name="safe")
+        with shell.up(*words) as said:
+            assert "all nodes Ready" in said
+            assert "worker-0" in shell.run("get", "nodes")
+            assert "real etcd" in shell.run("kill", "leader:store", status=1)

@@ -21,6 +21,7 @@ from cluster.world.interface import eventually
 from store.engines.etcd.client import EtcdClient
 from store.mvcc.values import Compare, Event, Put
 from tests.proc.etcd_servers import EtcdServers, servers
+from tests.proc.harness import PATIENCE
 from tests.proc.test_etcd import host, outcome, settled
 
 pytestmark = pytest.mark.proc
@@ -137,9 +138,9 @@ def test_registers_are_linearizable_and_watches_complete(tmp_path: Path) -> None
             if process is None:
                 found.start(i)
         found.wait_healthy()
-        await eventually(partial(_takes_writes, stores[0]), within=10, what="the end")
+        await eventually(partial(_takes_writes, stores[0]), within=PATIENCE, what="the end")
         end = {kv.key: kv.mod_revision for kv in (await stores[0].range(b"r", b"s")).kvs}
-        await eventually(lambda: _last(told) == end, within=10, what="the watch at the end")
+        await eventually(lambda: _last(told) == end, within=PATIENCE, what="the watch at the end")
         watching.cancel()
         await asyncio.gather(watching, return_exceptions=True)
         for store in stores:

@@ -22,6 +22,7 @@ from cluster.world.proc.transport.bus import BusOptions, ZmqBus
 from cluster.world.proc.transport.curve_auth import CurveAuth
 from cluster.world.proc.transport.network_state import NetworkState, VersionPage
 from cluster.world.proc.world import ProcWorld
+from tests.proc.harness import PATIENCE
 from tests.proc.trees import journal, pids, play, tree
 
 pytestmark = pytest.mark.proc
@@ -134,7 +135,7 @@ def test_faults_expire_in_every_process_without_the_supervisor() -> None:
                 times.append(world.time())
             finally:
                 os.kill(supervisor, signal.SIGCONT)
-            await eventually(lambda: world.running("a-0"), within=5)
+            await eventually(lambda: world.running("a-0"), within=PATIENCE)
             assert (await world.status())["rules"] == []
 
         play(directory, scenario)

@@ -20,6 +20,7 @@ from cluster.world.interface import Spec
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.supervisor.control_protocol import call_blocking
 from cluster.world.proc.world import ProcWorld
+from tests.proc.harness import PATIENCE
 from tests.proc.trees import journal, pids, play, tree
 
 pytestmark = pytest.mark.proc
@@ -44,7 +45,7 @@ def still_well(directory: Path, pid: int) -> None:
 
     async def scenario(world: ProcWorld) -> None:
         rpc = Rpc(await world.join("client", "master-1"))
-        assert await rpc.call("p", "do", ["well?"], timeout=5) == ["well?"]
+        assert await rpc.call("p", "do", ["well?"], timeout=PATIENCE) == ["well?"]
 
     play(directory, scenario)
     assert pids(directory)["p"] == pid
@@ -82,7 +83,7 @@ def test_malformed_and_truncated_frames_of_many_parts(directory: Path, messages:
 @given(data=st.binary(min_size=1, max_size=300))
 def test_bytes_that_are_not_zmtp_on_the_port(directory: Path, data: bytes) -> None:
     pid = pids(directory)["p"]
-    with socket.create_connection(endpoint(directory), timeout=5) as sock:
+    with socket.create_connection(endpoint(directory), timeout=PATIENCE) as sock:
         sock.sendall(data)
     still_well(directory, pid)
 

@@ -1,12 +1,12 @@
 """One round of the gym on real processes, as a program plays it."""
 
 import json
-import time
 
 import pytest
 
 from cluster.cli.main import main
 from cluster.gym import _state as gym_state
+from tests.proc.harness import until
 from tests.subnets import free_subnet
 
 pytestmark = pytest.mark.proc
@@ -25,10 +25,7 @@ def test_a_round_from_the_unannounced_strike_to_the_explanation(tmp_path, monkey
         monkeypatch.setattr("cluster._admin.boot.free_subnet", lambda name: subnet)
         try:
             assert gym("--incident apiserver-errors --seed 1 --calm 1s")[0] == 0
-            end = time.monotonic() + 120
-            while gym_state.load(where).struck is None:
-                assert time.monotonic() < end, "no strike in the background"
-                time.sleep(0.1)
+            until(lambda: gym_state.load(where).struck is not None, "a strike in the background")
             host = gym_state.load(where).drawn["host"]
             assert main(["gym"]) == 2
             assert "api" in gym("check --within 5s")[1]["symptoms"]

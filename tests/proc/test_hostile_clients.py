@@ -8,8 +8,7 @@ import json
 import os
 import socket
 import ssl
-import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import ExitStack
 from datetime import UTC, datetime
 from random import Random
@@ -26,7 +25,7 @@ from cluster.topology import API_PORT
 from tests.cluster.apiserver.rest.request_generator import Maker
 from tests.cluster.apiserver.rest.serialization.test_hostile_bodies import bomb
 from tests.cluster.apiserver.rest.valid_objects import SOUND
-from tests.kubectl.kubectl import running
+from tests.proc.harness import PATIENCE, running, until
 from tests.proc.test_https_server import MAPS, HttpsClient, post, request
 from tests.proc.trees import pids
 from tests.subnets import SUBNET
@@ -59,13 +58,22 @@ class HostileClient(HttpsClient):
 @pytest.fixture(scope="module")
 def client(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostileClient]:
     place = tmp_path_factory.mktemp("cluster")
-    with running(place, "hostile", SUBNET, "--masters", "1", "--workers", "1") as folder:
-        yield HostileClient(folder)
+    with running(place) as shell:
+        yield HostileClient(shell.home)
 
 
 SMUGGLED = b"POST %s HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n"
-PUT_TOGETHER = gzip.compress(b'{"metadata":{"name":"zipped"},"data":{"a":"' + b"x" * 200_000_000 + b'"}}', 9)
-CASES: dict[str, tuple[bytes, int, str]] = {
+
+
+def zip_bomb() -> bytes:
+    """A function, because compressing takes a second of each process that collects the tests."""
+    return post(
+        gzip.compress(b'{"metadata":{"name":"zipped"},"data":{"a":"' + b"x" * 200_000_000 + b'"}}', 9),
+        "Content-Encoding: gzip",
+    )
+
+
+CASES = {
     "a long URL": (request("GET", MAPS + "?x=" + "x" * 900_000), 200, ""),
     "a long header": (request("GET", MAPS, b"", "X: " + "x" * 900_000), 200, ""),
     "too long a URL": (request("GET", MAPS + "?x=" + "x" * (1 << 20)), 400, "HTTP"),
@@ -75,7 +83,7 @@ CASES: dict[str, tuple[bytes, int, str]] = {
     "a length that is none": (post(b"{}", "Content-Length: -5"), 400, "HTTP"),
     "chunks that are none": (post(b"zz\r\n{}\r\n", "Transfer-Encoding: chunked"), 400, "cannot be read|HTTP"),
     "HTTP/2 without asking": (b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", 400, "HTTP"),
-    "a zip bomb": (post(PUT_TOGETHER, "Content-Encoding: gzip"), 413, "limit is"),
+    "a zip bomb": (zip_bomb, 413, "limit is"),
     "what is no zip": (post(b"{}", "Content-Encoding: gzip"), 400, "cannot be read|HTTP"),
     "aliases of aliases": (post(bomb(30), "Content-Type: application/yaml"), 413, "aliases expanded"),
     "half a protobuf": (post(b"k8s\0\x0a\x80\x80\x80\x80\x08", f"Content-Type: {MEDIA}"), 400, "ends within"),
@@ -91,7 +99,7 @@ CASES: dict[str, tuple[bytes, int, str]] = {
 @pytest.mark.parametrize("case", CASES)
 def test_malformed_http(client: HostileClient, case: str) -> None:
     raw, code, message = CASES[case]
-    found, body = client.send(raw, client.admin)
+    found, body = client.send(raw() if callable(raw) else raw, client.admin)
     answer = json.loads(body)
     assert found == code, answer
     if code >= 400:
@@ -104,7 +112,7 @@ def test_malformed_http(client: HostileClient, case: str) -> None:
 def test_five_hundred_idle_connections(client: HostileClient, address: str) -> None:
     with ExitStack() as stack:
         for i in range(500):
-            sock = stack.enter_context(socket.create_connection((address, API_PORT), timeout=10))
+            sock = stack.enter_context(socket.create_connection((address, API_PORT), timeout=PATIENCE))
             if i % 2:
                 sock.sendall(b"\x16\x03\x01")  # a TLS handshake begins, and goes no further
         client.check_writable()
@@ -357,12 +365,6 @@ def test_a_pod_with_a_huge_grace_period(client: HostileClient) -> None:
     assert client.send(request("DELETE", path), client.admin)[0] == 200
     until(lambda: client.send(request("GET", path), client.admin)[0] == 404)
     client.check_writable()
-
-
-def until(holds: Callable[[], Any]) -> None:
-    """pytest's own patience ends it."""
-    while not holds():
-        time.sleep(0.05)
 
 
 # ── anything ─────────────────────────────────────────────────────────────────────────────────────────────────

@@ -22,8 +22,9 @@ from cluster.addresses import machine_ip
 from cluster.pki.ca import CertificateKeyPair, Subject, create_ca, issue_certificate
 from cluster.pki.certificate_store import CertificateStore
 from cluster.topology import API_PORT
-from tests.kubectl.kubectl import Kubectl, found, running
+from tests.kubectl.kubectl import Kubectl
 from tests.kubectl.row import row
+from tests.proc.harness import PATIENCE, Shell, running
 from tests.proc.trees import pids
 from tests.subnets import SUBNET
 
@@ -51,7 +52,7 @@ class HttpsClient:
             file.write_bytes(pair.cert + pair.key)
             context.load_cert_chain(file)
             file.unlink()
-        plain = socket.create_connection((address, API_PORT), timeout=10)
+        plain = socket.create_connection((address, API_PORT), timeout=PATIENCE)
         return context.wrap_socket(plain, server_hostname=address)
 
     def send(self, raw: bytes, pair: CertificateKeyPair | None) -> tuple[int, bytes]:
@@ -106,11 +107,14 @@ def post(body: bytes, *lines: str) -> bytes:
 @pytest.fixture(scope="module")
 def client(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HttpsClient]:
     place = tmp_path_factory.mktemp("cluster")
-    with running(place, "https", SUBNET, "--masters", "3", "--workers", "1") as folder:
-        yield HttpsClient(folder)
+    with running(place, "--masters", "3", name="https") as shell:
+        yield HttpsClient(shell.home)
 
 
-LABELS = b'{"metadata":{"name":"x","labels":{' + b",".join(b'"l%d":"x"' % i for i in range(1_000_000)) + b"}}}"
+def million_labels() -> bytes:
+    return post(b'{"metadata":{"name":"x","labels":{' + b",".join(b'"l%d":"x"' % i for i in range(1_000_000)) + b"}}}")
+
+
 CASES = {
     "a body that ends too soon": (post(b'{"metadata":'), 400, "unrecognized"),
     "bad UTF-8": (post(b'{"metadata":{"name":"\xff"}}'), 400, "unrecognized"),
@@ -118,14 +122,14 @@ CASES = {
     "deep maps": (post(b'{"a":' * 500 + b"1" + b"}" * 500), 400, "levels deep"),
     "a list": (post(b"[]"), 400, "object"),
     "100 MB announced": (post(b"", "Content-Length: 104857600"), 413, "limit is"),
-    "100 MB sent": (post(b" " * 104_857_600), 413, "limit is"),
+    "100 MB sent": (lambda: post(b" " * 104_857_600), 413, "limit is"),
     "chunks without an end": (
         post(b"100000\r\n" + b" " * (1 << 20) + b"\r\n" + (b"100000\r\n" + b" " * (1 << 20) + b"\r\n") * 3,
              "Transfer-Encoding: chunked"),
         413,
         "Request entity too large",
     ),
-    "a million labels": (post(LABELS), 413, "limit is"),
+    "a million labels": (million_labels, 413, "limit is"),
     "another language": (post(b"<xml/>", "Content-Type: text/xml"), 415, "unknown format"),
     "dots in the path": (
         request("GET", "/api/v1/namespaces/../../../../etc/passwd"), 400, "which is not the name of a resource"
@@ -140,12 +144,13 @@ CASES = {
     "a number that is none": (request("GET", MAPS + "?limit=many"), 400, "invalid syntax"),
     "a page of nowhere": (request("GET", MAPS + "?continue=nonsense"), 400, "continue"),
 }  # fmt: skip
+"""Large requests are functions, so that collecting the tests does not make them."""
 
 
 @pytest.mark.parametrize("case", CASES)
 def test_malformed_requests(client: HttpsClient, case: str) -> None:
     raw, code, message = CASES[case]
-    status = client.status(raw, client.admin)
+    status = client.status(raw() if callable(raw) else raw, client.admin)
     assert status["code"] == code, status
     assert re.search(message, status["message"]), status
     client.check_alive()
@@ -194,7 +199,7 @@ def test_invalid_client_certificates(client: HttpsClient, which: str) -> None:
 
 def _answer_to(text: bytes) -> bytes:
     """The answer to these bytes, up to its Content-Length or the end of the connection."""
-    with socket.create_connection((ADDRESS, API_PORT), timeout=10) as sock:
+    with socket.create_connection((ADDRESS, API_PORT), timeout=PATIENCE) as sock:
         sock.sendall(text)
         answer = b""
         while part := sock.recv(1 << 16):
@@ -244,11 +249,11 @@ def test_a_browser_watches_over_a_websocket_with_its_token_among_the_protocols(c
             async with session.ws_connect(url, ssl=context, protocols=protocols) as socket:
                 assert socket.protocol == "base64.binary.k8s.io"
                 await asyncio.to_thread(client.send, post(b'{"metadata":{"name":"seen"}}'), client.admin)
-                event = json.loads(await socket.receive_str(timeout=10))
+                event = json.loads(await socket.receive_str(timeout=PATIENCE))
                 assert (event["type"], event["object"]["metadata"]["name"]) == ("ADDED", "seen")
             async with session.ws_connect(url + "&timeoutSeconds=1", ssl=context, protocols=protocols) as socket:
-                assert json.loads(await socket.receive_str(timeout=10))["type"] == "ADDED"
-                assert (await socket.receive(timeout=10)).data == aiohttp.WSCloseCode.OK
+                assert json.loads(await socket.receive_str(timeout=PATIENCE))["type"] == "ADDED"
+                assert (await socket.receive(timeout=PATIENCE)).data == aiohttp.WSCloseCode.OK
             with pytest.raises(aiohttp.WSServerHandshakeError, match="401"):
                 await session.ws_connect(url, ssl=context, protocols=(bearer[:-20], "base64.binary.k8s.io"))
 
@@ -257,7 +262,7 @@ def test_a_browser_watches_over_a_websocket_with_its_token_among_the_protocols(c
 
 
 def test_a_watch_goes_on_when_another_apiserver_is_killed(client: HttpsClient) -> None:
-    kubectl = Kubectl(found(), client.folder.parents[1], "https")
+    kubectl = Kubectl(Shell(client.folder.parents[1], "https"))
     other = f"https://{machine_ip(SUBNET, 'master-1')}:{API_PORT}"
     kubectl.check(row(f"create configmap watched --from-literal=a=0 --server={other}"))
     watch = kubectl.start("get", "cm", "watched", "-w", "-o", "jsonpath={.data.a}{'\\n'}", f"--server={other}")

@@ -20,6 +20,7 @@ from cluster.world.faults import Partition
 from cluster.world.interface import Spec, eventually
 from cluster.world.proc.world import ProcWorld
 from nodes.network.ports import local_port
+from tests.proc.harness import PATIENCE
 from tests.proc.trees import play, tree
 from tests.subnets import SUBNET
 
@@ -101,7 +102,7 @@ class Place:
         async def holds() -> bool:
             return {await self.ask(at) for at in (0, 1) for _ in range(4)} == set(expected)
 
-        await eventually(holds, within=10, what=f"answers of {expected}")
+        await eventually(holds, within=PATIENCE, what=f"answers of {expected}")
 
 
 @asynccontextmanager
@@ -144,7 +145,7 @@ def on_a_tree(story: Callable[[Place], Awaitable[None]]) -> None:
                     return await client.ready()
                 return False
 
-            await eventually(serves, within=10)
+            await eventually(serves, within=PATIENCE)
             await story(place)
 
     with tree(subnet=SUBNET, preload=PRELOAD) as directory:

@@ -2,26 +2,19 @@
 
 from __future__ import annotations
 
-import os
 import signal
-import subprocess
-import sys
-import time
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
-import launch
 from cluster.experiments import run_directory
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.supervisor.control_protocol import call_blocking
 from cluster.world.proc.supervisor.os_process import is_alive
-from tests.subnets import SUBNET
+from tests.proc.harness import Command, Shell, running, until
 
 pytestmark = pytest.mark.proc
 
-LAUNCH = str(Path(launch.__file__).absolute())
 
 MANY = """
 capstan: 1
@@ -85,7 +78,7 @@ timeline:
 - loss: 30%
 - clockJump: {targets: [master-2], by: -4s}
 - say: now
-- wait: 60s
+- wait: 10m
 checks: [one-leader-per-term]
 """
 
@@ -106,28 +99,11 @@ checks: [linearizable, one-leader-per-term]
 """
 
 
-class Started:
-    """A `launch.py` of its own; what it says is read line by line."""
-
-    def __init__(self, where: Path, *words: str) -> None:
-        command = [sys.executable, LAUNCH, *words]
-        self.process = subprocess.Popen(command, cwd=where, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        self.said: list[str] = []
-
-    def until(self, word: str) -> None:
-        assert self.process.stdout is not None
-        for line in self.process.stdout:
-            self.said.append(line)
-            if line.rstrip().endswith(word):
-                return
-        raise AssertionError(f"never {word!r}: {''.join(self.said)}{self.process.communicate()[1]}")
-
-    def end(self, status: int) -> str:
-        out, error = self.process.communicate(timeout=120)
-        text = "".join(self.said) + out
-        assert self.process.returncode == status, f"{self.process.returncode}\n{text}\n{error}"
-        assert "Traceback" not in error
-        return text
+def start_long(shell: Shell, *words: str) -> Command:
+    """A run of long.yaml that has come to its long wait."""
+    command = shell.start("run", "long.yaml", "--out", "out", *words)
+    assert any(line.rstrip().endswith("now") for line in command.stdout), command.wait()
+    return command
 
 
 def alive_in(directory: Path) -> list[int]:
@@ -139,16 +115,9 @@ def alive_in(directory: Path) -> list[int]:
     return [int(status["pid"]), *(int(h["pid"]) for h in status["hosts"].values() if h["pid"])]
 
 
-def soon(holds: Callable[[], bool], what: str) -> None:
-    end = time.monotonic() + 30.0
-    while not holds():
-        assert time.monotonic() < end, what
-        time.sleep(0.02)
-
-
 def test_many_faults_take_effect_and_are_healed(tmp_path: Path) -> None:
     (tmp_path / "many.yaml").write_text(MANY)
-    text = Started(tmp_path, "run", "many.yaml", "--world", "proc", "--out", "out").end(0)
+    text = Shell(tmp_path).run("run", "many.yaml", "--world", "proc", "--out", "out")
     run, verdict = run_directory.load(tmp_path / "out")
     assert verdict is not None
     assert verdict.outcome == "holds"
@@ -167,11 +136,10 @@ def test_many_faults_take_effect_and_are_healed(tmp_path: Path) -> None:
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_run_that_is_interrupted_is_healed_and_ends_its_cluster(tmp_path: Path, number: signal.Signals) -> None:
     (tmp_path / "long.yaml").write_text(LONG)
-    started = Started(tmp_path, "run", "long.yaml", "--world", "proc", "--out", "out")
-    started.until("now")
+    started = start_long(Shell(tmp_path), "--world", "proc")
     pids = alive_in(tmp_path / "out" / "cluster")
     assert len(pids) == 3  # the supervisor, and the two members that live
-    started.process.send_signal(number)
+    started.send_signal(number)
     text = started.end(130)
     assert "it was interrupted" in text
     run, verdict = run_directory.load(tmp_path / "out")
@@ -180,18 +148,16 @@ def test_a_run_that_is_interrupted_is_healed_and_ends_its_cluster(tmp_path: Path
     assert verdict.outcome == "unknown"
     assert all(s.until is not None for s in run.strikes)
     assert [r for r in run.records if r[4] == "resume" and r[2] == "store-0"]
-    soon(lambda: not any(map(is_alive, pids)), "processes of the cluster are left")
+    until(lambda: not any(map(is_alive, pids)), "processes of the cluster are left")
     assert not (tmp_path / "out" / "cluster").exists()
 
 
 def test_when_the_runner_itself_is_killed_its_cluster_ends_too(tmp_path: Path) -> None:
     (tmp_path / "long.yaml").write_text(LONG)
-    started = Started(tmp_path, "run", "long.yaml", "--world", "proc", "--out", "out")
-    started.until("now")
+    started = start_long(Shell(tmp_path), "--world", "proc")
     pids = alive_in(tmp_path / "out" / "cluster")
-    os.kill(started.process.pid, signal.SIGKILL)
-    started.process.communicate(timeout=30)
-    soon(lambda: not any(map(is_alive, pids)), "processes of the cluster are left")
+    started.close()
+    until(lambda: not any(map(is_alive, pids)), "processes of the cluster are left")
     run, verdict = run_directory.load(tmp_path / "out")
     assert verdict is None
     assert not run.meta.complete
@@ -199,41 +165,34 @@ def test_when_the_runner_itself_is_killed_its_cluster_ends_too(tmp_path: Path) -
 
 def test_on_a_cluster_that_is_up_it_heals_even_when_it_is_killed(tmp_path: Path) -> None:
     (tmp_path / "long.yaml").write_text(LONG.replace("only: store, ", "workers: 1, "))
-    Started(tmp_path, "up", "--name", "mine", "--workers", "1", "--subnet", str(SUBNET)).end(0)
-    try:
-        control = Layout.of(tmp_path / ".capstan" / "mine").control
-        started = Started(tmp_path, "run", "long.yaml", "--on", "mine", "--out", "out")
-        started.until("now")
-        assert call_blocking(control, "hosts")["store-1"]["state"] == "dead"
-        os.kill(started.process.pid, signal.SIGKILL)
-        started.process.communicate(timeout=30)
+    with running(tmp_path, "--masters", "3", name="mine") as shell:
+        started = start_long(Shell(tmp_path), "--on", "mine")
+        assert shell.control("hosts")["store-1"]["state"] == "dead"
+        started.close()
 
         def healed() -> bool:
-            status = call_blocking(control, "status")
+            status = shell.control("status")
             clocks = all(skew[:2] == [0.0, 1.0] for skew in status["skews"].values())
-            running = all(host["state"] == "running" for host in status["hosts"].values())
-            return running and clocks and not status["rules"]
+            alive = all(host["state"] == "running" for host in status["hosts"].values())
+            return alive and clocks and not status["rules"]
 
-        soon(healed, "it is not healed")
+        until(healed, "it is not healed")
         (tmp_path / "short.yaml").write_text(SHORT)
         for out in ("first", "second"):  # nothing of the first is met by the second
-            Started(tmp_path, "run", "short.yaml", "--on", "mine", "--out", out).end(0)
-        left = Started(tmp_path, "get", "configmaps", "--name", "mine", "-l", "experiments=objects").end(0)
+            Shell(tmp_path).run("run", "short.yaml", "--on", "mine", "--out", out)
+        left = Shell(tmp_path).run("get", "configmaps", "--name", "mine", "-l", "experiments=objects")
         assert "things" not in left
         (tmp_path / "grow.yaml").write_text(LONG.replace("- pause: store-0", "- grow: 1"))
-        refused = Started(tmp_path, "run", "grow.yaml", "--on", "mine", "--out", "other")
-        assert "run it in a new cluster" in refused.process.communicate(timeout=60)[1]
-        assert refused.process.returncode == 2
-    finally:
-        Started(tmp_path, "down", "--name", "mine", "--wipe").end(0)
+        refused = Shell(tmp_path).run("run", "grow.yaml", "--on", "mine", "--out", "other", status=2)
+        assert "run it in a new cluster" in refused
 
 
 def test_errors_of_run_name_the_place_and_the_remedy(tmp_path: Path) -> None:
     (tmp_path / "http.yaml").write_text(LONG.replace("only: store, ", "").replace("type: register", "type: http"))
-    error = Started(tmp_path, "run", "http.yaml", "--world", "sim", "--out", "out").process.communicate(timeout=60)[1]
+    error = Shell(tmp_path).attempt("run", "http.yaml", "--world", "sim", "--out", "out").error
     assert "http.yaml:6" in error
     assert "--world proc" in error
     (tmp_path / "long.yaml").write_text(LONG)
-    Started(tmp_path, "run", "long.yaml", "--world", "moon").end(2)
-    Started(tmp_path, "run", "nowhere.yaml").end(2)
-    Started(tmp_path, "replay", "nowhere").end(2)
+    Shell(tmp_path).run("run", "long.yaml", "--world", "moon", status=2)
+    Shell(tmp_path).run("run", "nowhere.yaml", status=2)
+    Shell(tmp_path).run("replay", "nowhere", status=2)

@@ -10,17 +10,16 @@ from pathlib import Path
 
 import pytest
 
-from tests.proc.test_store_cli import Operator
+from tests.proc.harness import SMALL, Shell
 from tests.subnets import SUBNET
 
 pytestmark = pytest.mark.proc
 
-UP = ("up", "--masters", "1", "--workers", "1", "--subnet", str(SUBNET))
 WORD = "correct-horse-battery-staple"
 ENCODED = base64.b64encode(WORD.encode()).decode()
 
 
-class Keeper(Operator):
+class Keeper(Shell):
     """Secrets, made and read."""
 
     def make(self, name: str) -> None:
@@ -37,13 +36,9 @@ class Keeper(Operator):
 
 @pytest.fixture
 def shell(tmp_path: Path) -> Iterator[Keeper]:
-    shell = Keeper(tmp_path)
-    try:
-        shell.run(*UP)
+    shell = Keeper(tmp_path, "ops")
+    with shell.up():
         yield shell
-    finally:
-        if shell.home.exists():
-            shell.run("down", "--wipe")
 
 
 def holding(folder: Path, *words: str) -> list[str]:
@@ -74,7 +69,7 @@ def test_secrets_are_encrypted_on_disk_and_in_backups(shell: Keeper) -> None:
     said = shell.run("store", "restore", "saved", "--subnet", str(SUBNET), "--masters", "1", "--keys", "kept.yaml")
     assert "warning" not in said
     assert holding(shell.home / "data", "something-plain"), "a snapshot has been written"
-    shell.run(*UP)
+    shell.run("up", *SMALL, "--subnet", SUBNET)
     assert shell.word("x") == ENCODED
     assert holding(shell.home, WORD, ENCODED) == []
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.proc.test_cli import LAUNCH
+from tests.proc.harness import LAUNCH
 
 pytestmark = pytest.mark.proc
 

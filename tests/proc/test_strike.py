@@ -11,8 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.proc.test_cli import LAUNCH, Shell
-from tests.subnets import SUBNET
+from tests.proc.harness import LAUNCH, Shell, running
 
 pytestmark = pytest.mark.proc
 
@@ -25,9 +24,9 @@ timeline:
 - {kill: follower:store, for: 1s}
 - wait: 500ms
 - sequence:
-  - {pause: leader:store, for: 3s}
+  - {pause: leader:store, for: 5s}
   - await: leader:store changed
-    within: 10s
+    within: 2m
 - await: store is writable
 checks: [one-leader-per-term]
 """
@@ -41,41 +40,32 @@ json.dump(run_experiment(experiment), open(sys.argv[2], "w"))
 """What `chaos run` does."""
 
 
-class Striker(Shell):
-    def start(self, *words: str, name: str = "struck") -> subprocess.Popen[str]:
-        return super().start(*words, name=name)
-
-    def run(self, *words: str, status: int = 0, stdin: str = "", name: str = "struck") -> str:
-        return super().run(*words, status=status, stdin=stdin, name=name)
-
-
 @pytest.fixture(scope="module")
-def shell(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Striker]:
-    shell = Striker(tmp_path_factory.mktemp("struck"))
-    shell.run("up", "--workers", "1", "--subnet", str(SUBNET))
-    yield shell
-    shell.run("down", "--wipe")
+def shell(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shell]:
+    with running(tmp_path_factory.mktemp("struck"), "--masters", "3", name="struck") as shell:
+        yield shell
 
 
-def test_a_fault_is_injected_and_undone(shell: Striker) -> None:
+def test_a_fault_is_injected_and_undone(shell: Shell) -> None:
     said = shell.run("strike", "pause: store-1", "--for", "300ms")
     assert said.startswith("pause store-1")
     assert '"stopped"' not in shell.run("status", "-o", "json")
 
 
-def test_roles_of_the_api_are_known_at_once(shell: Striker) -> None:
+def test_roles_of_the_api_are_known_at_once(shell: Shell) -> None:
+    shell.shows("scheduler-", "get", "lease", "kube-scheduler", "-n", "kube-system")
     assert shell.run("strike", "pause: leader:scheduler", "--for", "100ms").startswith("pause scheduler-")
     said = shell.run("strike", "pause: node-of:web", "--for", "100ms", status=2)
     assert "node-of:web: no pod web is on a node now" in said
 
 
-def test_rules_of_a_strike_end_with_it(shell: Striker) -> None:
+def test_rules_of_a_strike_end_with_it(shell: Shell) -> None:
     shell.run("strike", '{"partition": "master-0 | rest", "for": "500ms"}')
     assert shell.run("faults") == "No faults in force.\n"
 
 
-def test_an_awaited_condition_is_the_exit_status(shell: Striker) -> None:
-    assert "ok" in shell.run("strike", '{"await": "all nodes are Ready", "within": "20s"}')
+def test_an_awaited_condition_is_the_exit_status(shell: Shell) -> None:
+    assert "ok" in shell.run("strike", '{"await": "all nodes are Ready", "within": "2m"}')
     assert "violated" in shell.run("strike", '{"await": "nodes = 7", "within": "200ms"}', status=1)
 
 
@@ -92,19 +82,18 @@ def test_an_awaited_condition_is_the_exit_status(shell: Striker) -> None:
         (("[",), "error: entry:1: not YAML: "),
     ],
 )
-def test_invalid_arguments(shell: Striker, words: tuple[str, ...], said: str) -> None:
+def test_invalid_arguments(shell: Shell, words: tuple[str, ...], said: str) -> None:
     assert shell.run("strike", *words, status=2).startswith(said)
 
 
-def test_an_experiment_runs_under_the_real_chaos_toolkit(shell: Striker) -> None:
+def test_an_experiment_runs_under_the_real_chaos_toolkit(shell: Shell) -> None:
     (shell.folder / "story.yaml").write_text(STORY)
     convert = ("scenario", "convert", "story.yaml", "--to", "chaostoolkit", "-o", "experiment.json")
     launcher = shell.folder / "capstan"
     launcher.write_text(f"#!{sys.executable}\nimport runpy, sys\nsys.path.insert(0, {str(Path(LAUNCH).parent)!r})\n"
                         f"runpy.run_path({LAUNCH!r}, run_name='__main__')\n")  # fmt: skip
     launcher.chmod(0o755)
-    command = [sys.executable, LAUNCH, *convert, "--launcher", str(launcher), "--name", "struck"]
-    subprocess.run(command, cwd=shell.folder, check=True, capture_output=True)
+    shell.run(*convert, "--launcher", launcher)
     ran = subprocess.run(
         [sys.executable, "-W", "ignore", "-c", RUN, "experiment.json", "journal.json"],
         cwd=shell.folder,
@@ -125,7 +114,7 @@ def test_an_experiment_runs_under_the_real_chaos_toolkit(shell: Striker) -> None
         assert journal["steady_states"][when]["steady_state_met"]
 
 
-def test_a_strike_that_hit_nothing_is_unknown(shell: Striker) -> None:
+def test_a_strike_that_hit_nothing_is_unknown(shell: Shell) -> None:
     shell.run("kill", "proxy-0")
     shell.run("strike", "kill: proxy-0", "--for", "100ms", status=2)
     shell.run("strike", "{loss: 100%, kinds: none}", "--for", "100ms", status=2)

@@ -6,7 +6,6 @@ import json
 import os
 import signal
 import socket
-import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -19,7 +18,7 @@ from cluster.world.proc.layout import Layout
 from cluster.world.proc.network import seccomp
 from cluster.world.proc.supervisor.control_protocol import call_blocking
 from nodes.network.ports import local_port
-from tests.proc.test_cli import LAUNCH, Shell
+from tests.proc.harness import Shell, until
 from tests.subnets import SUBNET
 
 pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason=seccomp.unavailable())]
@@ -53,11 +52,8 @@ class Cluster(Shell):
     def apply(self, *objects):
         self.run("apply", "-f", "-", stdin="\n---\n".join(map(json.dumps, objects)))
 
-    def control(self, op, **fields):
-        return call_blocking(Layout.of(self.folder / ".capstan/cli").control, op, **fields)
-
     def data_path(self, op, **fields):
-        return call_blocking(Layout.of(self.folder / ".capstan/cli").network, op, **fields)
+        return call_blocking(Layout.of(self.home).network, op, **fields)
 
     def fault(self, rule):
         return self.control("fault", rules=[faults.to_data(rule)])["ids"][0]
@@ -88,9 +84,7 @@ class Cluster(Shell):
 @pytest.fixture(scope="module")
 def shared(tmp_path_factory):
     cluster = Cluster(tmp_path_factory.mktemp("traffic"))
-    try:
-        # Slow timings: a cut must not make a node NotReady.
-        cluster.run("up", "--masters", "1", "--workers", "2", "--subnet", str(SUBNET), "--profile", "kubernetes")
+    with cluster.up("--workers", "2"):
         cluster.apply(service("dns", 53, selector={"name": "c"}, clusterIP=NAMESERVER))
         cluster.apply(
             *(pod("a", "worker-0", "client"), pod("b", "worker-0", "web"), pod("c", "worker-1", "web")),
@@ -100,12 +94,10 @@ def shared(tmp_path_factory):
             service("local", internalTrafficPolicy="Local", externalTrafficPolicy="Local", type="NodePort"),
             service("empty", selector={"app": "none"}),
         )
-        cluster.until(cluster.learn_addresses, 90)
-        cluster.until(lambda: cluster.servers("a", "web") == {"b", "c"}, 60)
-        cluster.until(lambda: {cluster.outcome(p, s) for p in "ac" for s in ("far", "sticky", "local")} == {"open"}, 60)
+        until(cluster.learn_addresses)
+        until(lambda: cluster.servers("a", "web") == {"b", "c"})
+        until(lambda: {cluster.outcome(p, s) for p in "ac" for s in ("far", "sticky", "local")} == {"open"})
         yield cluster
-    finally:
-        cluster.run("down", "--wipe")
 
 
 @pytest.fixture
@@ -155,7 +147,7 @@ def test_a_cut_holds_open_and_new_connections_until_it_heals(cluster, rule):
     ]
     with ThreadPoolExecutor() as pool:
         waiting = pool.submit(cluster.do, "b", "ask", cluster.ip["c"], timeout=None)
-        cluster.until(lambda: sorted(map(list, cluster.control("evidence")[id])) == expected)
+        until(lambda: sorted(map(list, cluster.control("evidence")[id])) == expected)
         cluster.control("heal")
         assert waiting.result() == f"c {cluster.ip['b']}"
     assert cluster.do("a", "say", "").endswith(" held")
@@ -248,16 +240,15 @@ def test_rules_outlast_their_proxy_which_applies_a_policy_when_it_is_back(cluste
     cluster.apply(
         {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "p"}, "spec": spec}
     )
-    cluster.until(lambda: cluster.outcome("a", "b") == "denied", 60)
+    until(lambda: cluster.outcome("a", "b") == "denied")
     assert cluster.do("a", "connect", cluster.ip["b"], timeout=NEVER) == "TimeoutError"
     assert cluster.servers("c", "web") == {"b", "c"}
     assert cluster.do("a", "ask", cluster.ip["far"]).startswith("c "), "worker-1 does not know the policy"
     cluster.control("restart", name="proxy-1")
-    cluster.until(lambda: cluster.outcome("a", "far") == "denied", 60)
+    until(lambda: cluster.outcome("a", "far") == "denied")
     assert cluster.do("a", "connect", cluster.ip["far"], timeout=NEVER) == "TimeoutError"
     assert cluster.do("b", "udp", cluster.ip["c"], timeout=NEVER) == "TimeoutError"
-    command = [sys.executable, LAUNCH, "policy", "table", "--name", "cli"]
-    table = subprocess.check_output(command, cwd=cluster.folder, text=True).splitlines()[1:]
+    table = cluster.run("policy", "table").splitlines()[1:]
     assert [row.split()[1:] for row in table] == [["yes", "no", "no"], ["yes"] * 3, ["yes"] * 3]
     cluster.run("delete", "networkpolicy", "p")
     assert [cluster.do("a", "ask", cluster.ip[name])[0] for name in "bc"] == ["b", "c"]
@@ -266,8 +257,8 @@ def test_rules_outlast_their_proxy_which_applies_a_policy_when_it_is_back(cluste
 def test_a_data_path_that_was_killed_comes_back_and_knows_the_pods(cluster):
     cluster.fault(faults.Partition(src=("pod/default/a",), dst=("pod/default/b",)))
     os.kill(cluster.data_path("status")["pid"], signal.SIGKILL)
-    cluster.until(lambda: cluster.do("a", "ask", cluster.ip["far"], timeout=2) == f"c {cluster.ip['a']}", 60)
-    cluster.until(lambda: cluster.do("a", "connect", cluster.ip["b"], timeout=NEVER) == "TimeoutError")
+    until(lambda: cluster.do("a", "ask", cluster.ip["far"], timeout=2) == f"c {cluster.ip['a']}")
+    until(lambda: cluster.do("a", "connect", cluster.ip["b"], timeout=NEVER) == "TimeoutError")
 
 
 def test_node_ports_end_with_their_machine(cluster):

@@ -1,13 +1,10 @@
 """What a run and the commands say of real connections."""
 
 import json
-import subprocess
-import sys
 
 import pytest
 
-from tests.proc.test_cli import LAUNCH, Shell
-from tests.subnets import SUBNET
+from tests.proc.harness import Shell, running
 
 pytestmark = pytest.mark.proc
 
@@ -35,11 +32,9 @@ checks: [{availability: {atMost: 0%, during: partition}}]
 
 def test_a_cut_between_workers_is_confirmed_by_connections_and_drawn(tmp_path):
     (tmp_path / "s.yaml").write_text(SCENARIO)
-    command = [sys.executable, LAUNCH, "run", "s.yaml", "--world", "proc", "--out", "run"]
-    done = subprocess.run(command, cwd=tmp_path, text=True, capture_output=True, timeout=200)
-    assert "availability  0.0% of" in done.stdout, done.stdout + done.stderr
+    assert "availability  0.0% of" in Shell(tmp_path).run("run", "s.yaml", "--world", "proc", "--out", "run", status=2)
     cut, reset = json.loads((tmp_path / "run/run.json").read_text())["strikes"]
-    assert (cut["proof"], reset["proof"], done.returncode) == ("confirmed", "nothing to hit", 2)
+    assert (cut["proof"], reset["proof"]) == ("confirmed", "nothing to hit")
     assert "connection" in cut["effect"]
     drawn = (tmp_path / "run/report.html").read_text().partition('<ol class="path">')[2].partition("</ol>")[0]
     assert all(words in drawn for words in ("default/web", "partition worker-0 | worker-1", "dropped"))
@@ -47,16 +42,10 @@ def test_a_cut_between_workers_is_confirmed_by_connections_and_drawn(tmp_path):
 
 def test_without_seccomp_the_commands_say_what_is_missed(tmp_path, monkeypatch):
     monkeypatch.setenv("CAPSTAN_INTERCEPT", "off")
-    shell = Shell(tmp_path)
-    try:
-        shell.run("up", "--masters", "1", "--workers", "2", "--subnet", str(SUBNET), "--profile", "kubernetes")
+    with running(tmp_path, "--workers", "2") as shell:
         timeline = "- {delay: 1ms, from: 'pod:web', for: 1s}\nchecks: [faults-hit]\n"
         shell.file("s.yaml", SCENARIO.partition("- {partition")[0] + timeline)
-        command = [sys.executable, LAUNCH, "run", "s.yaml", "--on", "cli", "--no-report"]
-        done = subprocess.run(command, cwd=tmp_path, text=True, capture_output=True, timeout=200)
         missed = "connections that pods open: CAPSTAN_INTERCEPT is off"
-        assert (done.returncode, missed in done.stdout) == (2, True), done.stdout + done.stderr
+        assert missed in shell.run("run", "s.yaml", "--on", "dev", "--no-report", status=2)
         assert missed in shell.run("delay", "1ms")
         assert "faults cannot reach a command here" in shell.run("run-on", "worker-0", "true", status=1)
-    finally:
-        shell.run("down", "--wipe")

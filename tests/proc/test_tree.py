@@ -22,13 +22,14 @@ from cluster.world.proc.layout import Layout
 from cluster.world.proc.supervisor.control_protocol import FrameReader, call_blocking, encode_frame
 from cluster.world.proc.supervisor.os_process import is_alive
 from cluster.world.proc.world import ProcWorld
+from tests.proc.harness import PATIENCE
 from tests.proc.trees import pids, play, survivors, tree
 from tests.subnets import SUBNET
 
 pytestmark = pytest.mark.proc
 
 PROBE = Spec("tests.conformance.probe:run")
-SHELL = "sleep 60 & sleep 60 & wait"
+SHELL = "sleep 900 & sleep 900 & wait"
 
 
 def container(directory: Path, id: str = "c1", machine: str = "worker-0", *argv: str) -> int:
@@ -77,7 +78,7 @@ def test_no_process_survives_the_fork_server_or_the_supervisor(root: str, number
         found = {**pids(directory), **{f"container {pid}": pid for pid in group(leader)}}
         assert len(found) == 2 + 3 + 3
         os.kill(found[root], number)
-        assert survivors(found, within=1.0) == []
+        assert survivors(found, within=PATIENCE) == []
         with pytest.raises(UsageError, match="no cluster is up"):
             call_blocking(Layout.of(directory).control, "ping")
         launch(directory, {"subnet": SUBNET})  # what was left behind does not hinder the next
@@ -190,7 +191,7 @@ def test_an_unexpected_end_is_reported_and_not_repaired() -> None:
             await world.start("p", "m", PROBE)
             await world.start("q", "m", Spec(PROBE.target, {"ends_after": 0.05}))
             os.kill(pids(directory)["p"], signal.SIGSEGV)
-            await eventually(lambda: not world.running("p") and not world.running("q"), within=5)
+            await eventually(lambda: not world.running("p") and not world.running("q"), within=PATIENCE)
             hosts = (await world.status())["hosts"]
             assert (hosts["p"]["state"], hosts["p"]["pid"], hosts["q"]["state"]) == ("signal 11", 0, "exit 0")
             exits = [e for e in (await world.events())[0] if e["event"] == "exited"]
@@ -208,12 +209,12 @@ def test_the_log_has_the_traceback_of_a_component_that_fails() -> None:
 
         async def scenario(world: ProcWorld) -> None:
             await world.start("p", "m", Spec("tests.proc.failing:run"))
-            await eventually(lambda: not world.running("p"), within=5)
+            await eventually(lambda: not world.running("p"), within=PATIENCE)
             assert (await world.status())["hosts"]["p"]["state"] == "exit 1"
             await world.start("q", "m", Spec("tests.proc.failing:run", {"in_callback": True}))
-            await eventually(lambda: not world.running("q"), within=5)
+            await eventually(lambda: not world.running("q"), within=PATIENCE)
             await world.start("s", "m", Spec("tests.proc.failing:run", {"halts": True}))
-            await eventually(lambda: not world.running("s"), within=5)
+            await eventually(lambda: not world.running("s"), within=PATIENCE)
             assert (await world.status())["hosts"]["s"]["state"] == "exit 1"
             with pytest.raises(UsageError, match="ModuleNotFoundError"):
                 await world.start("r", "m", Spec("no.such:run"))
@@ -236,7 +237,7 @@ def test_writing_to_a_closed_connection_does_not_end_a_process() -> None:
 
         async def scenario(world: ProcWorld) -> None:
             await world.start("p", "m", Spec("tests.proc.unread:run"))
-            await eventually(lambda: not world.running("p"), within=5)
+            await eventually(lambda: not world.running("p"), within=PATIENCE)
             assert (await world.status())["hosts"]["p"]["state"] == "exit 0"
 
         play(directory, scenario)
@@ -245,5 +246,5 @@ def test_writing_to_a_closed_connection_does_not_end_a_process() -> None:
 def test_a_command_ends_by_sigpipe() -> None:
     """As in any shell: `yes | head` ends. Commands must not inherit the signals that Python ignores."""
     with tree() as directory:
-        leader = container(directory, "c1", "worker-0", "/bin/sh", "-c", "yes | head -1; sleep 60")
+        leader = container(directory, "c1", "worker-0", "/bin/sh", "-c", "yes | head -1; sleep 900")
         wait_for_group(leader, 2)

@@ -1,15 +1,13 @@
 """Twins of the shipped scenarios that only real connections can judge."""
 
 import json
-import subprocess
-import sys
 from dataclasses import replace
 
 import pytest
 
 from cluster.scenario import files, writer
 from cluster.scenario.semantics import minimum_duration
-from tests.proc.test_cli import LAUNCH
+from tests.proc.harness import Shell
 from tests.scenarios.twins import ABOUT_CONNECTIONS, twin
 
 pytestmark = pytest.mark.proc
@@ -20,9 +18,8 @@ def test_a_twin_that_misses_does_not_hold(name, tmp_path):
     scenario = twin(files.load(name), "wrong_target")
     shortest = replace(scenario, seconds=minimum_duration(scenario.timeline), settle=0.1)
     (tmp_path / "twin.yaml").write_text(writer.dump(shortest))
-    command = [sys.executable, LAUNCH, "run", "twin.yaml", "--no-report", "-o", "json"]
-    done = subprocess.run(command, cwd=tmp_path, text=True, capture_output=True, timeout=300)
-    assert done.stdout, done.stderr
-    verdict = json.loads(done.stdout)
+    done = Shell(tmp_path).attempt("run", "twin.yaml", "--no-report", "-o", "json")
+    assert done.out, done.error
+    verdict = json.loads(done.out)
     assert verdict["outcome"] != "holds"
     assert "nothing to hit" in next(c["summary"] for c in verdict["checks"] if c["check"] == "faults-hit")

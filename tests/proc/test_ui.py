@@ -4,6 +4,7 @@ import asyncio
 import http.client
 import http.server
 import json
+import signal
 import threading
 from contextlib import closing, contextmanager
 from importlib import resources
@@ -15,15 +16,11 @@ import pytest
 from cluster.scenario import files
 from cluster.ui.guards import TOKEN_HEADER
 from cluster.ui.operations import Operations
-from cluster.world.proc.layout import Layout
-from cluster.world.proc.supervisor.control_protocol import call_blocking
 from tests.proc.browser import Browser
-from tests.proc.test_cli import Shell
-from tests.subnets import SUBNET
+from tests.proc.harness import PATIENCE, running, until
 
 pytestmark = pytest.mark.proc
 
-PATIENCE = 120.0
 CUT = {"entry": {"partition": ["master-0", "master-1"], "for": "1h"}}
 PAUSE = {"entry": {"pause": "proxy-0", "for": "1h"}}
 MARKUP = "<img src=x onerror=alert(1)>\"'</div>\u202eשלום"
@@ -35,7 +32,7 @@ class Served:
     """The command `ui`."""
 
     def __init__(self, shell, process):
-        self.shell, self.process = shell, process
+        self.shell, self.process, self.control = shell, process, shell.control
         first = urlsplit(self.next_address())
         self.host, self.used_code, self.token = first.netloc, first.fragment, ""
         self.token = json.loads(self.request("/session", {"token": first.fragment})[1])["token"]
@@ -55,10 +52,7 @@ class Served:
 
     def do(self, operation, **body):
         """Again if it fails: on a loaded machine the store may be electing."""
-        self.shell.until(lambda: self.ask("clusters") and "result" in self.ask(operation, **body), PATIENCE)
-
-    def control(self, op, **fields):
-        return call_blocking(Layout.of(self.shell.folder / ".capstan" / "cli").control, op, **fields)
+        until(lambda: self.ask("clusters") and "result" in self.ask(operation, **body))
 
     def broken(self):
         status = self.control("status")
@@ -66,7 +60,7 @@ class Served:
         return [(*rule["src"], *rule["dst"]) for rule in status["rules"]] + stopped
 
     def wait_left(self):
-        self.shell.until(lambda: f"cli-{self.process.pid}" not in self.control("status")["seats"], PATIENCE)
+        until(lambda: f"cli-{self.process.pid}" not in self.control("status")["seats"])
 
 
 class Tab(Browser):
@@ -89,26 +83,16 @@ class Tab(Browser):
 @contextmanager
 def serving(shell, *options):
     with shell.start("ui", "--no-open", *options) as process:
-        try:
-            yield Served(shell, process)
-        finally:
-            process.terminate()
-            try:
-                errors = process.communicate(timeout=PATIENCE)[1]
-            finally:
-                process.kill()
-    assert (process.returncode, errors) == (0, "")
+        yield Served(shell, process)
+        process.send_signal(signal.SIGTERM)
+        done = process.wait()
+    assert (done.status, done.error) == (0, "")
 
 
 @pytest.fixture(scope="module")
 def ui(tmp_path_factory):
-    shell = Shell(tmp_path_factory.mktemp("ui"))
-    try:
-        shell.run("up", "--workers", "1", "--subnet", str(SUBNET), "--profile", "kubernetes")
-        with serving(shell) as served:
-            yield served
-    finally:
-        shell.run("down", "--wipe")
+    with running(tmp_path_factory.mktemp("ui"), "--masters", "3", name="cli") as shell, serving(shell) as served:
+        yield served
 
 
 @pytest.fixture(scope="module")
@@ -224,7 +208,7 @@ def test_closing_the_page_heals_its_own_faults_only(tab, ui):
 
 def test_the_gym_keeps_its_secret_and_its_faults(browser, ui):
     browser.fresh()
-    mark = ui.shell.folder / ".capstan" / "cli" / "gym.json"
+    mark = ui.shell.home / "gym.json"
     mark.write_text("{}")
     try:
         began = ui.control("ping")["time"]
@@ -243,14 +227,14 @@ def test_the_gym_keeps_its_secret_and_its_faults(browser, ui):
 
 
 def test_the_page_says_what_it_cannot_see_and_comes_back(ui):
-    spec = ui.shell.folder / ".capstan" / "cli" / "cluster.json"
+    spec = ui.shell.home / "cluster.json"
     whole = spec.read_bytes()
     ui.do("heal")
-    ui.shell.until(lambda: ui.ask("clusters")["result"][0]["nodes"].endswith("of 1"), PATIENCE)
+    until(lambda: ui.ask("clusters")["result"][0]["nodes"].endswith("of 1"))
     try:
         spec.write_text("{")
         ui.control("skew", machine="worker-0", offset=0, rate=1)  # after any event the file is read again
-        ui.shell.until(lambda: "not JSON" in str(ui.ask("clusters")["result"][0]["problem"]), PATIENCE)
+        until(lambda: "not JSON" in str(ui.ask("clusters")["result"][0]["problem"]))
     finally:
         spec.write_bytes(whole)
     ui.do("heal")
@@ -323,6 +307,6 @@ def test_a_page_of_another_origin_changes_nothing_even_with_the_token(browser, u
 
 def test_read_only_refuses_every_change(ui):
     with serving(ui.shell, "--read-only") as other:
-        ui.shell.until(lambda: other.ask("clusters")["result"][0]["headline"], PATIENCE)
+        until(lambda: other.ask("clusters")["result"][0]["headline"])
         assert {other.request(f"/api/{name}", CUT)[0] for name in Operations("cli", print).changing} == {403}
     assert ui.broken() == []

@@ -11,13 +11,14 @@ import pytest
 
 from cluster.errors import UsageError
 from cluster.testing.baseline import place_of
-from cluster.testing.cluster import CAPSTAN, Cluster
+from cluster.testing.cluster import Cluster
 from cluster.testing.stale_cache.check import check_operator
 from cluster.testing.stale_cache.compare import Reference
 from cluster.testing.stale_cache.faults import FAULTS, reordered
 from cluster.testing.stale_cache.steps import read_steps
 from cluster.testing.stale_cache.trial import Options, Trial, Violated
 from tests.clients.place import config_map, definition, deployment, needed, pond
+from tests.proc.harness import Shell
 from tests.subnets import free_subnet
 
 pytestmark = pytest.mark.proc
@@ -142,10 +143,8 @@ def test_a_careful_operator_holds_under_every_fault(tmp_path):
     options = "--steps steps.yaml --lag 0.1 --quiet 0.1 --within 120".split()
     with free_subnet() as subnet:
         options += ["--setup", str(EXAMPLES / "definition.yaml"), "--up", f"--workers 1 --subnet {subnet}"]
-        words = [*CAPSTAN, "check-operator", *options, "--", *small("none")]
-        done = subprocess.run(words, cwd=tmp_path, text=True, capture_output=True)
-    assert done.returncode == 0, done.stdout + done.stderr
-    assert [name for name in (*FAULTS, "reordered:pools") if f"{name}: the same result" not in done.stdout] == []
+        said = Shell(tmp_path).run("check-operator", *options, "--", *small("none"))
+    assert [name for name in (*FAULTS, "reordered:pools") if f"{name}: the same result" not in said] == []
 
 
 def play(cluster, argv, fault, options=QUICK, reference=None, steps=2):
