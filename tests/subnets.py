@@ -1,9 +1,11 @@
-"""Subnets 127.N for the clusters of tests: no two test processes on this machine use the same one."""
+"""Subnets 127.N and ports for tests: no two test processes on this machine use the same ones."""
 
 import fcntl
+import itertools
+import socket
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO
 
@@ -35,3 +37,17 @@ SUBNET, _first = _claim()
 """For the cluster that the tests of a module share."""
 OTHER_SUBNET, _second = _claim()
 """For a cluster that one test brings up beside it."""
+_ports = itertools.cycle(range(12_000 + 40 * SUBNET, 12_040 + 40 * SUBNET))
+
+
+def free_ports(count: int) -> list[int]:
+    """Returns ports of 127.0.0.1 for servers that cannot choose their own.
+
+    They lie below those that the kernel gives to connections, so they stay free while a server starts or is down."""
+    found = []
+    for port in itertools.islice(_ports, 40):
+        with suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            found.append(port)
+        if len(found) == count:
+            return found
+    raise AssertionError("the ports of this test process are in use")

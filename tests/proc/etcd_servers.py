@@ -11,7 +11,6 @@ import os
 import platform
 import shutil
 import signal
-import socket
 import ssl
 import subprocess
 import time
@@ -28,13 +27,13 @@ import pytest
 
 from cluster.config import Etcd
 from cluster.world.proc.supervisor.os_process import die_with
+from tests.proc.harness import PATIENCE
+from tests.subnets import free_ports
 
 REQUIRED = "CAPSTAN_REQUIRE_ETCD"
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("ETCD_")}
 ENVIRONMENT["ETCD_UNSUPPORTED_ARCH"] = {"aarch64": "arm64"}.get(platform.machine(), "")
 """etcd 3.4 wants to be asked before it runs there; other variables of its own would change the servers."""
-HEALTHY = 20.0
-"""Seconds for a cluster to have a leader."""
 
 
 def need(command: str, package: str) -> str:
@@ -45,15 +44,6 @@ def need(command: str, package: str) -> str:
             pytest.fail(f"{REQUIRED}=1, and there is no command `{command}`")
         pytest.skip(f"needs the command `{command}` (Debian: {package})")
     return found
-
-
-def free_ports(count: int) -> list[int]:
-    """Nobody listens there now."""
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [sock.getsockname()[1] for sock in sockets]
-    for sock in sockets:
-        sock.close()
-    return ports
 
 
 class Authority:
@@ -124,7 +114,7 @@ class EtcdServers:
                     [*words, *self.options], stdout=log, stderr=log, env=ENVIRONMENT, preexec_fn=end_with_us
                 )
 
-    def wait_healthy(self, within: float = HEALTHY) -> None:
+    def wait_healthy(self, within: float = PATIENCE) -> None:
         """Until every member that runs serves linearizable reads."""
         end = time.monotonic() + within
         waiting = [i for i, process in enumerate(self.processes) if process is not None]
@@ -150,7 +140,7 @@ class EtcdServers:
         """The gateway's answer (etcd: "Why gRPC gateway"): `path` such as "kv/put"; bytes are base64 in it."""
         headers = {"Authorization": token} if token else {}
         request = urllib.request.Request(f"{self.urls[0]}/v3/{path}", json.dumps(body).encode(), headers)
-        with urllib.request.urlopen(request, timeout=5.0, context=self._context) as answer:
+        with urllib.request.urlopen(request, timeout=PATIENCE, context=self._context) as answer:
             found: dict[str, Any] = json.load(answer)
         return found
 

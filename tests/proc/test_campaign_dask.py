@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import importlib.util
 import os
-import socket
 import subprocess
 import sys
 from collections import Counter
@@ -24,6 +23,7 @@ from cluster.errors import UsageError
 from tests.cluster.campaign.jobs import job
 from tests.proc.harness import PATIENCE, Shell
 from tests.proc.test_campaign_pool import STORY
+from tests.subnets import free_ports
 
 MISSING = importlib.util.find_spec("distributed") is None
 REQUIRED = os.environ.get("CAPSTAN_REQUIRE_DASK") == "1"
@@ -39,9 +39,7 @@ class Cluster:
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            self.port = probe.getsockname()[1]
+        (self.port,) = free_ports(1)
         self.where = f"dask://127.0.0.1:{self.port}"
         self.processes: list[subprocess.Popen[bytes]] = []
 

@@ -98,7 +98,9 @@ async def _create_under_kills(world: ProcWorld) -> tuple[Creators, dict[str, str
     creators, rng = Creators(), Random(1)
     own = [Client(client.rpc, apiservers(spec, i), timeout=0.5, user="admin") for i in range(3)]
     tasks = [asyncio.ensure_future(creators.run(c, i)) for i, c in enumerate(own)]
-    for _ in range(8):
+    for kills in range(200):
+        if kills >= 8 and len(creators.acknowledged) >= 50 and creators.failed:
+            break
         await asyncio.sleep(rng.uniform(0.2, 0.6))
         victim = rng.choice(apiservers(spec))
         await world.crash(victim)

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.proc.etcd_servers import EtcdServers, free_ports, servers
+from tests.proc.etcd_servers import EtcdServers, servers
 from tests.proc.harness import SMALL, Shell, until
-from tests.subnets import OTHER_SUBNET, SUBNET
+from tests.subnets import OTHER_SUBNET, SUBNET, free_ports
 
 pytestmark = pytest.mark.proc
 

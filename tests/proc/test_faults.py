@@ -6,6 +6,7 @@ import asyncio
 import os
 import signal
 import socket
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -32,12 +33,40 @@ ALL = (*SIDES["left"], *SIDES["right"])
 
 
 async def chat(world: ProcWorld) -> None:
-    """Four hosts on two machines, all sending to all, until each has received from all."""
+    """Four hosts on two machines, all sending to all, until each has received from its neighbour."""
     spec = Spec("tests.proc.chatter:run", {"peers": ALL})
     await asyncio.gather(
         *(world.start(name, machine, spec) for machine, names in SIDES.items() for name in names),
     )
-    await asyncio.sleep(0.3)
+    for pair in SIDES.values():
+        for name, neighbour in (pair, pair[::-1]):
+            await received(world, name, [neighbour], 0, 0.0)
+
+
+async def received(
+    world: ProcWorld, name: str, senders: Sequence[str], count: int, since: float, boot: int = 1
+) -> None:
+    """Waits until a host has received more than so many messages of these senders since that time."""
+
+    def enough() -> bool:
+        records = journal(world.layout.root, name, boot) if world.layout.journal(name, boot).exists() else []
+        return sum(r[4] == DELIVER and r[6] in senders and r[0] >= since for r in records) > count
+
+    await eventually(enough, within=PATIENCE, every=0.1)
+
+
+async def hits(world: ProcWorld, count: int) -> int:
+    """Waits until the one fault in force has hit more than so many messages, and returns how many."""
+
+    async def now() -> int:
+        (rule,) = (await world.status())["rules"]
+        return rule["hit"]
+
+    async def enough() -> bool:
+        return await now() > count
+
+    await eventually(enough, within=PATIENCE)
+    return await now()
 
 
 def crossings(directory: Path, begin: float, end: float) -> list[str]:
@@ -60,12 +89,10 @@ def test_no_message_crosses_a_partition_and_all_do_after_it() -> None:
             for _ in range(3):
                 id = await world.fault(Partition(src=("left",), dst=("right",)))
                 times.append(world.time())
-                await asyncio.sleep(0.2)
-                (rule,) = (await world.status())["rules"]
-                assert rule["hit"] > 100
+                await hits(world, 500)
                 times.append(world.time())
                 await world.heal(id)
-                await asyncio.sleep(0.2)
+                await received(world, "a-0", SIDES["right"], 100, times[-1])
                 times.append(world.time())
 
         play(directory, scenario)
@@ -91,7 +118,8 @@ def test_a_paused_process_obeys_new_faults_from_its_first_message_on() -> None:
             times.append(world.time())
             await world.resume("a-0")
             os.kill(pids(directory)["b-0"], signal.SIGCONT)
-            await asyncio.sleep(0.3)
+            for name in ("a-0", "b-0"):
+                await received(world, name, ALL, 100, times[0])
             times.append(world.time())
 
         play(directory, scenario)
@@ -110,7 +138,7 @@ def test_a_fault_applies_to_a_host_that_boots_later() -> None:
             times.append(world.time())
             await chat(world)
             await world.restart("b-1")
-            await asyncio.sleep(0.2)
+            await received(world, "b-1", ["b-0"], 100, 0.0, boot=2)
             times.append(world.time())
 
         play(directory, scenario)
@@ -127,11 +155,12 @@ def test_faults_expire_in_every_process_without_the_supervisor() -> None:
         async def scenario(world: ProcWorld) -> None:
             await chat(world)
             supervisor = pids(directory)["supervisor"]
-            await world.fault(Partition(src=("left",), dst=("right",)), duration=0.5)
+            times.append(world.time())
+            await world.fault(Partition(src=("left",), dst=("right",)), duration=1.0)
             times.append(world.time())
             os.kill(supervisor, signal.SIGSTOP)
             try:
-                await asyncio.sleep(0.9)
+                await received(world, "a-0", SIDES["right"], 50, times[-1] + 1.0)
                 times.append(world.time())
             finally:
                 os.kill(supervisor, signal.SIGCONT)
@@ -139,9 +168,9 @@ def test_faults_expire_in_every_process_without_the_supervisor() -> None:
             assert (await world.status())["rules"] == []
 
         play(directory, scenario)
-        begin, end = times
-        assert crossings(directory, begin, begin + 0.45) == []
-        assert len(crossings(directory, begin + 0.6, end)) > 50
+        asked, acknowledged, end = times
+        assert crossings(directory, acknowledged, asked + 1.0) == []
+        assert len(crossings(directory, acknowledged + 1.0, end)) > 50
 
 
 def test_evidence_of_a_crashed_process_is_kept() -> None:
@@ -150,8 +179,7 @@ def test_evidence_of_a_crashed_process_is_kept() -> None:
         async def scenario(world: ProcWorld) -> None:
             await chat(world)
             await world.fault(Partition(src=("left",), dst=("right",)))
-            await asyncio.sleep(0.2)
-            before = (await world.status())["rules"][0]["hit"]
+            before = await hits(world, 0)
             for name in ALL:
                 await world.crash(name)
             (rule,) = (await world.status())["rules"]

@@ -1,25 +1,28 @@
 """A few shipped stories on real processes: a partition of the store, a pod's identity, a lagging apiserver."""
 
-from __future__ import annotations
-
 import json
-import subprocess
-import sys
-from pathlib import Path
 
 import pytest
 
-from tests.proc.harness import LAUNCH
+from cluster.world.proc.process_table import root_processes
+from tests.proc.harness import Shell, until
 
 pytestmark = pytest.mark.proc
 
 
+def outcomes(verdict):
+    return verdict["outcome"], [(check["check"], check["said"]) for check in verdict["checks"]]
+
+
 @pytest.mark.parametrize("name", ["minority-with-leader", "identity-forced", "stale-apiserver"])
-def test_outcomes_on_real_processes_are_those_of_the_simulator(name: str, tmp_path: Path) -> None:
-    command = [sys.executable, LAUNCH, "run", name, "--world", "proc", "--no-report", "--out", "run", "-o", "json"]
-    done = subprocess.run(command, cwd=tmp_path, text=True, capture_output=True, timeout=200)
-    assert done.returncode == 0, done.stdout + done.stderr
-    said = json.loads((tmp_path / "run" / "verdict.json").read_text())
-    assert said["outcome"] == "holds"
-    left = tmp_path / ".capstan"
-    assert not left.exists() or not [p for p in left.iterdir() if (p / "run" / "control.sock").exists()]
+def test_outcomes_on_real_processes_are_those_of_the_simulator(name, tmp_path):
+    shell, cluster = Shell(tmp_path), tmp_path / "run" / "cluster"
+    simulated = shell.data("run", name, "--world", "sim", "--no-report")
+    with shell.start("run", name, "--world", "proc", "--no-report", "--out", "run") as run:
+        until(lambda: root_processes(cluster) or run.poll() is not None)
+        assert root_processes(cluster), run.wait()
+        run.end()
+    real = json.loads((tmp_path / "run" / "verdict.json").read_text())
+    assert real["outcome"] == "holds"
+    assert outcomes(real) == outcomes(simulated)
+    assert (root_processes(cluster), cluster.exists()) == ([], False)

@@ -1,16 +1,29 @@
-"""Twins of the shipped scenarios that only real connections can judge."""
+"""The shipped scenarios that only real connections can judge hold, and their twins, whose faults miss, do not."""
 
 import json
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
 from cluster.scenario import files, writer
 from cluster.scenario.semantics import minimum_duration
-from tests.proc.harness import Shell
+from tests.proc.harness import LAUNCH, Shell
 from tests.scenarios.twins import ABOUT_CONNECTIONS, twin
 
 pytestmark = pytest.mark.proc
+ONLY_ON_PROCESSES = (*ABOUT_CONNECTIONS, "service-while-a-node-is-lost")
+
+
+def test_no_scenario_for_real_processes_is_left_out():
+    shipped = [path.stem for path in (Path(LAUNCH).parent / "scenarios").glob("*.yaml")]
+    assert {name for name in shipped if "sim" not in files.load(name).worlds} == set(ONLY_ON_PROCESSES)
+
+
+@pytest.mark.parametrize("name", ONLY_ON_PROCESSES)
+def test_a_scenario_holds(name, tmp_path):
+    Shell(tmp_path).run("run", name, "--no-report", "--out", "run")
+    assert json.loads((tmp_path / "run" / "verdict.json").read_text())["outcome"] == "holds"
 
 
 @pytest.mark.parametrize("name", ABOUT_CONNECTIONS)
