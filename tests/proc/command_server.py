@@ -1,80 +1,163 @@
-"""`python -m tests.proc.command_server FD`: imports Capstan once, and forks a process for each command of a test.
+"""A process that imports Capstan once, and forks for each command of a test and for each cluster that a command starts.
 
-A new interpreter spends 0.4 s of CPU on imports, and the tests call a thousand commands. A fork is still a process of
-its own, with signals, streams and an exit status, and it runs launch.py from its first line.
+A new interpreter spends 0.4 s of CPU on the imports of a command, and 0.8 s on those of a cluster. A fork is still a
+process of its own, with signals, streams and an exit status. Tests of the start itself use `subprocess`.
 
-A request on the socket FD is JSON (words, folder, environment) with four descriptors: the three standard streams, and a
-pipe that gets the command's pid and later its exit status, a line each. The server ends when the socket closes.
+A request is JSON (module, words, folder, environment) with five descriptors: the three standard streams, a socket for
+the new process, and a pipe that gets its pid and later its exit status, a line each.
 """
 
+import atexit
+import functools
 import gc
 import importlib
 import json
 import os
 import runpy
+import select
 import signal
 import socket
+import subprocess
 import sys
 from contextlib import suppress
 from pathlib import Path
-
-from cluster import compiled
+from types import SimpleNamespace
 
 LAUNCH = str(Path(__file__).resolve().parents[2] / "launch.py")
+CLUSTER = "cluster.world.proc"
 
 
-def _import_commands():
+@functools.cache
+def server():
+    """Starts this process's server at the first call, and returns the socket for requests. It ends with the socket."""
+    ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
+    with theirs:
+        process = subprocess.Popen(
+            # `down` and `doctor` know a cluster's processes by the word CLUSTER in their command line.
+            [sys.executable, "-m", "tests.proc.command_server", CLUSTER, str(theirs.fileno())],
+            cwd=Path(LAUNCH).parent,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            pass_fds=(theirs.fileno(),),
+        )
+    for step in (process.wait, process.kill, ours.close):
+        atexit.register(step)
+    return ours
+
+
+class Fork:
+    """A process that the server has forked, with the methods of `subprocess.Popen` that end one."""
+
+    def __init__(self, sock, request, fds):
+        self.returncode = None
+        self._report, theirs = os.pipe()
+        socket.send_fds(sock, [json.dumps(request).encode()], [*fds, theirs])
+        os.close(theirs)
+        self.pid = self._read_number()
+
+    def _read_number(self):
+        return int(b"".join(iter(lambda: os.read(self._report, 1).strip(), b"")))
+
+    def wait(self, timeout=None):
+        """Returns the exit status, which is minus the signal if one ended it, or None while it runs."""
+        if self.returncode is None and select.select([self._report], [], [], timeout)[0]:
+            self.returncode = self._read_number()
+            os.close(self._report)
+        return self.returncode
+
+    def send_signal(self, number):
+        if self.returncode is None:
+            with suppress(ProcessLookupError):
+                os.kill(self.pid, number)
+
+    def kill(self):
+        self.send_signal(signal.SIGKILL)
+
+
+def _import_all():
+    from cluster import compiled
+
     compiled.select(compiled.COMPILED)
-    cli = importlib.import_module("cluster.cli.main").cli
+    from cluster.cli.main import cli
+    from cluster.topology import MODULES
+
     for name in cli.list_commands(None):
         if name not in ("lab", "zoo"):  # they begin again on plain cores
             cli.get_command(None, name)
+    for module in (f"{CLUSTER}.__main__", *MODULES):
+        importlib.import_module(module)
     gc.collect()
     gc.freeze()
 
 
 def _serve(sock):
-    """Returns only in the process of a command, with its request and streams."""
+    """Returns only in a fork, with its request and descriptors."""
     reports = {}
 
+    def report(fd, number):
+        with suppress(BrokenPipeError):
+            os.write(fd, b"%d\n" % number)
+
     def report_ends(*_):
+        signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCHLD})
         with suppress(ChildProcessError):
             while (ended := os.waitpid(-1, os.WNOHANG))[0]:
-                with suppress(BrokenPipeError), open(reports.pop(ended[0]), "w") as report:
-                    report.write(f"{os.waitstatus_to_exitcode(ended[1])}\n")
+                report(reports[ended[0]], os.waitstatus_to_exitcode(ended[1]))
+                os.close(reports.pop(ended[0]))
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGCHLD})
 
     signal.signal(signal.SIGCHLD, report_ends)
     while True:
-        request, fds, _, _ = socket.recv_fds(sock, 1 << 20, 4)
+        request, fds, _, _ = socket.recv_fds(sock, 1 << 20, 5)
         if not request:
             sys.exit()
-        *streams, report = fds
-        signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCHLD})  # until the command is in `reports`
+        *theirs, pipe = fds
+        signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCHLD})  # until the fork is in `reports`
         if (pid := os.fork()) == 0:
             signal.signal(signal.SIGCHLD, signal.SIG_DFL)
             signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGCHLD})
-            for fd in (report, *reports.values()):
+            for fd in (pipe, *reports.values()):
                 os.close(fd)
-            return json.loads(request), streams
-        reports[pid] = report
-        os.write(report, b"%d\n" % pid)
-        for fd in streams:
+            return json.loads(request), theirs
+        reports[pid] = pipe
+        report(pipe, pid)
+        for fd in theirs:
             os.close(fd)
         signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGCHLD})
 
 
+def _be_cluster(words, fd):
+    os.setsid()
+    sys.argv = [CLUSTER, str(fd), *words]
+    sys.modules[f"{CLUSTER}.__main__"].main()
+
+
+def _be_command(words, fd):
+    from cluster.world.proc.supervisor import prefork
+
+    def fork_cluster(argv, *, pass_fds, env, **_):
+        request = [CLUSTER, argv[argv.index(CLUSTER) + 2 :], os.getcwd(), env]
+        with open(os.devnull, "r+b") as nothing, socket.socket(fileno=os.dup(fd)) as sock:
+            return Fork(sock, request, [nothing.fileno(), nothing.fileno(), 2, *pass_fds])
+
+    os.set_inheritable(fd, False)
+    prefork.subprocess = SimpleNamespace(Popen=fork_cluster, DEVNULL=subprocess.DEVNULL)
+    sys.argv, sys.orig_argv = [LAUNCH, *words], [sys.executable, LAUNCH, *words]
+    runpy.run_path(LAUNCH, run_name="__main__")
+
+
 def main():
-    _import_commands()
-    with socket.socket(fileno=int(sys.argv[1])) as sock:
-        (words, folder, environment), streams = _serve(sock)
+    _import_all()
+    with socket.socket(fileno=int(sys.argv[-1])) as sock:
+        (module, words, folder, environment), (*streams, given) = _serve(sock)
     for number, fd in enumerate(streams):
         os.dup2(fd, number)
         os.close(fd)
     os.chdir(folder)
     os.environ.clear()
     os.environ.update(environment)
-    sys.argv, sys.orig_argv = [LAUNCH, *words], [sys.executable, LAUNCH, *words]
-    runpy.run_path(LAUNCH, run_name="__main__")
+    sys.path[1:1] = filter(None, environment.get("PYTHONPATH", "").split(os.pathsep))
+    (_be_cluster if module == CLUSTER else _be_command)(words, given)
 
 
 if __name__ == "__main__":

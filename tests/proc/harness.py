@@ -5,25 +5,18 @@ with running(tmp_path, "--workers", "2") as shell:
     shell.shows("Running", "get", "pods")
 """
 
-import atexit
-import functools
 import json
 import os
-import select
-import signal
-import socket
-import subprocess
-import sys
 import tempfile
 import threading
 import time
-from contextlib import contextmanager, suppress
-from pathlib import Path
+from contextlib import contextmanager
 from typing import NamedTuple
 
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.supervisor.control_protocol import call_blocking
-from tests.proc.command_server import LAUNCH
+from tests.proc.command_server import LAUNCH as LAUNCH
+from tests.proc.command_server import Fork, server
 from tests.subnets import SUBNET
 
 PATIENCE = 120.0
@@ -57,22 +50,6 @@ def shows(text, attempt):
     return printed
 
 
-@functools.cache
-def _command_server():
-    ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
-    with theirs:
-        server = subprocess.Popen(
-            [sys.executable, "-m", "tests.proc.command_server", str(theirs.fileno())],
-            cwd=Path(LAUNCH).parent,
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.DEVNULL,
-            pass_fds=(theirs.fileno(),),
-        )
-    atexit.register(server.wait)
-    atexit.register(ours.close)
-    return ours
-
-
 class Done(NamedTuple):
     """A command that has ended. `status` is minus the signal, if one ended it."""
 
@@ -90,19 +67,15 @@ class Command:
 
     def __init__(self, folder, words, stdin=""):
         self.words = [str(word) for word in words]
-        self._status = None
         self._error = tempfile.TemporaryFile("w+", encoding="utf-8")
-        (out, their_out), (report, their_report) = os.pipe(), os.pipe()
+        out, their_out = os.pipe()
         self.stdout = open(out, encoding="utf-8")
-        self._report = open(report, "rb", buffering=0)
         with tempfile.TemporaryFile() as given:
             os.pwrite(given.fileno(), stdin.encode(), 0)
-            request = json.dumps([self.words, str(folder), dict(os.environ)]).encode()
-            fds = [given.fileno(), their_out, self._error.fileno(), their_report]
-            socket.send_fds(_command_server(), [request], fds)
+            fds = [given.fileno(), their_out, self._error.fileno(), server().fileno()]
+            fork = Fork(server(), ["launch", self.words, str(folder), dict(os.environ)], fds)
         os.close(their_out)
-        os.close(their_report)
-        self.pid = int(self._report.readline())
+        self._fork, self.pid, self.send_signal = fork, fork.pid, fork.send_signal
 
     def __enter__(self):
         return self
@@ -113,28 +86,21 @@ class Command:
     def close(self):
         """Kills it, if it still runs."""
         if not self.stdout.closed:
-            self.send_signal(signal.SIGKILL)
+            self._fork.kill()
             self.wait()
 
-    def poll(self, timeout=0):
+    def poll(self):
         """Returns the exit status, or None while it runs."""
-        if self._status is None and select.select([self._report], [], [], timeout)[0]:
-            self._status = int(self._report.readline())
-        return self._status
-
-    def send_signal(self, number):
-        if self.poll() is None:
-            with suppress(ProcessLookupError):
-                os.kill(self.pid, number)
+        return self._fork.wait(0)
 
     def wait(self):
         """Returns how it ended, and what it printed that was not yet read. One that hangs is killed."""
-        timer = threading.Timer(2 * PATIENCE, self.send_signal, [signal.SIGKILL])  # it may itself wait for PATIENCE
+        timer = threading.Timer(2 * PATIENCE, self._fork.kill)  # it may itself wait for PATIENCE
         timer.start()
-        with self.stdout, self._error, self._report:
+        with self.stdout, self._error:
             try:
                 out = self.stdout.read()
-                status = self.poll(None)
+                status = self._fork.wait()
             finally:
                 timer.cancel()
             self._error.seek(0)
