@@ -143,7 +143,18 @@ def _be_command(words, fd):
     os.set_inheritable(fd, False)
     prefork.subprocess = SimpleNamespace(Popen=fork_cluster, DEVNULL=subprocess.DEVNULL)
     sys.argv, sys.orig_argv = [LAUNCH, *words], [sys.executable, LAUNCH, *words]
-    runpy.run_path(LAUNCH, run_name="__main__")
+    try:
+        runpy.run_path(LAUNCH, run_name="__main__")
+    except SystemExit as end:
+        atexit.register(_leave, end.code)
+        raise
+
+
+def _leave(status):
+    """Freeing the server's modules would cost three times the CPU of a usual command."""
+    sys.stdout.flush()
+    sys.stderr.flush()
+    os._exit(status)
 
 
 def main():
