@@ -18,21 +18,26 @@ import pytest
 from cluster.cli.main import main
 from cluster.pki.certificate_store import CertificateStore
 from cluster.world.proc.launch import down
-from tests.proc.harness import LAUNCH, shows
+from tests.proc.harness import LAUNCH, Shell, shows
 from tests.subnets import SUBNET
 
 pytestmark = pytest.mark.proc
 
 
 def attempt(line):
+    done = Shell(Path.cwd()).attempt(*line.split())
+    return done.status, done.text
+
+
+def in_this_process(line):
     printed = io.StringIO()
     with contextlib.redirect_stdout(printed), contextlib.redirect_stderr(printed):
         status = main(line.split())
     return status, printed.getvalue()
 
 
-def run(line, status=0):
-    found, text = attempt(line)
+def run(line, status=0, call=attempt):
+    found, text = call(line)
     assert found == status, f"{line}: {text}"
     return text
 
@@ -160,11 +165,11 @@ def test_ports_space_and_limits_of_the_machine(home, monkeypatch):
     with socket.create_server((f"127.{SUBNET}.0.250", 6443)):
         assert f"(pid {os.getpid()})" in run("up", 1)
     monkeypatch.setattr(resource, "getrlimit", lambda which: (100, 100))
-    assert "15 processes need about 124 open files, and may have 100" in run("doctor")
+    assert "15 processes need about 124 open files, and may have 100" in run("doctor", 0, in_this_process)
     full = shutil.disk_usage(home)._replace(free=0)
     monkeypatch.setattr(shutil, "disk_usage", lambda path: full)
-    assert "is full: 0 MB are free" in run("up", 1)
-    run("doctor --fix", 1)
+    assert "is full: 0 MB are free" in run("up", 1, in_this_process)
+    run("doctor --fix", 1, in_this_process)
     assert os.listdir(home / "journal") == []
 
 

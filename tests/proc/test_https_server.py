@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import json
 import os
 import re
@@ -41,19 +42,23 @@ class HttpsClient:
         self.folder = folder
         self.certificates = CertificateStore(folder / "pki")
         self.admin = self.certificates.read_pair("admin")
+        self._context = functools.cache(self._new_context)
 
     def connect(
         self, pair: CertificateKeyPair | None, address: str = ADDRESS, version: ssl.TLSVersion = ssl.TLSVersion.TLSv1_3
     ) -> ssl.SSLSocket:
+        plain = socket.create_connection((address, API_PORT), timeout=PATIENCE)
+        return self._context(pair, version).wrap_socket(plain, server_hostname=address)
+
+    def _new_context(self, pair: CertificateKeyPair | None, version: ssl.TLSVersion) -> ssl.SSLContext:
         context = ssl.create_default_context(cafile=str(self.certificates.cert_path("ca")))
         context.maximum_version = version
         if pair is not None:
-            file = self.folder / f"client-{os.urandom(4).hex()}.pem"
+            file = self.folder / "client.pem"
             file.write_bytes(pair.cert + pair.key)
             context.load_cert_chain(file)
             file.unlink()
-        plain = socket.create_connection((address, API_PORT), timeout=PATIENCE)
-        return context.wrap_socket(plain, server_hostname=address)
+        return context
 
     def send(self, raw: bytes, pair: CertificateKeyPair | None) -> tuple[int, bytes]:
         """HTTP status and body of the answer."""

@@ -19,6 +19,7 @@ from cluster.world.journal import Record
 from tests.cluster.report.runs import cluster_run, store_run, verdict
 from tests.cluster.report.test_page import evil_finding, evil_run
 from tests.proc.browser import Browser, chromium
+from tests.proc.harness import PATIENCE
 
 pytestmark = pytest.mark.proc
 
@@ -53,15 +54,17 @@ def pages(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def chromium_process(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Browser]:
-    with Browser(tmp_path_factory.mktemp("profile")) as found:
+    with Browser(tmp_path_factory.mktemp("profile"), PATIENCE) as found:
         yield found
 
 
 @pytest.fixture
 def browser(chromium_process: Browser) -> Iterator[Browser]:
-    """A fresh tab; what it complains of, or asks a network for, fails the test at its end."""
+    """An empty tab; what it complains of, or asks a network for, fails the test at its end."""
     found = chromium_process
-    found.fresh()
+    found.open("about:blank", "location.href === 'about:blank'")  # a new tab would cost a process
+    found.errors.clear()
+    found.requests.clear()
     found.size(1280, 900)
     yield found
     assert found.errors == []
