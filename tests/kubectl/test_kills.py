@@ -56,7 +56,7 @@ def act(kubectl: Kubectl, what: str, *names: str) -> None:
 
 def states(kubectl: Kubectl) -> dict[str, str]:
     """Each host's state."""
-    return {name: host["state"] for name, host in kubectl.shell.control("hosts").items()}
+    return {name: host["state"] for name, host in kubectl.shell.control("status")["hosts"].items()}
 
 
 def kill_leader(kubectl: Kubectl) -> None:

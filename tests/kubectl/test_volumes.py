@@ -43,15 +43,16 @@ WALK_THROUGH = (
 )
 
 
-@pytest.fixture(scope="module")
-def kubectl(tmp_path_factory):
+@pytest.fixture
+def kubectl(request, tmp_path):
     if minor_of(found()) < 30:
         pytest.skip("exec needs kubectl 1.30")
-    with cluster(tmp_path_factory.mktemp("volumes"), "--workers", "2") as one:
+    with cluster(tmp_path, *request.param.split()) as one:
         (one.folder / "scenarios").symlink_to(ROOT / "scenarios")
         yield one
 
 
+@pytest.mark.parametrize("kubectl", ["--workers 2"], indirect=True)
 def test_the_walk_through_of_the_documentation(kubectl):
     shown = re.findall("^    kubectl (.*?)(?:  +#.*)?$", (ROOT / "docs/volumes.md").read_text(), re.M)
     commands = iter(each.command for each in WALK_THROUGH)
@@ -64,6 +65,7 @@ def test_the_walk_through_of_the_documentation(kubectl):
     assert [list(folder.iterdir()) for folder in folders] == [[], []]
 
 
+@pytest.mark.parametrize("kubectl", ["--profile fast"], indirect=True)  # else it follows after a minute
 def test_a_mounted_config_map_follows_but_not_its_sub_path(kubectl):
     pod = mounting("reader", {"configMap": {"name": "conf"}})
     pod["spec"]["containers"][0]["volumeMounts"].append({"name": "data", "mountPath": "/one", "subPath": "level"})
