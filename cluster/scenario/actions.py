@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from cluster.scenario.model import WORLDS, WorldName
+from cluster.units import MAX_SECONDS
 
 FieldType = Literal[
     "target",
@@ -39,6 +40,9 @@ all machines that no other group names; duration: seconds; share: 0 to 1 ("30%")
 object: an API object, the path of a manifest, or a list of them: a tuple of objects; bytes: a size or a rate
 ("1Mbit", "64KB"). The last five are parts of a scenario, never of an action."""
 
+_LONGEST = 30 * 24 * 3600.0
+"""Seconds of a duration, and of a timeline: room for a weekly schedule. More is taken for a typing error."""
+
 
 @dataclass(frozen=True, slots=True)
 class FieldSpec:
@@ -52,6 +56,9 @@ class FieldSpec:
     short: bool = False
     signed: bool = False
     """Of a duration: it may be negative."""
+    least: float | None = None
+    most: float | None = None
+    """The largest value, and of a signed duration the smallest too. A duration without one may be `_LONGEST`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,6 +87,7 @@ LINK_FIELDS: dict[str, FieldSpec] = {
 }
 """Of every action on links."""
 _CORRELATION = FieldSpec("share", "correlation of each draw with the previous one", 0.0)
+_CLOCK_DIFFERENCE = FieldSpec("duration", "difference; may be negative", required=True, signed=True, most=MAX_SECONDS)
 PARTITION_SHAPES = ("isolate", "halves", "majorities-ring", "bridge", "minority-with-leader", "minority", "random")
 DISTRIBUTIONS = ("constant", "uniform", "normal", "exponential")
 DISK_FAULTS = ("full", "write-error", "sync-error", "slow", "lie", "flip", "tear")
@@ -174,7 +182,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "network",
         {
             **LINK_FIELDS,
-            "rate": FieldSpec("bytes", "bytes per second", required=True, short=True),
+            "rate": FieldSpec("bytes", "bytes per second", required=True, short=True, most=1e12),
             "queue": FieldSpec("duration", "longest time in the queue, after which a message is lost", 1.0),
         },
         reversible=True,
@@ -184,8 +192,8 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "network",
         {
             **LINK_FIELDS,
-            "n": FieldSpec("integer", "number of the message, from 1", required=True, short=True),
-            "thenEvery": FieldSpec("integer", "also every so many messages after it", 0),
+            "n": FieldSpec("integer", "number of the message, from 1", required=True, short=True, most=10**9),
+            "thenEvery": FieldSpec("integer", "also every so many messages after it", 0, most=10**9),
         },
         reversible=True,
     ),
@@ -230,7 +238,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
     "crashLoop": ActionSpec(
         "Kill a host again after each boot.",
         "process",
-        {"targets": _targets_field("hosts"), "up": FieldSpec("duration", "lifetime of each boot", 1.0)},
+        {"targets": _targets_field("hosts"), "up": FieldSpec("duration", "lifetime of each boot", 1.0, least=0.001)},
         reversible=True,
     ),
     "killAfter": ActionSpec(
@@ -239,7 +247,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         {
             "targets": _targets_field("hosts"),
             "kinds": FieldSpec("words", "kinds of messages that count", required=True),
-            "n": FieldSpec("integer", "number of the message, from 1", 1),
+            "n": FieldSpec("integer", "number of the message, from 1", 1, most=10**9),
             "restart": FieldSpec("duration", "time until it boots again; 0: it stays dead", 1.0),
         },
         reversible=True,
@@ -252,7 +260,9 @@ ACTIONS: Mapping[str, ActionSpec] = {
         reversible=True,
     ),
     "poweron": ActionSpec("Boot the hosts of machines.", "machine", {"targets": _targets_field("machines")}),
-    "join": ActionSpec("Add workers.", "machine", {"workers": FieldSpec("integer", "number", 1, short=True)}),
+    "join": ActionSpec(
+        "Add workers.", "machine", {"workers": FieldSpec("integer", "number", 1, short=True, most=2000)}
+    ),
     "leave": ActionSpec("Remove workers for good.", "machine", {"targets": _targets_field("worker machines")}),
     "cordon": ActionSpec(
         "Mark nodes as unschedulable.", "machine", {"targets": _targets_field("workers")}, reversible=True
@@ -266,14 +276,17 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "clock",
         {
             "targets": _targets_field("machines"),
-            "by": FieldSpec("duration", "difference; may be negative", required=True, signed=True),
+            "by": _CLOCK_DIFFERENCE,
         },
         reversible=True,
     ),
     "clockDrift": ActionSpec(
         "Let all clocks of machines run faster or slower.",
         "clock",
-        {"targets": _targets_field("machines"), "rate": FieldSpec("number", "speed; 1.0 is true time", required=True)},
+        {
+            "targets": _targets_field("machines"),
+            "rate": FieldSpec("number", "speed; 1.0 is true time", required=True, most=100),
+        },
         reversible=True,
     ),
     "clockStrobe": ActionSpec(
@@ -281,8 +294,8 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "clock",
         {
             "targets": _targets_field("machines"),
-            "by": FieldSpec("duration", "difference; may be negative", required=True, signed=True),
-            "period": FieldSpec("duration", "time for one jump forth and back", 0.2),
+            "by": _CLOCK_DIFFERENCE,
+            "period": FieldSpec("duration", "time for one jump forth and back", 0.2, least=0.01),
         },
         reversible=True,
     ),
@@ -307,7 +320,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
     ),
     # ── membership of the store ──
     "grow": ActionSpec(
-        "Add members to the store.", "membership", {"members": FieldSpec("integer", "number", 1, short=True)}
+        "Add members to the store.", "membership", {"members": FieldSpec("integer", "number", 1, short=True, most=20)}
     ),
     "shrink": ActionSpec("Remove members from the store.", "membership", {"targets": _targets_field("members")}),
     "replaceMember": ActionSpec(
@@ -369,7 +382,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "objects",
         {
             "object": FieldSpec("text", "such as deployment/nginx", required=True),
-            "replicas": FieldSpec("integer", "number of replicas", required=True),
+            "replicas": FieldSpec("integer", "number of replicas", required=True, most=100_000),
             "namespace": FieldSpec("text", "namespace", "default"),
         },
     ),

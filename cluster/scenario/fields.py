@@ -13,7 +13,7 @@ from typing import Any
 from cluster import units
 from cluster.errors import UsageError
 from cluster.scenario import condition, target
-from cluster.scenario.actions import FieldSpec
+from cluster.scenario.actions import _LONGEST, FieldSpec
 from cluster.scenario.model import Condition, Target
 from cluster.scenario.parse_context import ParseContext
 from cluster.scenario.yaml_source import YamlPart, suggest
@@ -28,13 +28,29 @@ _NUMBER = re.compile(r"[+-]?\d{1,15}(\.\d+)?([eE][+-]?\d{1,2})?", re.ASCII)
 def parse_field(spec: FieldSpec, part: YamlPart, reading: ParseContext) -> Any:
     """What the part means as a field of that type; WRONG after a problem was noted."""
     try:
-        return _READERS[spec.type](spec, part, reading)
+        value = _READERS[spec.type](spec, part, reading)
+        _check_bounds(spec, value, part)
+        return value
     except UsageError as error:
         if error.place and error.place != part.place:
             reading.problems.add(part, f"{error.place}: {error.args[0]}", error.remedy)
         else:
             reading.problems.add_error(part, error)
         return INVALID
+
+
+def _check_bounds(spec: FieldSpec, value: Any, part: YamlPart) -> None:
+    most = _LONGEST if spec.most is None and spec.type == "duration" else spec.most
+    if most is not None and (abs(value) if spec.signed else value) > most:
+        raise UsageError(f"{part.text} is over the limit", remedy=f"at most {_format_bound(spec, most)}")
+    if spec.least is not None and value < spec.least:
+        raise UsageError(f"{part.text} is under the limit", remedy=f"at least {_format_bound(spec, spec.least)}")
+
+
+def _format_bound(spec: FieldSpec, bound: float) -> str:
+    """As a file would have it."""
+    write = {"duration": units.format_duration, "bytes": units.format_size}.get(spec.type, units.format_number)
+    return write(bound)
 
 
 def parse_mapping(specs: Mapping[str, FieldSpec], part: YamlPart, reading: ParseContext) -> dict[str, Any]:

@@ -14,7 +14,7 @@ from typing import Any
 from cluster import units
 from cluster.api.formats import label_value
 from cluster.errors import UsageError
-from cluster.scenario import fields, semantics, timeline, yaml_source
+from cluster.scenario import _limits, fields, semantics, timeline, yaml_source
 from cluster.scenario.actions import FieldSpec
 from cluster.scenario.model import WORLDS, CheckSpec, ClusterShape, Scenario, SteadyState, Workload
 from cluster.scenario.parse_context import CheckSchemas, ParseContext
@@ -147,6 +147,11 @@ def _store_options(options: Mapping[str, Any], part: YamlPart, engine: str, read
             except UsageError:
                 reading.problems.add(item, f"{item.text!r} is not a number", "seconds, bytes or a count")
                 continue
+        if isinstance(value, int | float) and not value <= _limits.MAX_STORE_OPTION:
+            reading.problems.add(item, f"{item.text} is over the limit", f"at most {_limits.MAX_STORE_OPTION}")
+        elif plain in _limits.STORE_INTERVALS and isinstance(value, int | float) and value < _limits.MIN_STORE_INTERVAL:
+            least = units.format_duration(_limits.MIN_STORE_INTERVAL)
+            reading.problems.add(item, f"{item.text} is under the limit", f"at least {least}")
         result[plain] = value
     return result
 

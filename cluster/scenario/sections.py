@@ -58,15 +58,15 @@ CLUSTER: Mapping[str, FieldSpec] = {
         choices=("messages", "events"),
     ),
     "addons": FieldSpec("words", "as the options of `up`; dns and ingress need real processes", (), choices=ADDONS),
-    "pack": FieldSpec("integer", "as `up --pack`; 0 keeps real containers beyond 200 workers"),
+    "pack": FieldSpec("integer", "as `up --pack`: 0 to 1000; 0 keeps real containers beyond 200 workers"),
 }
 
 WORKLOAD: Mapping[str, FieldSpec] = {
     "type": FieldSpec("word", "type of workload", required=True, short=True),
     "name": FieldSpec("text", "name in the report", ""),
-    "clients": FieldSpec("integer", "number of clients", Workload("", "").clients),
-    "rate": FieldSpec("number", "operations per second and client", Workload("", "").rate),
-    "keys": FieldSpec("integer", "number of keys", Workload("", "").keys),
+    "clients": FieldSpec("integer", "number of clients", Workload("", "").clients, most=1000),
+    "rate": FieldSpec("number", "operations per second and client", Workload("", "").rate, most=100_000),
+    "keys": FieldSpec("integer", "number of keys", Workload("", "").keys, most=10**9),
     "reads": FieldSpec("word", "read mode of the store", Workload("", "").reads, choices=READS),
     "at": FieldSpec(
         "targets", "machines on which the clients run; default: one of their own that no fault reaches", ()
@@ -91,7 +91,7 @@ STEP: Mapping[str, FieldSpec] = {
     "when": FieldSpec("condition", "condition that must hold before the action begins"),
     "within": FieldSpec("duration", "time limit of `when` and `await`", 60.0),
     "every": FieldSpec("duration", "interval at which the action is repeated", 0.0),
-    "repeat": FieldSpec("integer", "number of times in all (with `every`)", 0),
+    "repeat": FieldSpec("integer", "number of times in all (with `every`)", 0, most=100_000),
     "until": FieldSpec("condition", "condition that ends the repetition (with `every`)"),
     "chance": FieldSpec("share", "probability that the action happens at all", 1.0),
     "blocking": FieldSpec("flag", "the next entry begins after the last repetition and its `for`", False),
@@ -156,28 +156,28 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
     "append": WorkloadSpec(
         "transactions that read lists and append to them (Elle's list-append)",
         {
-            "length": FieldSpec("integer", "largest number of micro-operations in a transaction", 4),
+            "length": FieldSpec("integer", "largest number of micro-operations in a transaction", 4, most=1000),
             "appends": FieldSpec("share", "share of appends among micro-operations", 0.5),
         },
     ),
     "lock": WorkloadSpec(
         "locks on leases: acquired, kept alive, released",
         {
-            "seconds": FieldSpec("integer", "time to live of a lock's lease", 2),
+            "seconds": FieldSpec("integer", "time to live of a lock's lease", 2, most=86_400),
             "hold": FieldSpec("duration", "longest time for which a lock is held", 1.0),
         },
     ),
     "lease": WorkloadSpec(
         "leases: granted, kept alive, revoked, expired",
         {
-            "seconds": FieldSpec("integer", "time to live of each lease", 2),
+            "seconds": FieldSpec("integer", "time to live of each lease", 2, most=86_400),
             "grants": FieldSpec("share", "share of steps that grant a new lease", 0.15),
         },
     ),
     "watch": WorkloadSpec(
         "watchers of the store, and writers for them",
         {
-            "writers": FieldSpec("integer", "number of clients that write", 1),
+            "writers": FieldSpec("integer", "number of clients that write", 1, most=1000),
             "deletes": FieldSpec("share", "share of deletes among writes", 0.2),
         },
     ),
@@ -192,7 +192,7 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
     ),
     "objects": WorkloadSpec(
         "API objects created, updated and deleted, and observers of them",
-        {"observers": FieldSpec("integer", "number of clients that observe", 1)},
+        {"observers": FieldSpec("integer", "number of clients that observe", 1, most=1000)},
         cluster=True,
     ),
     "http": WorkloadSpec(

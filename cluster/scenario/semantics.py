@@ -9,13 +9,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from cluster.program import program
-from cluster.scenario import target_semantics
-from cluster.scenario.actions import ACTIONS
+from cluster.scenario import _limits, target_semantics
+from cluster.scenario.actions import _LONGEST, ACTIONS
 from cluster.scenario.condition_subjects import CLUSTER_ONLY
 from cluster.scenario.model import Scenario, Step, WorldName
 from cluster.scenario.parse_context import ParseContext
 from cluster.scenario.sections import CHECK_WORKLOADS, WORKLOADS
 from cluster.scenario.yaml_source import YamlPart, suggest
+from cluster.units import format_duration
 
 OBJECTS = ("api", "apply", "delete", "scale", "patch", "setImage", "cordon", "drain", "join", "leave")
 """Actions that need apiservers or workers."""
@@ -53,6 +54,7 @@ def validate_timeline(scenario: Scenario, reading: ParseContext) -> None:
     _steps(scenario, reading)
     _names(scenario, reading)
     _times(scenario, reading)
+    _limits.check_totals(scenario, reading)
 
 
 def possible_worlds(scenario: Scenario) -> tuple[WorldName, ...]:
@@ -146,7 +148,7 @@ def _names(scenario: Scenario, reading: ParseContext) -> None:
 
 
 def _times(scenario: Scenario, reading: ParseContext) -> None:
-    """An entry that would begin after the end that `duration` sets."""
+    """An entry that would begin after the end that `duration` sets, or end after the longest run."""
     parts = {id(step): part for step, part in reading.steps}
     last = 0.0
     for step in scenario.timeline:
@@ -155,6 +157,10 @@ def _times(scenario: Scenario, reading: ParseContext) -> None:
         if begins > scenario.seconds and id(step) in parts:
             text = f"{step.action} begins at {begins:g} s, and the timeline ends at {scenario.seconds:g} s"
             reading.problems.add(parts[id(step)], text, "a longer `duration`, or none")
+            return
+        if ends > _LONGEST and id(step) in parts:
+            text = f"{step.action} ends after {ends / 3600:,.1f} hours"
+            reading.problems.add(parts[id(step)], text, f"a timeline lasts at most {format_duration(_LONGEST)}")
             return
 
 

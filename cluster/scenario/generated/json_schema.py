@@ -92,6 +92,8 @@ def _field(name: str, spec: FieldSpec) -> Schema:
     found = dict(_special(name) or _TYPES[spec.type](spec))
     if spec.doc:
         found["description"] = spec.doc
+    if spec.most is not None and spec.type in ("integer", "number"):
+        found["maximum"] = spec.most
     if isinstance(spec.default, str | int | float) and spec.default != "" and spec.type not in ("duration", "share"):
         found["default"] = spec.default
     return found

@@ -10,8 +10,10 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 
 from cluster.errors import UsageError
+from cluster.scenario import _limits
 from cluster.scenario.actions import ACTIONS, LINK_FIELDS, FieldSpec
 from cluster.scenario.condition_subjects import SUBJECTS
+from cluster.scenario.fields import _format_bound
 from cluster.scenario.model import WORLDS
 from cluster.scenario.parse_context import CheckSchemas
 from cluster.scenario.sections import CHECK, CLUSTER, STEADY, STEP, TOP, WORKLOAD, WORKLOADS
@@ -67,7 +69,10 @@ def _default(spec: FieldSpec) -> str:
 
 
 def _type(spec: FieldSpec) -> str:
-    return ", ".join(_code(choice) for choice in spec.choices) if spec.choices else spec.type
+    if spec.choices:
+        return ", ".join(_code(choice) for choice in spec.choices)
+    bounds = (("from", spec.least), ("up to", spec.most))
+    return " ".join([spec.type, *(f"{word} {_format_bound(spec, bound)}" for word, bound in bounds if bound)])
 
 
 def _fields(specs: Mapping[str, FieldSpec]) -> str:
@@ -162,6 +167,7 @@ TABLES: Mapping[str, Callable[[], str]] = {
     "check": lambda: _fields(CHECK),
     "links": lambda: _fields(LINK_FIELDS),
     "actions": actions,
+    "limits": lambda: _table(["what", "at most"], _limits.ROWS),
     "roles": roles,
     "amounts": amounts,
     "subjects": subjects,

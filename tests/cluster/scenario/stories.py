@@ -10,6 +10,7 @@ from typing import Any
 from hypothesis import strategies as st
 
 from cluster.config import ADDONS
+from cluster.scenario import _limits
 from cluster.scenario.actions import ACTIONS, FieldSpec
 from cluster.scenario.condition import parse as condition
 from cluster.scenario.condition_subjects import SUBJECTS
@@ -36,7 +37,7 @@ TEXTS = st.one_of(
 )
 SECONDS = st.one_of(
     st.sampled_from([0.001, 0.05, 0.1, 0.25, 1.0, 2.5, 10.0, 90.0, 3600.0, 5400.0]),
-    st.floats(1e-4, 1e5, allow_nan=False).map(lambda x: round(x, 6)),
+    st.floats(1e-4, 1e4, allow_nan=False).map(lambda x: round(x, 6)),
 )
 SHARES = st.one_of(st.sampled_from([0.0, 0.3, 0.29, 1.0]), st.floats(0, 1, allow_nan=False))
 
@@ -105,6 +106,7 @@ def _args(draw: st.DrawFn, action: str) -> dict[str, Any]:
         args |= {"name": "web-0", "labels": ""} if draw(st.booleans()) else {"name": "", "labels": "app=web"}
     if action == "heal":
         args["name"] = ""
+    args |= {name: max(args[name], spec.least) for name, spec in ACTIONS[action].fields.items() if spec.least}
     return args
 
 
@@ -125,6 +127,13 @@ def steps(draw: st.DrawFn, nested: bool = True) -> Step:
         inside = tuple(draw(st.lists(steps(nested=False), min_size=1, max_size=3)))
         return Step("", action, {}, steps=inside, **values)
     return Step("", action, draw(_args(action)), **values)
+
+
+def _within_totals(timeline: list[Step]) -> bool:
+    """Few enough new members and workers; the other totals cannot be reached here."""
+    counted = _limits._repetitions(timeline, 0.0, 1.0)
+    added = sum(times * (_limits._new_members(step) + _limits._new_workers(step)) for step, times in counted)
+    return added <= _limits.MAX_MEMBERS
 
 
 @st.composite
@@ -160,8 +169,8 @@ def scenarios(draw: st.DrawFn) -> Scenario:
         ClusterShape(masters=MASTERS, workers=WORKERS, zones=ZONES, objects=objects, options=options, addons=ADDONS),
         tuple(draw(st.lists(workloads(), max_size=2))),
         SteadyState(conditions, draw(SECONDS), draw(SECONDS)) if conditions else SteadyState(),
-        tuple(draw(st.lists(steps(), max_size=6))),
-        1e8,
+        tuple(draw(st.lists(steps(), max_size=6).filter(_within_totals))),
+        720 * 3600.0,
         draw(SECONDS),
         (check,),
     )
