@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
+from cluster.api.version import RELEASE
 from cluster.config import Timing
 from cluster.errors import UsageError
 from nodes.runtime.image_pull import ImageSource
@@ -35,7 +36,7 @@ class Config:
     stages: dict[str, Any] = field(default_factory=dict)
     service_links: bool = True
     """Set {SVC}_SERVICE_HOST and the like in containers (one request for the Services of the namespace per start)."""
-    version: str = "v1.0.0-capstan"
+    version: str = f"{RELEASE}+capstan"
     images: ImageSource = field(default_factory=ImageSource)
     cluster_dns: str = ""
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from cluster.api import meta
+from cluster.apiserver.rest.nonresource import VERSION
 from cluster.config import Timing
 from nodes.kubelet.config import Config
 from nodes.kubelet.nodestatus import Machine, adoption, differs, lease, new_node, node_status
@@ -18,6 +19,11 @@ def test_heartbeats_do_not_count_as_changes() -> None:
     assert first != later
     assert not differs(later, first)
     assert differs(node_status(CONFIG, {**node, "status": first}, Machine("boot-1", (("nginx", 1),)), 1.0), first)
+
+
+def test_a_node_reports_the_version_of_the_apiserver() -> None:
+    info = node_status(CONFIG, new_node(CONFIG), MACHINE, 1.0)["nodeInfo"]
+    assert info["kubeletVersion"] == info["kubeProxyVersion"] == VERSION["gitVersion"]
 
 
 def test_a_node_with_trouble_is_not_ready() -> None:
