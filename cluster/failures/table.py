@@ -30,11 +30,17 @@ class Cell:
 
     @property
     def times(self) -> str:
+        """The words that follow the outcome, as in "pauses for 15 s" or "stops after 4 s, until the repair"."""
         if self.stops_after is None:
             return ""
+        start = f"after {self.stops_after:.0f} s" if round(self.stops_after) else ""
         if self.back_after is None:
-            return f"from {self.stops_after:.0f} s"
-        return f"{self.stops_after:.0f} to {'repair + ' if self.outcome == 'stops' else ''}{self.back_after:.0f} s"
+            return start or "at once"
+        if self.outcome == "pauses":
+            end = f"for {self.back_after - self.stops_after:.0f} s"
+        else:
+            end = f"until {self.back_after:.0f} s after repair" if round(self.back_after) else "until the repair"
+        return f"{start}, {end}" if start else end
 
 
 @dataclass(frozen=True, slots=True)

@@ -22,9 +22,12 @@ def test_cases_are_the_control_and_every_single_and_double_loss():
     [
         ([], Cell("works"), ""),
         ([(101, 103)], Cell("works"), ""),
-        ([(0, 2), (8, 15)], Cell("pauses", 0, 15), "0 to 15 s"),
-        ([(4, 103)], Cell("stops", 4, 3), "4 to repair + 3 s"),
-        ([(4, None)], Cell("lost", 4), "from 4 s"),
+        ([(0, 2), (8, 15)], Cell("pauses", 0, 15), "for 15 s"),
+        ([(4, 15)], Cell("pauses", 4, 15), "after 4 s, for 11 s"),
+        ([(0.1, 100.2)], Cell("stops", 0.1, 0.2), "until the repair"),
+        ([(4, 103)], Cell("stops", 4, 3), "after 4 s, until 3 s after repair"),
+        ([(4, None)], Cell("lost", 4), "after 4 s"),
+        ([(0, None)], Cell("lost", 0), "at once"),
     ],
 )
 def test_cells(outages, cell, times):
