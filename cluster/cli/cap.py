@@ -19,6 +19,7 @@ import click
 from cluster._admin.boot import free_subnet
 from cluster._admin.session import CLIENT_MACHINE, STATE, Session, folder
 from cluster.addresses import machine_ip
+from cluster.checkers.numbers import counted
 from cluster.cli import output as out
 from cluster.config import ClusterSpec, Etcd
 from cluster.errors import UsageError
@@ -63,14 +64,20 @@ MARKS = 50
 
 
 def installed() -> tuple[str, ...]:
-    """The engines of OURS that can be started here; prints how to install the others."""
-    found = []
+    """The engines of OURS that can be started here."""
+    missing = _missing_engines()
+    return tuple(name for name in OURS if name not in missing)
+
+
+def _missing_engines() -> dict[str, str]:
+    """The engines of OURS whose package is not installed, each with the way to install it."""
+    missing = {}
     for name in OURS:
         try:
-            found.append(engine(name).name)
+            engine(name)
         except UsageError as error:
-            print(f"without {name}: {error}", file=sys.stderr)
-    return tuple(found)
+            missing[name] = error.remedy
+    return missing
 
 
 @dataclass(frozen=True, slots=True)
@@ -302,14 +309,24 @@ def etcd_machines(names: Sequence[str], etcd: Etcd) -> dict[str, str]:
 def cap_command(cluster: str | None, seconds: float | None, output: str, **comparing: Any) -> int:
     """Partition a store, let clients go on on both sides, heal it, and check what the engine promises.
 
-    With --name, or when a cluster `dev` is up, this happens to the store of that cluster. Otherwise, or with any other
-    option than --seconds, the engines are compared on small stores of their own, and an HTML page shows the result."""
+    With --name, or when the cluster `dev` is up, the command cuts the store of that cluster and prints a table.
+
+    Otherwise it compares the engines on small stores of their own, and writes an HTML page. To compare them while
+    `dev` is up, give one of --engines, --world, --seed, --distance or --out."""
     given = {k: v for k, v in comparing.items() if v is not None}
     if cluster is not None and given:
         options = ", ".join(f"--{'out' if k == 'where' else k}" for k in given)
         remedy = "--name is for a running cluster, the others are for a comparison"
         raise UsageError(f"{options} and --name exclude each other", place="cap", remedy=remedy)
-    if cluster is not None or (not given and ProcWorld(folder(DEFAULT)).layout.is_up()):
+    if cluster is None and not given and ProcWorld(folder(DEFAULT)).layout.is_up():
+        cluster = DEFAULT
+        if output != "json":
+            print(
+                f"The cluster {DEFAULT!r} is up, so its store is cut. To compare the engines on a page instead: "
+                f"`{program()} cap --world sim`",
+                file=sys.stderr,
+            )
+    if cluster is not None:
         return asyncio.run(_on_running(cluster or DEFAULT, 2.5 if seconds is None else seconds, output))
     return _compare_engines(given, seconds, output)
 
@@ -323,16 +340,21 @@ def _compare_engines(given: dict[str, Any], seconds: float | None, output: str) 
         SECONDS if seconds is None else seconds,
         given.get("distance", 10.0) / 1000,
     )
-    return compare(wanted, given.get("where", Path.cwd() / STATE / "cap"), quiet=output == "json")
+    status = compare(wanted, given.get("where", Path.cwd() / STATE / "cap"), quiet=output == "json")
+    if "engines" not in given:
+        sys.stdout.flush()  # the note comes last, where the tables do not scroll it away
+        for name, remedy in _missing_engines().items():
+            note = f"without {name}: it is a package that pip cannot install together with Capstan. To add it, run"
+            print(note, remedy, file=sys.stderr)
+    return status
 
 
 async def _on_running(cluster: str, seconds: float, output: str) -> int:
     async with Session(cluster) as session:
         names = members(session.spec)
         if len(names) < 3:
-            raise UsageError(
-                f"a partition of {len(names)} members shows nothing", place="cap", remedy="a cluster with 3 masters"
-            )
+            text = f"a partition of {counted(len(names), 'member')} shows nothing"
+            raise UsageError(text, place="cap", remedy="a cluster with 3 masters")
         spec = session.spec
         if spec.etcd is not None:
             machines = etcd_machines(names, spec.etcd)

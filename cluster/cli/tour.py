@@ -144,6 +144,8 @@ async def _tour(tour: TourReport, keep: bool) -> int:
     finally:
         if not keep:
             await _down(tour, spec, where, placed)
+            if not tour.failed and where.exists():
+                down(where, wipe=True)
     seconds = time.monotonic() - tour.began
     tour.data |= {"seconds": round(seconds, 1), "expectations": tour.expectations, "failed": tour.failed}
     if tour.quiet:
@@ -152,6 +154,8 @@ async def _tour(tour: TourReport, keep: bool) -> int:
     tour.write_line(f"\n{held} of {len(tour.expectations)} expectations held, in {seconds:.0f} s.")
     for text in tour.failed:
         tour.write_line(f"FAILED: {text}")
+    if tour.failed and (where / "log").exists():
+        tour.write_line(f"The cluster's logs stay in {where / 'log'} until the next tour.")
     if keep:
         tour.write_line(
             f"The cluster is still up: `{program()} get pods --name {NAME}`; to stop it: `{program()} down "

@@ -11,6 +11,7 @@ from typing import Any
 
 from cluster.api.meta import key_of
 from cluster.checkers.kubernetes.containers import container_runs
+from cluster.checkers.numbers import counted
 from cluster.history.record import Operation
 from cluster.history.run import ObjectEvent, Run
 from cluster.report.page_data import summarize_object, text_of
@@ -94,7 +95,7 @@ def operation_lanes(numbers: Sequence[int], order: Sequence[int], run: Run, most
         for n in order
         if n in shown and points[places[n] - 1] >= since
     ]
-    caption = f"The longest legal order has {len(order)} operations" if order else ""
+    caption = f"The longest legal order has {counted(len(order), 'operation')}" if order else ""
     return Lanes(since, until, [lanes[name] for name in names], path, caption, max(0, len(order) - len(path)))
 
 

@@ -77,6 +77,11 @@ def describe_partition_behaviour(report: CapReport) -> list[str]:
         "A": f"{report.engine} chose availability: both sides answered reads and writes.",
         "": f"{report.engine} chose neither: {reason}.",
     }[choice]
+    if not choice and report.linearizable == "ok":
+        summary += (
+            " The history of this run is linearizable, but choosing consistency takes more: G1 must answer no write "
+            "and no linearizable read, and G2 must go on."
+        )
     details = (_describe_minority(report), _describe_majority(report), describe_after_healing(report))
     return [summary, *details]
 
@@ -191,7 +196,7 @@ def ledger_lines(reports: Sequence[CapReport]) -> Iterator[Line]:
 
 def outcome_lines(reports: Sequence[CapReport]) -> Iterator[Line]:
     """[name, value for each engine]: the state after the partition, and the classification."""
-    yield ["linearizable", *(consistency(r) for r in reports)]
+    yield ["linearizable in this run", *(consistency(r) for r in reports)]
     yield ["acknowledged writes lost", *(str(len(r.lost)) if r.finals else "unknown" for r in reports)]
     yield ["reported as conflicts", *(_conflict_count(r) for r in reports)]
     yield ["final value", *(str(r.survivor) if r.finals else "no answer" for r in reports)]

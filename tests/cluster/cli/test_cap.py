@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
 from pathlib import Path
 
@@ -24,7 +25,9 @@ def test_with_no_cluster_and_no_option_the_engines_are_compared(here: Path, caps
     assert "raft     eventual    raftos" in said
     assert "raft chose consistency" in said
     assert "eventual chose availability" in said
-    assert "raftos chose neither" in said
+    assert re.search(r"^linearizable in this run +yes +no +yes$", said, re.MULTILINE)
+    assert re.search(r"^raftos chose neither: .* is linearizable, but choosing consistency takes", said, re.MULTILINE)
+    assert said.count("is linearizable, but") == 1
     assert "FAILED" not in said
     folder = here / ".capstan" / "cap"
     assert sorted(p.name for p in folder.iterdir()) == [
@@ -86,7 +89,8 @@ def test_without_the_package_raftos_the_others_are_compared(
     assert main(["cap", "--seconds", "2", "-o", "json"]) == 0
     said = capsys.readouterr()
     assert [engine["engine"] for engine in json.loads(said.out)["engines"]] == ["raft", "eventual"]
-    assert "without raftos: " in said.err
+    assert said.err.startswith("without raftos: it is a package that pip cannot install together with Capstan.")
+    assert "pip install --no-build-isolation --no-deps raftos==0.2.6" in said.err
     for words in (["cap", "--engines", "raft,raftos"], ["up", "--store", "raftos"], ["run", "raftos-under-loss"]):
         assert main(words) != 0
         assert "pip install --no-build-isolation --no-deps raftos==0.2.6" in capsys.readouterr().err

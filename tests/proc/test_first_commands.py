@@ -1,0 +1,32 @@
+"""What `tour` leaves behind, and what `cap` says when it finds a cluster."""
+
+import pytest
+
+from cluster.cli import tour
+from cluster.cli.main import main
+from tests.proc.harness import SMALL, Command, running
+
+pytestmark = pytest.mark.proc
+
+
+@pytest.mark.parametrize("fails", [False, True])
+def test_the_tour_leaves_its_folder_only_if_it_failed(fails, tmp_path, monkeypatch, capsys):
+    async def part(report, session):
+        report.expect(not fails, "a part")
+
+    for name in ("_deployment", "_cap", "_failover", "_daemonset"):
+        monkeypatch.setattr(tour, name, part)
+    monkeypatch.chdir(tmp_path)
+    assert main(["tour"]) == fails
+    assert (tmp_path / ".capstan/tour").exists() == fails
+    assert (f"logs stay in {tmp_path}/.capstan/tour/log" in capsys.readouterr().out) == fails
+
+
+def test_cap_says_that_it_takes_the_running_cluster_and_how_to_compare_engines(tmp_path):
+    with running(tmp_path, *SMALL, name="dev"):
+        printed = Command(tmp_path, ["cap"]).end(2)
+        assert "The cluster 'dev' is up, so its store is cut." in printed
+        assert "a partition of 1 member shows nothing" in printed
+        suggested = printed.split("`")[1].partition(" cap ")[2].split()
+        Command(tmp_path, ["cap", *suggested, "--seconds", "1"]).end()
+        assert (tmp_path / ".capstan/cap/cap.html").exists()
