@@ -95,4 +95,4 @@ def test_a_folder_whose_store_has_grown_behind_its_back_opens_again(tmp_path):
         assert "doctor --fix" in shell.run("up", status=1)
         shell.run("doctor", "--fix")
         shell.run("up")
-        shell.shows("a: '1'", "get", "configmap", "keep", "-o", "yaml")
+        shell.shows('a: "1"', "get", "configmap", "keep", "-o", "yaml")
