@@ -1,4 +1,34 @@
-"""Capstan's public Python API (docs/python.md).
+"""Capstan's Python API: a Kubernetes cluster that a script, a notebook or a test can break (docs/python.md).
+
+    with capstan.Cluster.up(masters=3, workers=2) as cluster:
+        cluster.apply("web.yaml")
+        with cluster.isolate("worker-0"):
+            cluster.wait("pods app=web on worker-1 ready = 2")
 
 pytest imports this package in every project that has Capstan installed, so it imports nothing until a name is used.
 """
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from capstan._exports import load as _load
+
+if TYPE_CHECKING:
+    from cluster._admin.blocking import Cluster, Fault
+    from cluster._admin.handle import AsyncCluster, AsyncFault
+    from cluster._admin.results import Result, Status
+    from cluster._admin.runs import run
+    from cluster.errors import StatusError, UsageError
+
+    __version__: str
+
+__all__ = ["AsyncCluster", "AsyncFault", "Cluster", "Fault", "Result", "Status", "StatusError", "UsageError", "run"]
+
+if not TYPE_CHECKING:  # a type checker that saw this would accept any name
+
+    def __getattr__(name: str) -> object:
+        return _load(name)
+
+    def __dir__() -> list[str]:
+        return [*__all__, "__version__"]

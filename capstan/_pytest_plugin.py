@@ -12,6 +12,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from capstan._exports import check_names
+
 if TYPE_CHECKING:
     from cluster.testing.cluster import Cluster
 
@@ -23,6 +25,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 @pytest.fixture(scope="session")
 def capstan_session(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """The cluster of all tests, for fixtures that prepare it: what is there at `keep()` outlasts resets."""
+    check_names()
     from cluster.testing.cluster import Cluster
 
     with Cluster(tmp_path_factory.mktemp("capstan"), shlex.split(pytestconfig.getini("capstan_up"))) as cluster:

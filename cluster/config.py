@@ -228,11 +228,14 @@ class ClusterSpec:
     """Components that are not started."""
     pack: int = 0
     """Workers that share one process (proc world); 0: each host has its own. With the runtime `simulated` only."""
+    worker_numbers: tuple[int, ...] = ()
+    """The N of each worker-N, once `node add` or `node remove` has left a gap in the numbers."""
 
     def __post_init__(self) -> None:
         checks = (
             (1 <= self.masters <= 9, "masters", "1 to 9"),
             (0 <= self.workers <= 2000, "workers", "0 to 2000"),
+            (len({*self.worker_numbers}) in (0, self.workers), "worker_numbers", "none, or one for each worker"),
             (
                 self.etcd is not None or bool(self.stores) or 1 <= self.members <= self.masters,
                 "store",

@@ -118,7 +118,7 @@ def masters(spec: ClusterSpec) -> list[str]:
 
 
 def workers(spec: ClusterSpec) -> list[str]:
-    return [f"worker-{i}" for i in range(spec.workers)]
+    return [f"worker-{i}" for i in spec.worker_numbers or range(spec.workers)]
 
 
 def members(spec: ClusterSpec) -> tuple[Address, ...]:
@@ -145,8 +145,8 @@ def placements(spec: ClusterSpec, folders: ClusterPaths | None = None) -> list[P
     result = [Placement(name, machine, store_spec(spec, name)) for name, machine in store_machines(spec).items()]
     for i in range(spec.masters):
         result += master_hosts(spec, i, folders)
-    for i in range(spec.workers):
-        result += worker_hosts(spec, f"worker-{i}", folders)
+    for machine in workers(spec):
+        result += worker_hosts(spec, machine, folders)
     result += balancer_hosts(spec, folders) + cloud_hosts(spec, folders)
     order = list(PORTS)
     return sorted(result, key=lambda p: order.index(p.component))

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import IO
 
 NUMBERS = (*range(1, 20), *range(220, 255))
-"""Clusters that choose their subnet by themselves take others: `cluster._admin.boot.free_subnet`."""
+"""Clusters that choose their subnet by themselves take others: `cluster._admin.subnets.free_subnet`."""
 
 
 def _claim() -> tuple[int, IO[str]]:

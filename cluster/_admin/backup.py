@@ -17,7 +17,6 @@ from typing import Any
 
 from cluster._admin import audit_policy
 from cluster._admin.backup_setup import Setup, bound_claims, describe, infer_spec
-from cluster._admin.boot import free_subnet
 from cluster._admin.certificates import PKI, import_keys
 from cluster._admin.disks import Census, encrypted_values, member_folders, risk, state_of, take_census
 from cluster._admin.doctor.finding import some
@@ -25,6 +24,7 @@ from cluster._admin.doctor.machine import check_ports
 from cluster._admin.session import SPEC, Session, load_spec, save_spec, suggest
 from cluster._admin.store_clients import raft_only
 from cluster._admin.stored_objects import AddressMove, plan_move, service_subnets
+from cluster._admin.subnets import free_subnet
 from cluster.config import ClusterSpec
 from cluster.durable import sync_folder
 from cluster.errors import StatusError, UsageError

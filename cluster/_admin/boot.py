@@ -1,23 +1,30 @@
-"""Starts and stops a cluster of processes."""
+"""Starts and stops clusters of processes: the one boot sequence of `up`, the tour, the gym and the Python API."""
 
 from __future__ import annotations
 
 import asyncio
 import os
-import shutil
 import time
-import zlib
-from dataclasses import replace
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from cluster._admin import audit_policy, startup
+from cluster import compiled
+from cluster._admin import audit_policy, options, startup
+from cluster._admin.addons import install_dns, install_or_warn
 from cluster._admin.certificates import DAYS, PKI, make_identities
 from cluster._admin.doctor import running
+from cluster._admin.doctor.folder import check_audit_policy, check_spec
+from cluster._admin.etcd import check_reachable
 from cluster._admin.notices import notice
+from cluster._admin.packs import count_processes, describe_packs
 from cluster._admin.session import (
     CLIENT_MACHINE,
+    SPEC,
     Session,
+    has_run,
     save_spec,
     suggest,
 )
@@ -38,10 +45,14 @@ from cluster.topology import (
     store_machines,
     workers,
 )
-from cluster.world.proc.launch import down, launch
+from cluster.world.proc._remove_tree import remove_tree
+from cluster.world.proc.launch import down, end_orphans, is_running, launch
+from cluster.world.proc.layout import Layout
 from cluster.world.proc.retention import JOURNAL_FILE_BYTES
-from cluster.world.proc.supervisor.registry import ProcConfig, is_free
+from cluster.world.proc.supervisor.registry import ProcConfig
+from cluster.world.proc.supervisor.strays import end_strays_of_cluster
 from cluster.world.proc.world import ProcWorld
+from store.engines import engine
 
 BOOT_LIMIT = 60.0
 """Timeout, in seconds, of waiting for Ready nodes."""
@@ -49,6 +60,111 @@ SLOW_BOOT = 3.0
 """Seconds after which `up` reads the members' disks, to see whether it waits in vain."""
 STATUS_TIMEOUT = 2.0
 """Seconds that `status` waits for a member or an apiserver, if no other gives the answer."""
+
+
+@dataclass(frozen=True, slots=True)
+class Boot:
+    """How a cluster is to be started. `audit`: the new audit policy, {} for none, None to keep the one there is."""
+
+    spec: ClusterSpec
+    audit: dict[str, Any] | None = None
+    cert_days: int = DAYS
+    log_level: str = "info"
+    wait: bool = True
+
+
+@dataclass(frozen=True, slots=True)
+class Booted:
+    """`started` and `ready` are readings of the monotonic clock: when all processes ran, and when the boot was over."""
+
+    processes: int
+    started: float
+    ready: float
+
+
+def plan(where: Path, given: Mapping[str, Any]) -> Boot:
+    """Completes the given options of `up` with those that the cluster had, or the defaults. Raises UsageError."""
+    flags = options.defaults() | dict(given)
+    rest = [flags.pop(name) for name in ("audit_policy", "cert_days", "log_level", "wait")]
+    policy = audit_policy.read(rest[0])
+    if end_orphans(Layout.of(where)):
+        notice(f"warning: ended the processes of an earlier cluster {where.name!r}, whose folder was deleted")
+    if (where / SPEC).exists() or (has_run(where) and not {"masters", "workers", "subnet"} <= given.keys()):
+        startup.report(check_spec(where))
+    return Boot(options.make_spec(where, **options.with_saved_flags(where, flags, list(given))), policy, *rest[1:])
+
+
+async def up(where: Path, boot: Boot, *, stop_on_failure: bool = False) -> Booted:
+    """Checks that the cluster can start, starts it, waits for its nodes and installs its add-ons. Raises UsageError;
+    processes that have started by then go on for `doctor` to look at, unless `stop_on_failure` is set."""
+    spec, stamp = boot.spec, time.time()
+    if spec.pack:
+        notice(describe_packs(spec))
+    if warning := engine(spec.engine).warning:
+        notice(f"warning: {warning}")
+    if spec.etcd is not None:
+        await check_reachable(spec.etcd, fresh=not (where / SPEC).exists() and not has_run(where))
+    if not is_running(Layout.of(where)):  # else starting says so
+        await startup.check_before_start(where, spec)
+        startup.report(check_audit_policy(where) if boot.audit is None else ())
+    world, placed = await start_cluster(spec, where, boot.audit, boot.cert_days, boot.log_level)
+    started = time.monotonic()
+    try:
+        await world.close()
+        async with Session.at(where) as session:
+            await startup.wait_started(session, [p.name for p in placed])
+            if boot.wait:
+                await _wait_booted(session, [p.name for p in placed], stamp)
+            await _install_addons(session)
+    except BaseException:
+        if stop_on_failure and is_running(Layout.of(where)):
+            down(where)
+        raise
+    return Booted(count_processes(spec, placed), started, time.monotonic())
+
+
+async def _install_addons(session: Session) -> None:
+    spec = session.spec
+    if spec.dns and spec.runtime == "process":
+        await install_dns(await session.client(), spec)
+    if spec.ingress:
+        from cluster.addons import ingress
+
+        await install_or_warn(await session.client(), ingress.NAME, ingress.objects(spec))
+
+
+def stop(where: Path, *, wipe: bool = False) -> None:
+    """Ends every process of a cluster; `wipe` deletes its files too. Raises UsageError if there is nothing to do."""
+    if not is_running(Layout.of(where)):
+        if not _is_cluster(where):
+            raise UsageError(f"there is no cluster {where.name!r} here", remedy="nothing to stop", status=1)
+        if not wipe:
+            end_strays_of_cluster(where)
+            remedy = f"{suggest(where, 'down --wipe')} deletes its files"
+            raise UsageError(f"cluster {where.name!r} is down already", remedy=remedy, status=1)
+    down(where, wipe=wipe)
+
+
+def _is_cluster(where: Path) -> bool:
+    """Other folders beside those of clusters hold runs and reports."""
+    names = set(os.listdir(where)) if where.is_dir() else None
+    return names is not None and (not names or not names.isdisjoint((SPEC, "VERSION", "lock", "data", PKI)))
+
+
+@contextmanager
+def temporary_processes(where: Path, config: ProcConfig) -> Iterator[ProcWorld]:
+    """Gives an experiment a supervisor without hosts, and removes it with its folder however the experiment ends."""
+    try:
+        yield launch(where, config, cores=_cores())
+    finally:
+        if where.exists():
+            down(where, wipe=True)
+
+
+def _cores(*, replaced: bool = False) -> str:
+    """Returns the cores for a cluster's processes. They may be compiled ones although this program's are not."""
+    possible = not replaced and (compiled.in_use() or not compiled.obstacle())
+    return os.environ.get(compiled.VARIABLE) or (compiled.COMPILED if possible else compiled.PLAIN)
 
 
 def endpoint(spec: ClusterSpec, placement: Placement) -> tuple[str, int]:
@@ -101,19 +217,23 @@ async def start_cluster(
 def _launch(spec: ClusterSpec, where: Path, log_level: str) -> ProcWorld:
     """Start the supervisor, without hosts. The cluster's folder is removed again if that fails and it was new."""
     new = not where.exists()
+    config = replace(proc_config(spec), log_level=log_level, retention=True, journal_bytes=JOURNAL_FILE_BYTES)
     try:
-        return launch(
-            where, replace(proc_config(spec), log_level=log_level, retention=True, journal_bytes=JOURNAL_FILE_BYTES)
-        )
+        return launch(where, config, cores=_cores(replaced=bool(spec.replace)))
     except (UsageError, OSError):
         if new:
-            shutil.rmtree(where, ignore_errors=True)
+            remove_tree(where)
         raise
 
 
 def folders(where: Path, world: ProcWorld) -> ClusterPaths:
+    return replace(worker_folders(where, world), audit=audit_policy.load_policy(where))
+
+
+def worker_folders(where: Path, world: ProcWorld) -> ClusterPaths:
+    """Returns the paths without the audit policy, which only masters need."""
     containers = str(where / "containers"), str(world.layout.containers)
-    return ClusterPaths(*containers, str(where / PKI), audit_policy.load_policy(where), str(where.parent / REGISTRY))
+    return ClusterPaths(*containers, str(where / PKI), registry=str(where.parent / REGISTRY))
 
 
 def scenario_folders(where: Path, world: ProcWorld, spec: ClusterSpec) -> ClusterPaths:
@@ -174,17 +294,3 @@ async def _wait_booted(session: Session, hosts: list[str], stamp: float) -> None
         session, {"hosts": await session.world.call("hosts")}, STATUS_TIMEOUT
     ):
         notice(f"warning: {finding}")
-
-
-def free_subnet(name: str) -> int:
-    """The second octet of addresses that are not in use; the same one for the same cluster if possible."""
-    first = zlib.crc32(os.fsencode(name)) % 200
-    for step in range(200):
-        subnet = 20 + (first + step) % 200
-        if all(
-            is_free(machine_ip(subnet, machine), port)
-            for machine in ("master-0", "worker-0")
-            for port in PORTS.values()
-        ):
-            return subnet
-    raise UsageError("no subnet of 127/8 is free", place="up", remedy="stop another cluster with `down`", status=1)

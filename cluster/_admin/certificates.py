@@ -35,9 +35,10 @@ def certificate_requests(spec: ClusterSpec) -> dict[str, CertificateRequest]:
     found = {ADMIN: CertificateRequest(Subject("kubernetes-admin", ("system:masters",)))}
     for component in ("kube-controller-manager", "kube-scheduler", "kube-proxy"):
         found[component] = CertificateRequest(Subject(f"system:{component}"))
-    for i, machine in enumerate(workers(spec)):
+    for machine in workers(spec):
         kubelet = Subject(f"system:node:{machine}", ("system:nodes",))
-        found[f"kubelet-{i}"] = CertificateRequest(kubelet, (machine_ip(spec.subnet, machine), machine))
+        hosts: tuple[str, ...] = (machine_ip(spec.subnet, machine), machine)
+        found[machine.replace("worker", "kubelet")] = CertificateRequest(kubelet, hosts)
     for i, machine in enumerate(masters(spec)):
         hosts = (machine_ip(spec.subnet, machine), machine, *inside)
         found[f"apiserver-{i}"] = CertificateRequest(Subject("kube-apiserver"), hosts)

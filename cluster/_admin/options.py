@@ -1,30 +1,36 @@
-"""The options of `up`, and the ClusterSpec that follows from them."""
+"""The options of `up`, for the command, the fixture and the Python API, and the ClusterSpec that follows from them."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import difflib
+import os
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any, TypeVar
 
 import click
+from click.core import ParameterSource
 
 from cluster._admin.addons import upstream_servers
-from cluster._admin.boot import (
-    free_subnet,
-)
+from cluster._admin.certificates import DAYS
 from cluster._admin.etcd import FLAGS, etcd_of, flags_of
 from cluster._admin.packs import with_packs
-from cluster._admin.replacements import NONE, check_replacements, parse_replace
+from cluster._admin.replacements import DISPENSABLE, NONE, check_replacements, parse_replace
 from cluster._admin.session import (
     load_spec,
 )
 from cluster._admin.store_options import PLACE, check_options, options_of
+from cluster._admin.subnets import free_subnet
 from cluster.config import ENGINES, PROFILES, ClusterSpec
 from cluster.errors import UsageError
+from cluster.world.proc.text_log import LEVELS
 from store.engines import engine
 
 F = TypeVar("F", bound=Callable[..., Any])
+LIFETIME = click.IntRange(1, 36500)
+"""Range of a certificate's lifetime in days."""
+SIMULATED = ("masters", "workers", "store", "profile", "zones", "cloud", "strict_images", "store_option", "without")
 FIXED = {"masters": "--masters", "engine": "--store", "subnet": "--subnet"}
 """Options that cannot change while there is data: it depends on the members, their engine and the addresses."""
 
@@ -44,7 +50,8 @@ def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> di
             remedy = "`down --wipe` first, or another --name"
             raise UsageError(f"cluster {where.name!r} has {before[name]}", place=option, remedy=remedy)
     now = {name: value if name in given else before[name] for name, value in flags.items()}
-    return {**now, "stores": old.stores}
+    numbers = old.worker_numbers if now.get("workers") == old.workers else ()
+    return {**now, "stores": old.stores, "worker_numbers": numbers}
 
 
 def make_spec(where: Path, **flags: Any) -> ClusterSpec:
@@ -73,6 +80,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         strict_images=flags.get("strict_images", False),
         bus_curve=flags.get("bus_curve", True),
         stores=flags.get("stores", {}),
+        worker_numbers=flags.get("worker_numbers", ()),
         store_options=flags.get("store_options", {}),
         ingress=flags.get("ingress", False),
         cloud=flags.get("cloud", False),
@@ -99,3 +107,102 @@ def _callback(context: click.Context, parameter: click.Parameter, words: Sequenc
 def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
     text = "Option of the store's members, such as keepSeconds=1h; may be repeated (docs/engines.md)."
     return click.option(PLACE, "store_options", multiple=True, callback=_callback, help=text)(function)
+
+
+@click.command("up", add_help_option=False)
+@click.option("--masters", type=int, default=3, show_default=True, help="Number of master machines.")
+@click.option("--workers", type=int, default=3, show_default=True, help="Number of worker machines.")
+@click.option("--pack", type=int, default=0, help="Workers in one process.  [default: 0, none; over 200 workers: 250]")
+@click.option("--store", "engine", default="raft", show_default=True, help=f"Store engine: {', '.join(ENGINES)}.")
+@click.option(
+    "--profile", default="fast", help="Timing profile: fast or kubernetes.  [default: fast; raftos: kubernetes]"
+)
+@click.option("--runtime", default="process", show_default=True, help="What containers are: process or simulated.")
+@click.option("--strict-images/--no-strict-images", help="Fail to pull what `image ls` does not show.")
+@click.option("--dns/--no-dns", help="Install kube-dns, and let pods ask it.")
+@click.option("--dns-upstream", default="", help="For names outside of the cluster: IP[:PORT] or /etc/resolv.conf.")
+@click.option("--ingress/--no-ingress", help="Install a controller for Ingresses and the Gateway API.")
+@click.option("--cloud/--no-cloud", help="Run a pretend cloud, which gives LoadBalancer Services an address.")
+@click.option("--replace", multiple=True, help="Run your own component: scheduler=MODULE:FUNCTION; `none` ends it.")
+@click.option("--without", multiple=True, type=click.Choice((*DISPENSABLE, NONE)), help="Do not start a component.")
+@click.option("--zones", default="", help="Zones, comma-separated: the workers are in them in turn.")
+@click.option("--subnet", type=int, default=0, help="Use the addresses 127.SUBNET.x.y.  [default: a free subnet]")
+@click.option(
+    "--audit-policy", default="", help="YAML file with an audit.k8s.io/v1 Policy, or `none` for no audit log."
+)
+@click.option("--cert-days", type=LIFETIME, default=DAYS, show_default=True, help="Days until new certificates expire.")
+@click.option(
+    "--bus-curve/--no-bus-curve",
+    default=True,
+    show_default=True,
+    help="Encrypt the message bus, and refuse peers without a key.",
+)
+@click.option(
+    "--log-level",
+    type=click.Choice(LEVELS),
+    default="info",
+    show_default=True,
+    help="Least level of the processes' log lines.",
+)
+@store_options
+@etcd_options
+@click.option("--wait/--no-wait", default=True, show_default=True, help="Wait until all nodes are Ready.")
+def _declared(**options: Any) -> None:
+    """Holds the declarations, from which the command's help is made too."""
+
+
+def up_options(function: F) -> F:
+    """Gives a click command the options of `up`."""
+    vars(function).setdefault("__click_params__", []).extend(reversed(_declared.params))
+    return function
+
+
+def given_in(context: click.Context) -> dict[str, Any]:
+    """Returns those options of `up` that a command line names."""
+    names = (str(option.name) for option in _declared.params)
+    return {n: context.params[n] for n in names if context.get_parameter_source(n) is not ParameterSource.DEFAULT}
+
+
+def defaults() -> dict[str, Any]:
+    return dict(_declared.make_context("up", []).params)
+
+
+def from_words(words: Sequence[str]) -> dict[str, Any]:
+    """Reads options as they are typed after `up`. Raises UsageError."""
+    try:
+        return given_in(_declared.make_context("up", list(words)))
+    except click.ClickException as error:
+        raise UsageError(error.format_message(), place="up") from None
+
+
+def from_keywords(keywords: Mapping[str, Any]) -> dict[str, Any]:
+    """Reads options as Python gives them: `zones=["a", "b"]` is `--zones a,b`. Raises UsageError."""
+    known = {option.opts[0][2:].replace("-", "_"): option for option in _declared.params}
+    words = []
+    for name, value in keywords.items():
+        if (option := known.get(name)) is None:
+            near = difflib.get_close_matches({"engine": "store"}.get(name, name), known, n=1)
+            remedy = f"did you mean {near[0]!r}?" if near else f"one of {', '.join(known)}"
+            raise UsageError(f"there is no option {name!r}", place="up", remedy=remedy)
+        if isinstance(value, bool) != bool(option.secondary_opts) or value is None:
+            remedy = "True or False" if option.secondary_opts else "a value, or leave it out"
+            raise UsageError(f"{name}={value!r} is not possible", place="up", remedy=remedy)
+        if option.secondary_opts:
+            words.append(option.opts[0] if value else option.secondary_opts[0])
+            continue
+        if isinstance(value, Mapping):
+            value = [f"{key}={item}" for key, item in value.items()]
+        items = [str(item) for item in (value if isinstance(value, list | tuple) else [value])]
+        words += [f"{option.opts[0]}={item}" for item in (items if option.multiple else [",".join(items)])]
+    return from_words(words)
+
+
+def simulated_spec(keywords: Mapping[str, Any]) -> ClusterSpec:
+    """Returns the spec of a simulated cluster. Raises UsageError for options that only processes can follow."""
+    given = from_keywords(keywords)
+    for name in keywords:
+        if name not in SIMULATED:
+            remedy = f"one of {', '.join(SIMULATED)}"
+            raise UsageError(f"{name} is for a cluster of processes", place="simulated", remedy=remedy)
+    nowhere, flags = Path(os.devnull), defaults() | given | {"runtime": "simulated", "subnet": ClusterSpec().subnet}
+    return make_spec(nowhere, **with_saved_flags(nowhere, flags, [*given, "runtime"]))

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import os
 import re
-import shutil
 from contextlib import suppress
 from itertools import count
 from pathlib import Path
 
 from cluster.durable import make_folder
+from cluster.world.proc._remove_tree import remove_tree
 from cluster.world.proc.supervisor.os_process import is_alive
 
 MAX_RUNS, MAX_BYTES = 100, 1_000_000_000
@@ -45,7 +45,7 @@ def remove_oldest(base: Path, runs: int = MAX_RUNS, size: int = MAX_BYTES) -> No
     for newer, (_, path, used) in enumerate(sorted(over, reverse=True)):
         total += used
         if newer and (newer >= runs or total > size):
-            shutil.rmtree(path, ignore_errors=True)
+            remove_tree(path)
 
 
 def _identity(path: Path) -> bytes:

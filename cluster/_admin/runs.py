@@ -2,29 +2,54 @@
 
 from __future__ import annotations
 
-import shlex
+import asyncio
+import contextlib
+import os
+import shutil
+import tempfile
+import textwrap
+import time
+from collections.abc import Awaitable, Callable
+from dataclasses import replace
+from datetime import UTC, datetime
 from pathlib import Path
 
+from cluster._admin.results import Result
+from cluster._admin.session import load_spec
 from cluster.checkers.checker import Verdict
-from cluster.history.run import Run
-from cluster.program import program
+from cluster.checkers.registry import CHECKS, evaluate
+from cluster.errors import UsageError
+from cluster.experiments import run_directory
+from cluster.experiments.cluster_setup import check_supported
+from cluster.experiments.context import RunContext, RunEnvironment, cluster_spec
+from cluster.experiments.run_log import ProgressCallback, ignore_progress
+from cluster.experiments.runner import Runner, simulate
+from cluster.history.run import Meta, Run
+from cluster.scenario import files
+from cluster.scenario.model import WORLDS, Scenario
+from cluster.scenario.semantics import possible_worlds, walk_steps
+from cluster.world.proc._platform import require_linux
+from cluster.world.proc.world import ProcWorld
 
 PAGE, COMPARISON = "report.html", "comparison.html"
+LARGE = 1 << 50
+"""Limit of one journal in bytes: so high that no journal of a run is ever cut."""
+
+Drive = Callable[[Runner], Awaitable[None]]
+"""Carries out a run. The command's own one turns a signal into an incomplete run."""
 
 
 def load_run(folder: Path) -> tuple[Run, Verdict, list[str]]:
     """The run, its verdict ("unknown" if there is none), and what is missing. UsageError for any other folder."""
-    from cluster.experiments import run_directory as files
-
-    run, verdict = files.load(folder)
+    run, verdict = run_directory.load(folder)
     missing = []
     if not run.meta.complete:
         missing.append(
             f"the run did not come to its end: {run.meta.problem or 'it was interrupted, or is still running'}"
         )
-    missing += files.missing_parts(folder, run)
+    missing += run_directory.missing_parts(folder, run)
     if verdict is None:
-        missing.append(f"no {files.VERDICT}: it has not been checked")
+        missing.append(f"no {run_directory.VERDICT}: it has not been checked")
         verdict = Verdict("unknown", "this run has not been checked")
     if missing and verdict.outcome == "holds":
         verdict = Verdict("unknown", f"the run is incomplete: {missing[0]}", verdict.results)
@@ -32,6 +57,184 @@ def load_run(folder: Path) -> tuple[Run, Verdict, list[str]]:
 
 
 def replaying(file: str, world: str, seed: int, *, schedule: str = "", on: str = "") -> str:
-    """The command that repeats the run."""
-    rest = (f" --schedule {schedule}" if schedule else "") + (f" --on {on}" if on else "")
-    return f"{program()} run {shlex.quote(file)} --world {world} --seed {seed}{rest}"
+    """Returns the command that repeats the run."""
+    return files._run_command(file, world, seed, schedule, on, folder=Path.cwd() if on else None)
+
+
+def now() -> str:
+    return datetime.now(UTC).isoformat(timespec="seconds")
+
+
+def begin_record(place: Path, scenario: Scenario, file: str, environment: RunEnvironment, seed: int) -> None:
+    """Makes the run's folder, which says that the run is incomplete until `judge` has written it."""
+    run_directory.create(place, _meta(scenario, environment, seed), scenario.text, file)
+
+
+def _meta(scenario: Scenario, environment: RunEnvironment, seed: int) -> Meta:
+    shape = scenario.shape
+    problem = "it is still running, or was killed"
+    return Meta(
+        scenario.name,
+        scenario.title,
+        environment.name,
+        seed,
+        shape.engine,
+        0.0,
+        environment.started_at,
+        environment.replay,
+        profile=shape.profile,
+        complete=False,
+        problem=problem,
+    )
+
+
+def judge(run: Run, scenario: Scenario, place: Path | None, *, report: bool = True) -> Verdict:
+    """Checks the run, and records it in `place` if there is one."""
+    verdict = evaluate(run, scenario.checks, time.monotonic)
+    if place is not None:
+        run_directory.write(run, verdict, place)
+        if report:
+            run_directory.write_reports(run, verdict, place)
+    return verdict
+
+
+async def carry_out(runner: Runner, drive: Drive = Runner.run) -> Run:
+    try:
+        await drive(runner)
+        return await runner.result()
+    finally:
+        await runner.context.close()
+
+
+async def on_cluster(
+    where: Path,
+    scenario: Scenario,
+    seed: int,
+    environment: RunEnvironment,
+    on_progress: ProgressCallback,
+    drive: Drive = Runner.run,
+) -> Run:
+    """Runs a scenario in the cluster that is up in `where`. Its faults are healed even if this process is killed."""
+    from cluster._admin.boot import folders  # a slow import that simulated runs do without
+
+    spec = load_spec(where)
+    world = await ProcWorld.connect(where)
+    try:
+        there = replace(environment, spec=spec, folders=folders(where, world), subnet=spec.subnet)
+        runner = Runner(world, scenario, seed, there, on_progress)  # first: a run that is refused heals nothing
+        await world.call("leash", end="heal")
+        run = await carry_out(runner, drive)
+        await world.call("leash", end="")
+        return run
+    finally:
+        await world.close()
+
+
+async def on_own_processes(
+    place: Path,
+    scenario: Scenario,
+    seed: int,
+    environment: RunEnvironment,
+    on_progress: ProgressCallback,
+    drive: Drive = Runner.run,
+) -> Run:
+    """Runs a scenario in a new cluster below the run's folder, and keeps only the logs of that cluster."""
+    from cluster._admin import boot
+    from cluster._admin.subnets import free_subnet
+
+    where = (place / "cluster").absolute()
+    environment = replace(environment, subnet=free_subnet(str(where)))
+    spec = cluster_spec(scenario, environment)
+    drifting = any(step.action == "clockDrift" for step in walk_steps(scenario.timeline))
+    config = replace(
+        boot.proc_config(spec), seed=str(seed), journal=scenario.shape.journal, journal_bytes=LARGE, drifting=drifting
+    )
+    with boot.temporary_processes(where, config) as world:
+        try:
+            await world.call("leash", end="down")
+            there = replace(environment, folders=boot.scenario_folders(where, world, spec))
+            return await carry_out(Runner(world, scenario, seed, there, on_progress), drive)
+        finally:
+            with contextlib.suppress(UsageError):
+                await world.close()
+            with contextlib.suppress(OSError):
+                shutil.copytree(where / "log", place / "log", dirs_exist_ok=True)
+
+
+def world_for(scenario: Scenario, wanted: str, option: str) -> str:
+    """Returns the world that is wanted, or else the first in which the scenario can run."""
+    if wanted and wanted not in WORLDS:
+        raise UsageError(f"unknown world {wanted!r}", place=option, remedy=f"one of {', '.join(WORLDS)}")
+    return wanted or (possible_worlds(scenario) or scenario.worlds)[0]
+
+
+def run(
+    scenario: Scenario | str | os.PathLike[str],
+    *,
+    world: str = "",
+    seed: int | None = None,
+    out: str | os.PathLike[str] | None = None,
+) -> Result:
+    """Runs a scenario in a new cluster, simulated (`world="sim"`) or of processes ("proc"), as `capstan run` does.
+
+    `scenario` is a file, the name of a shipped one, or YAML text. `out` is a folder for its record and report."""
+    from cluster._admin.loops import ThreadLoop
+
+    loaded, file = _load(scenario)
+    chosen, place = world_for(loaded, world, "world"), None if out is None else Path(out)
+    check_supported(loaded, chosen)
+    seed, environment = _prepare(loaded, file, chosen, seed, place, repeatable=True)
+
+    async def work() -> Run:
+        if chosen == "sim":  # in a thread without a loop
+            return await asyncio.to_thread(simulate, loaded, seed, environment=environment)
+        with tempfile.TemporaryDirectory(prefix="capstan-") as elsewhere:
+            return await on_own_processes(place or Path(elsewhere), loaded, seed, environment, ignore_progress)
+
+    with contextlib.closing(ThreadLoop()) as loop:
+        return _result(loop.run(work()), loaded, place)
+
+
+async def in_cluster(
+    context: RunContext, scenario: Scenario | str | os.PathLike[str], seed: int | None, place: Path | None
+) -> Result:
+    """Runs a scenario in the cluster of a context, in either world."""
+    from cluster._admin.context import LiveContext
+
+    loaded, file = _load(scenario)
+    await context._shape()
+    check_supported(loaded, context.environment.name, context.spec)
+    seed, environment = _prepare(loaded, file, context.environment.name, seed, place, repeatable=False)
+    if isinstance(context, LiveContext):
+        done = await on_cluster(context.session.folder, loaded, seed, environment, ignore_progress)
+    else:
+        done = await carry_out(Runner(context.world, loaded, seed, replace(environment, spec=context.spec)))
+    return _result(done, loaded, place)
+
+
+def _load(given: Scenario | str | os.PathLike[str]) -> tuple[Scenario, str]:
+    """Returns the scenario, and the absolute path of its file or ""."""
+    if isinstance(given, Scenario):
+        return given, ""
+    if isinstance(given, str) and "\n" in given:
+        return files.parse(textwrap.dedent(given), "scenario", Path.cwd(), CHECKS), ""
+    return files.load(os.fspath(given), CHECKS), str(files.find(os.fspath(given)).absolute())
+
+
+def _prepare(
+    scenario: Scenario, file: str, world: str, seed: int | None, place: Path | None, *, repeatable: bool
+) -> tuple[int, RunEnvironment]:
+    if world == "proc":
+        require_linux()
+    seed = scenario.seed if seed is None else seed
+    environment = RunEnvironment(
+        world, replay=replaying(file, world, seed) if file and repeatable else "", started_at=now()
+    )
+    if place is not None:
+        begin_record(place, scenario, file, environment, seed)
+    return seed, environment
+
+
+def _result(run: Run, scenario: Scenario, place: Path | None) -> Result:
+    verdict = judge(run, scenario, place)
+    return Result(verdict.outcome, verdict.reason, place, verdict.results, run)

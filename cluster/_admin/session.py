@@ -5,9 +5,11 @@ from __future__ import annotations
 import asyncio
 import json
 import os
+import shlex
 from collections.abc import Mapping
 from contextlib import AsyncExitStack
 from dataclasses import asdict
+from itertools import count
 from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
@@ -16,9 +18,10 @@ from cluster.client.client import Client
 from cluster.config import ClusterSpec, parse
 from cluster.durable import replace_file
 from cluster.errors import StatusError, UsageError
-from cluster.program import program
+from cluster.program import _cluster_command
 from cluster.rpc import Rpc
 from cluster.topology import apiservers, members
+from cluster.world.proc._platform import require_linux
 from cluster.world.proc.world import ProcWorld
 
 if TYPE_CHECKING:
@@ -34,9 +37,17 @@ STORE_TIMEOUT = 0.3
 """Timeout, in seconds, of a request for a store member's leader."""
 
 
+_joined = count()
+
+
+def unique(name: str) -> str:
+    """Returns a host name that no other client of the bus has: several may use one cluster at a time."""
+    return f"{name}-{os.getpid()}-{next(_joined)}"
+
+
 def suggest(where: Path, words: str) -> str:
-    """A command for the cluster in `where`, as a message shows it."""
-    return f"`{program()} {words}{'' if where.name == 'dev' else f' --name {where.name}'}`"
+    """Returns a command for the cluster in `where`, as a message shows it. It can be pasted in any folder."""
+    return f"`{_cluster_command(where, *shlex.split(words))}`"
 
 
 def folder(name: str, directory: Path | None = None) -> Path:
@@ -63,8 +74,9 @@ def load_spec(path: Path, name: str = SPEC) -> ClusterSpec:
         return parse(ClusterSpec, json.loads(file.read_bytes()), place=name)
     except FileNotFoundError:
         if not has_run(path):
+            require_linux()
             raise UsageError(
-                f"there is no cluster {path.name!r} here", remedy=f"start one with `{program()} up`", status=1
+                f"there is no cluster {path.name!r} here", remedy=f"start one with {suggest(path, 'up')}", status=1
             ) from None
         problem = "it is missing, and the cluster's data fits only the options that it had"
     except ValueError as error:
@@ -83,10 +95,14 @@ def save_spec(path: Path, spec: ClusterSpec) -> None:
 
 
 class Session:
-    """async with Session("dev") as s: await s.client.list("Pod")"""
+    """A connection to a cluster that is up: `async with Session("dev") as s: await (await s.client()).list("Pod")`.
 
-    def __init__(self, name: str, directory: Path | None = None) -> None:
+    A session with `observer` injects faults or watches them, so no fault applies to its own requests."""
+
+    def __init__(self, name: str, directory: Path | None = None, *, observer: bool = False) -> None:
         self.name = name
+        self._observer = observer
+        self._joining = asyncio.Lock()
         self.folder = folder(name, directory)
         self.spec = load_spec(self.folder)
         self._stack = AsyncExitStack()
@@ -96,8 +112,8 @@ class Session:
         self._store: Store | None = None
 
     @classmethod
-    def at(cls, where: Path) -> Session:
-        return cls(where.name, where.parent.parent)
+    def at(cls, where: Path, *, observer: bool = False) -> Session:
+        return cls(where.name, where.parent.parent, observer=observer)
 
     async def __aenter__(self) -> Session:
         self._world = await ProcWorld.connect(self.folder)
@@ -116,15 +132,20 @@ class Session:
 
     async def rpc(self) -> Rpc:
         """This command's connection to the message bus."""
-        if self._rpc is None:
-            host = await self.world.join(f"cli-{os.getpid()}", CLIENT_MACHINE)
-            self._rpc = Rpc(host, keepalive=self.spec.timing.watch_keepalive)
+        async with self._joining:
+            if self._rpc is None:
+                name, machine = ("observer", "observer") if self._observer else ("cli", CLIENT_MACHINE)
+                host = await self.world.join(unique(name), machine)
+                self._rpc = Rpc(host, keepalive=self.spec.timing.watch_keepalive)
         return self._rpc
 
     async def client(self) -> Client:
         """A client of the apiservers that run, those first that reach the store's leader. UsageError if none runs."""
         if self._client is None:
-            self._client = Client(await self.rpc(), await self._servers(), timeout=API_TIMEOUT, user="admin")
+            servers = await self._servers()
+            if self._observer:  # it may outlast the faults that keep the others down
+                servers += [name for name in apiservers(self.spec) if name not in servers]
+            self._client = Client(await self.rpc(), servers, timeout=API_TIMEOUT, user="admin")
         return self._client
 
     async def store(self) -> Store:
@@ -140,7 +161,7 @@ class Session:
         hosts = status["hosts"]
         running = [a for a in apiservers(self.spec) if hosts.get(a, {}).get("state") == "running"]
         if not running:
-            remedy = f"`{program()} restart apiserver-0`"
+            remedy = suggest(self.folder, "restart apiserver-0")
             raise UsageError("no apiserver runs", place=self.name, remedy=remedy, status=1)
         if len(running) == 1 or not status["rules"]:
             return running
@@ -164,4 +185,4 @@ class Session:
         """UsageError if `host` cannot answer, at once instead of after a timeout."""
         state = (await self.world.call("hosts")).get(host, {}).get("state", "gone")
         if state != "running":
-            raise UsageError(f"{host} does not run ({state})", remedy=f"see `{program()} status`", status=1)
+            raise UsageError(f"{host} does not run ({state})", remedy=f"see {suggest(self.folder, 'status')}", status=1)

@@ -16,8 +16,9 @@ from typing import Any
 
 import click
 
-from cluster._admin.boot import free_subnet
+from cluster._admin.boot import temporary_processes
 from cluster._admin.session import CLIENT_MACHINE, STATE, Session, folder
+from cluster._admin.subnets import free_subnet
 from cluster.addresses import machine_ip
 from cluster.checkers.numbers import counted
 from cluster.cli import output as out
@@ -48,7 +49,7 @@ from cluster.report.cap.text import (
 )
 from cluster.topology import ENGINE_MODULES, members, store_machines
 from cluster.world.interface import World
-from cluster.world.proc.launch import down, launch
+from cluster.world.proc.launch import down
 from cluster.world.proc.supervisor.os_process import is_alive
 from cluster.world.proc.supervisor.registry import ProcConfig
 from cluster.world.proc.world import ProcWorld
@@ -221,12 +222,9 @@ def own_tree(spec: ClusterSpec) -> Iterator[Path]:
     machines = {m: machine_ip(subnet, m) for m in store_machines(spec).values()}
     machines[CLIENT_MACHINE] = f"127.{subnet}.255.1"
     preload = (engine(spec.engine).target.partition(":")[0], *ENGINE_MODULES.get(spec.engine, ()))
-    try:
-        launch(where, ProcConfig(preload=tuple(dict.fromkeys(preload)), machines=machines, subnet=subnet))
+    config = ProcConfig(preload=tuple(dict.fromkeys(preload)), machines=machines, subnet=subnet)
+    with temporary_processes(where, config):
         yield where
-    finally:
-        if where.exists():
-            down(where, wipe=True)
 
 
 def _sweep(root: Path) -> None:

@@ -14,6 +14,7 @@ from cluster._admin.certificates import (
     certificate_requests,
     write_kubeconfig,
 )
+from cluster._admin.options import LIFETIME
 from cluster._admin.session import folder, load_spec
 from cluster.cli import output as out
 from cluster.cli.session import command
@@ -21,9 +22,6 @@ from cluster.errors import UsageError
 
 if TYPE_CHECKING:
     from cluster.pki.certificate_store import CertificateStore
-
-LIFETIME = click.IntRange(1, 36500)
-"""Range of a certificate's lifetime in days."""
 
 
 def _certificates(cluster: str) -> tuple[Path, CertificateStore]:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import click
 
+from cluster._admin.objects.access import read_objects
 from cluster._admin.run_folders import new_folder
 from cluster._admin.session import STATE
 from cluster.checkers.checker import CheckResult
@@ -17,7 +18,6 @@ from cluster.cli.check import WORDS, describe
 from cluster.errors import UsageError
 from cluster.report.verdict import to_data
 from cluster.testing.cluster import Cluster
-from cluster.testing.objects import read_objects
 from cluster.testing.stale_cache.check import check_operator, validate_faults
 from cluster.testing.stale_cache.faults import NAMES
 from cluster.testing.stale_cache.steps import read_steps

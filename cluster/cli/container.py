@@ -25,7 +25,6 @@ from cluster.errors import StatusError, UsageError
 from cluster.images.build import parse_port
 from cluster.images.catalogue import CATALOGUE
 from cluster.images.reference import Reference
-from cluster.program import program
 
 Object = dict[str, Any]
 NAMESPACE = "default"
@@ -147,7 +146,7 @@ async def _wait(client: Client, name: str, holds: Callable[[Object], bool]) -> O
     end = time.monotonic() + WAIT
     while not holds(pod := await client.get("Pod", name, NAMESPACE)):
         if time.monotonic() > end:
-            remedy = f"see `{program()} status`"
+            remedy = "see whether its node runs, with `status`"
             raise UsageError(f"no news from its node for {WAIT:g} s", place=name, remedy=remedy, status=NOT_STARTED)
         await asyncio.sleep(0.05)
     return pod

@@ -4,25 +4,29 @@ timeline on the running cluster, and leaves it in force; `faults` lists network 
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, replace
+from random import Random
 from typing import Any
 
 import click
 
-from cluster._admin.live_cluster import LiveCluster, PermanentAction
+from cluster._admin.handle import AsyncCluster, opened
 from cluster._admin.session import Session, hides_faults
 from cluster._admin.startup import wait_started
 from cluster.cli import output as out
 from cluster.cli.session import command
 from cluster.cli.traffic import warn_of_unreached
 from cluster.errors import UsageError
-from cluster.experiments.targets import select_amount
+from cluster.experiments._injector import read
+from cluster.experiments.targets import TargetResolver, select_amount
 from cluster.scenario.actions import DISTRIBUTIONS
-from cluster.scenario.model import Target, TargetTerm
+from cluster.scenario.model import ClusterShape, Target
 from cluster.scenario.target import parse, parse_groups
 from cluster.units import parse_duration, parse_share
-from cluster.world.faults import Partition, Rule
+from cluster.world.faults import Partition, to_data
 from cluster.world.ruleset import Count, is_traffic
 
 TARGETS = """
@@ -43,9 +47,13 @@ def _tidy(text: str) -> str:
     return " | ".join(", ".join(dict.fromkeys(filter(None, group))) for group in groups)
 
 
-def fixed(names: Sequence[str]) -> tuple[Target, ...]:
-    """Targets that were resolved: what was drawn at random must not be drawn again."""
-    return tuple(Target(name, (TargetTerm("name", name),)) for name in names)
+def _opened(name: str) -> AbstractAsyncContextManager[AsyncCluster]:
+    return opened(name, Random().getrandbits(32))
+
+
+async def _names(live: AsyncCluster, words: Sequence[str]) -> list[str]:
+    """Returns what the targets of a network fault mean now. Entries get these names, so nothing is drawn twice."""
+    return list(await live._injector.resolver.resolve([parse(_tidy(word)) for word in words], Random(), "ends"))
 
 
 # ── processes and machines ───────────────────────────────────────────────────────────────────────────────────
@@ -63,14 +71,14 @@ class HostCommand:
 
     async def run(self, cluster: str, words: Sequence[str]) -> None:
         """All targets are resolved and checked before the first is hit."""
-        async with Session(cluster) as session:
-            live = LiveCluster(session, self.action)
+        async with _opened(cluster) as live:
+            session = live._session
             hosts = await session.world.call("hosts")
-            found = [await self._resolve(live, parse(_tidy(word)), hosts) for word in words]
-            failures = []
+            found = [await self._resolve(live._injector.resolver, parse(_tidy(word)), hosts) for word in words]
+            failures, shape = [], await live._context._shape()
             for names, text in found:
                 for name in names:
-                    await self._act(live, name, hosts)
+                    await self._act(live, name, hosts, shape)
                     try:
                         if self.action in ("restart", "poweron"):
                             await wait_started(session, _hosts_of(name, hosts))
@@ -83,13 +91,15 @@ class HostCommand:
             if failures:
                 raise UsageError("; ".join(failures), status=1)
 
-    async def _resolve(self, live: LiveCluster, target: Target, hosts: Mapping[str, Any]) -> tuple[list[str], str]:
+    async def _resolve(
+        self, resolver: TargetResolver, target: Target, hosts: Mapping[str, Any]
+    ) -> tuple[list[str], str]:
         """The names that the target means, and its text where that says more than they do. "one of" and "2 of" choose
         among those on which the command has an effect."""
         self._reject_host_names(target, hosts)
         choose = target.amount in ("one", "count")
         wanted = replace(target, amount="all") if choose else target
-        names = await live.resolver.resolve((wanted,), live.rng, "machines" if self.power else "any")
+        names = await resolver.resolve((wanted,), Random(), "machines" if self.power else "any")
         states = {name: {hosts[host]["state"] for host in _hosts_of(name, hosts)} for name in names}
         usable = [name for name in names if not self.states or states[name] & set(self.states)]
         if not usable:
@@ -98,7 +108,7 @@ class HostCommand:
             right = " or ".join(filter(None, (", ".join(self.states[:-1]), self.states[-1])))
             remedy = f"{self.action} is for hosts that are {right}"
             raise UsageError(text, place=self.action, remedy=remedy, status=1)
-        chosen = select_amount(usable, target, live.rng) if choose else usable
+        chosen = select_amount(usable, target, Random()) if choose else usable
         return chosen, target.text if len(names) > 1 or target.amount != "all" else ""
 
     def _reject_host_names(self, target: Target, hosts: Mapping[str, Any]) -> None:
@@ -108,9 +118,10 @@ class HostCommand:
             remedy = f"power is a machine's: {self.action} {machine}; for the host alone: kill, restart"
             raise UsageError(f"{name!r} is a host", place=self.action, remedy=remedy)
 
-    async def _act(self, live: LiveCluster, name: str, hosts: Mapping[str, Any]) -> None:
+    async def _act(self, live: AsyncCluster, name: str, hosts: Mapping[str, Any], shape: ClusterShape) -> None:
         several = [name] if self.power else _hosts_of(name, hosts)
-        await asyncio.gather(*(live.run(self.action, {"targets": fixed([one])}) for one in several))
+        steps = [read({self.action: one}, shape, self.action).timeline[0] for one in several]
+        await asyncio.gather(*(live._injector.act(step, Random()) for step in steps))
 
 
 def _hosts_of(name: str, hosts: Mapping[str, Any]) -> list[str]:
@@ -157,37 +168,51 @@ poweron_command = _host_command(
 # ── network ──────────────────────────────────────────────────────────────────────────────────────────────────
 
 
+def _duration(context: click.Context, parameter: click.Parameter, text: str) -> float:
+    return parse_duration(text, place="--for") if text else 0.0
+
+
 def fault_options(function: Callable[..., Any]) -> Callable[..., Any]:
     for option in (
         click.option(
-            "--for", "lasting", default="", metavar="DURATION", help="End the fault after this time, such as 10s."
+            "--for",
+            "lasting",
+            default="",
+            metavar="DURATION",
+            callback=_duration,
+            help="End the fault after this time, such as 10s.",
         ),
         click.option(
             "--kind",
             "kinds",
             multiple=True,
             metavar="PATTERN",
-            help="Only messages of this kind, such as raft.* or lease.renew.",
+            help="Only messages of this kind, such as raft.* or lease.renew; several may have commas between them.",
         ),
     ):
         function = option(function)
     return function
 
 
-def _lasting(text: str) -> float:
-    return parse_duration(text, place="--for") if text else 0.0
+async def _inject(
+    live: AsyncCluster, what: str, action: str, fields: Mapping[str, Any], flags: Mapping[str, Any]
+) -> None:
+    """Installs a network fault and prints its rules. `flags` are those of `fault_options`."""
+    seconds, kinds = flags["lasting"], {"kinds": ",".join(flags["kinds"])} if flags["kinds"] else {}
+    began = time.monotonic()
+    result = await live._inject({action: {**fields, **kinds}, **({"for": seconds} if seconds else {})}, action)
+    took, ends = time.monotonic() - began, f" for {seconds:g} s" if seconds else ""
+    for rule_id, rule in result._installed.items():
+        arrow = "|" if isinstance(rule, Partition) and rule.both else ""
+        only = f" [{', '.join(rule.kinds)}]" if rule.kinds else ""
+        print(f"{rule_id}: {what} {_links(to_data(rule), arrow)}{only}{ends}, in force after {took * 1000:.0f} ms")
 
 
-def _print_rules(what: str, act: PermanentAction) -> None:
-    ends = f" for {act.step.lasting:g} s" if act.step.lasting else ""
-    for rule_id, rule in act.rules.items():
-        print(f"{rule_id}: {what} {_links(rule)}{ends}, in force after {act.seconds * 1000:.0f} ms")
-
-
-def _links(rule: Rule) -> str:
-    arrow = "|" if isinstance(rule, Partition) and rule.both else "<->" if rule.both else "->"
-    kinds = f" [{', '.join(rule.kinds)}]" if rule.kinds else ""
-    return f"{','.join(rule.src) or 'anyone'} {arrow} {','.join(rule.dst) or 'anyone'}{kinds}"
+def _links(rule: Mapping[str, Any], arrow: str = "") -> str:
+    """Describes the ends of a rule. A side that the entry left open has all machines, and is called `anyone`."""
+    is_open = () if rule["type"] == Partition.TYPE else rule.get("outside", ())
+    src, dst = ("anyone" if side in is_open or not rule[side] else ",".join(rule[side]) for side in ("src", "dst"))
+    return f"{src} {arrow or ('<->' if rule['both'] else '->')} {dst}"
 
 
 @click.command("partition")
@@ -195,7 +220,7 @@ def _links(rule: Rule) -> str:
 @click.option("--one-way", is_flag=True, help="Lose only messages from a group to those on its right.")
 @fault_options
 @command
-async def partition_command(groups: str, one_way: bool, lasting: str, kinds: tuple[str, ...], cluster: str) -> None:
+async def partition_command(groups: str, one_way: bool, cluster: str, **flags: Any) -> None:
     """Cut the links between GROUPS of machines or hosts, until `heal`.
 
     \b
@@ -203,26 +228,22 @@ async def partition_command(groups: str, one_way: bool, lasting: str, kinds: tup
     partition "machine of leader:store | rest" --for 30s
 
     Each group is a target, as for `isolate`; `rest` is every machine that no other group names."""
-    sides, seconds = parse_groups(_tidy(groups)), _lasting(lasting)
-    async with Session(cluster) as session:
-        live = LiveCluster(session, "partition")
-        named = [fixed(side) for side in await live.resolver.resolve_groups([(side,) for side in sides], live.rng)]
+    sides = [(side,) for side in parse_groups(_tidy(groups))]
+    async with _opened(cluster) as live:
+        named = await live._injector.resolver.resolve_groups(sides, Random())
         for i in range(len(named) - 1 if one_way else 1):
-            args = {"between": named[i:], "oneWay": one_way, "kinds": kinds}
-            _print_rules("partition", await live.run("partition", args, seconds))
-        await warn_of_unreached(session)
+            await _inject(live, "partition", "partition", {"between": named[i:], "oneWay": one_way}, flags)
+        await warn_of_unreached(live._session)
 
 
 @click.command("isolate", help=f"Cut machines or hosts off from all others, until `heal`.\n{TARGETS}")
 @click.argument("words", nargs=-1, required=True, metavar="TARGET...")
 @fault_options
 @command
-async def isolate_command(words: tuple[str, ...], lasting: str, kinds: tuple[str, ...], cluster: str) -> None:
-    args = {"targets": [parse(_tidy(word)) for word in words], "kinds": kinds}
-    seconds = _lasting(lasting)
-    async with Session(cluster) as session:
-        _print_rules("isolation", await LiveCluster(session, "isolate").run("isolate", args, seconds))
-        await warn_of_unreached(session)
+async def isolate_command(words: tuple[str, ...], cluster: str, **flags: Any) -> None:
+    async with _opened(cluster) as live:
+        await _inject(live, "isolation", "isolate", {"targets": await _names(live, words)}, flags)
+        await warn_of_unreached(live._session)
 
 
 def _link_options(function: Callable[..., Any]) -> Callable[..., Any]:
@@ -236,13 +257,11 @@ def _link_options(function: Callable[..., Any]) -> Callable[..., Any]:
 
 
 async def _fault_links(action: str, what: str, args: Mapping[str, Any], flags: Mapping[str, Any]) -> None:
-    """`flags`: of `_link_options`."""
-    ends = {name: (parse(_tidy(flags[flag])),) for name, flag in (("from", "src"), ("to", "dst")) if flags[flag]}
-    seconds = _lasting(flags["lasting"])
-    async with Session(flags["cluster"]) as session:
-        fields = {**args, **ends, "both": flags["both"], "kinds": flags["kinds"]}
-        _print_rules(what, await LiveCluster(session, action).run(action, fields, seconds))
-        await warn_of_unreached(session)
+    """Injects a fault of links. `flags` are those of `_link_options` and `fault_options`."""
+    async with _opened(flags["cluster"]) as live:
+        ends = {name: await _names(live, [flags[f]]) for name, f in (("from", "src"), ("to", "dst")) if flags[f]}
+        await _inject(live, what, action, {**args, **ends, "both": flags["both"]}, flags)
+        await warn_of_unreached(live._session)
 
 
 @click.command("delay")
@@ -312,9 +331,8 @@ async def faults_command(output: str, cluster: str) -> None:
         rows = []
         for r in rules:
             left = f"{r['expires'] - status['now']:.1f} s" if r["expires"] else "until healed"
-            links = f"{','.join(r['src']) or 'anyone'} {'<->' if r['both'] else '->'} {','.join(r['dst']) or 'anyone'}"
             totals = [str(r["hit"]), str(r["passed"]), f"{r['connections']['hit']}/{sum(r['connections'].values())}"]
-            rows.append([r["id"], r["type"], links, ",".join(r["kinds"]) or "any", left, *totals])
+            rows.append([r["id"], r["type"], _links(r), ",".join(r["kinds"]) or "any", left, *totals])
         print(out.render_table(["ID", "FAULT", "LINKS", "KINDS", "LASTS", "HIT", "PASSED", "CONNECTIONS"], rows))
 
 

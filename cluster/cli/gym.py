@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import shlex
 import textwrap
 from collections.abc import Callable, Coroutine, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict, replace
 from functools import wraps
 from pathlib import Path
@@ -13,7 +15,10 @@ from typing import Any
 
 import click
 
-from cluster._admin.session import Session, folder
+from cluster._admin import boot
+from cluster._admin.handle import AsyncCluster, opened
+from cluster._admin.session import Session, folder, suggest
+from cluster._admin.subnets import free_subnet
 from cluster.cli import output as out
 from cluster.config import parse
 from cluster.documents import reader
@@ -24,7 +29,7 @@ from cluster.gym import shop
 from cluster.gym.catalogue import AREAS, GRADES, PARTS, catalogue, choose
 from cluster.gym.health import SYMPTOMS, examine
 from cluster.gym.round import ANSWERS, Answer, Round
-from cluster.program import program
+from cluster.program import _command_line
 from cluster.topology import workers
 from cluster.units import parse_duration
 from cluster.world.proc.launch import down, is_running
@@ -74,10 +79,12 @@ async def start_command(cluster: str, output: str, seed: int | None, calm: str, 
     """Start the cluster `gym`, in which something will break. It replaces that of the last round."""
     seed = Random().randrange(1_000_000) if seed is None else seed
     name, longest, where = choose(seed, **wanted), parse_duration(calm, place="--calm"), folder(cluster)
+    _clear(where)
     await _boot(where)
     try:
-        async with Session(cluster) as session:
-            await _open_shop(session)
+        async with opened(cluster) as running:
+            session = running._session
+            await _open_shop(running)
             due = session.world.time() + longest * Random(f"{seed}/moment").uniform(0.25, 1.0)
             state.save(where, Round(name, seed, (await session.world.status())["started"], due))
             if longest:
@@ -96,7 +103,7 @@ async def start_command(cluster: str, output: str, seed: int | None, calm: str, 
     print(f"Each app needs {shop.REPLICAS} ready pods, and reaches the others' Services on port {shop.PORT}.")
     print("Each node must be able to start one more pod there.")
     print(f"All is well. Within {longest:g} s something breaks." if longest else "Something has broken.")
-    print(f"\n  export KUBECONFIG={kubeconfig.relative_to(Path.cwd())}")
+    print(f"\n  export KUBECONFIG={shlex.quote(str(kubeconfig))}")
     rows = [(f"  {state.gym_words(where, words)}", text) for words, text in MOVES.items()]
     print(out.render_table((), rows, header=False))
     print(f"\nOther commands, such as `status`, `logs`, `restart` and `down`, need --name {cluster}.")
@@ -104,14 +111,12 @@ async def start_command(cluster: str, output: str, seed: int | None, calm: str, 
 
 
 async def _boot(where: Path) -> None:
-    from cluster._admin import audit_policy, boot, startup
-
-    _clear(where)
-    spec = replace(shop.SPEC, subnet=boot.free_subnet(str(where)))
-    await startup.check_before_start(where, spec)
-    world, _ = await boot.start_cluster(spec, where, audit_policy.read(""))
-    (where / state.LOCK).touch()
-    await world.close()
+    spec = replace(shop.SPEC, subnet=free_subnet(str(where)))
+    try:
+        await boot.up(where, boot.Boot(spec, wait=False), stop_on_failure=True)
+    finally:
+        with suppress(FileNotFoundError):  # the mark lets the next round replace a cluster that did not start
+            (where / state.LOCK).touch()
 
 
 def _clear(where: Path) -> None:
@@ -124,19 +129,18 @@ def _clear(where: Path) -> None:
     down(where, wipe=True)
 
 
-async def _open_shop(session: Session) -> None:
-    from cluster._admin.boot import wait_ready
-
-    await wait_ready(session, workers(session.spec), HEALTHY_LIMIT)
+async def _open_shop(cluster: AsyncCluster) -> None:
+    session = cluster._session
+    await boot.wait_ready(session, workers(session.spec), HEALTHY_LIMIT)
     await write_all((await session.client()).with_timeout(HEALTHY_LIMIT), shop.objects(), "gym")
-    if found := await examine(state.context_of(session, 0), HEALTHY_LIMIT):
+    if found := await examine(cluster._context, HEALTHY_LIMIT):
         text = f"the cluster did not become healthy: {SYMPTOMS[found[0]]}"
         raise UsageError(text, remedy=f"see the logs in {session.folder / 'log'}", status=1)
 
 
 def _session(cluster: str) -> Session:
     state.load(folder(cluster))
-    return Session(cluster)
+    return Session(cluster, observer=True)
 
 
 async def _machines(session: Session) -> dict[str, str]:
@@ -267,7 +271,7 @@ def _require_open(session: Session, played: Round) -> None:
 def _for_cluster(line: str, cluster: str) -> str:
     """A command of the catalogue, as this user has to type it."""
     first, _, rest = line.partition(" ")
-    return f"{program()} {rest} --name {cluster}" if first == "capstan" else line
+    return f"{_command_line(folder=Path.cwd())} {rest} --name {cluster}" if first == "capstan" else line
 
 
 def _print(cluster: str, output: str, played: Round, data: Mapping[str, Any], lines: Sequence[str]) -> None:
@@ -296,4 +300,4 @@ def _text(cluster: str, report: Mapping[str, Any]) -> list[str]:
         lines += [out.render_table((), rows, header=False), ""]
         lines += [textwrap.fill(report["explanation"], 100, break_on_hyphens=False), ""]
         lines += [f"  {line}" for line in report["remedy"]]
-    return [*lines, "", f"Next: `{state.gym_words(where, 'start')}`, or `{program()} down --wipe --name {cluster}`."]
+    return [*lines, "", f"Next: `{state.gym_words(where, 'start')}`, or {suggest(where, 'down --wipe')}."]

@@ -7,42 +7,36 @@ of it is left there.
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import os
-import shutil
 import signal
 import sys
-import time
 from collections.abc import Callable
-from dataclasses import replace
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
 import click
 
+from cluster._admin import runs
 from cluster._admin.run_folders import new_folder
 from cluster._admin.runs import replaying
 from cluster._admin.session import STATE, load_spec
 from cluster._admin.session import folder as cluster_folder
 from cluster.checkers.checker import Verdict
-from cluster.checkers.registry import CHECKS, evaluate
+from cluster.checkers.registry import CHECKS
 from cluster.cli import output as out
 from cluster.errors import UsageError
 from cluster.experiments import run_directory
-from cluster.experiments.context import RunEnvironment, cluster_spec
+from cluster.experiments.context import RunEnvironment
 from cluster.experiments.runner import Runner, simulate
-from cluster.history.run import Meta, Run
+from cluster.history.run import Run
 from cluster.report.summary import summary
 from cluster.report.verdict import to_data
 from cluster.scenario import files
-from cluster.scenario.model import WORLDS, Scenario, Step
-from cluster.scenario.semantics import possible_worlds
+from cluster.scenario.model import Scenario
 from cluster.world.journal import Record
+from cluster.world.proc._platform import require_linux
 
 INTERRUPTED = 130
-LARGE = 1 << 50
-"""Limit of one journal in bytes: so high that no journal of a run is ever cut."""
 
 
 @click.command("run")
@@ -74,9 +68,7 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
 
         campaign: Callable[..., int] = importlib.import_module("cluster.campaign.command").command
         return campaign(scenario, file=file, world=world, output=output, **flags)
-    chosen = world or ("proc" if flags["on"] else (possible_worlds(scenario) or scenario.worlds)[0])
-    if chosen not in WORLDS:
-        raise UsageError(f"unknown world {world!r}", place="--world", remedy=f"one of {', '.join(WORLDS)}")
+    chosen = runs.world_for(scenario, world or ("proc" if flags["on"] else ""), "--world")
     seed = scenario.seed if flags["seed"] is None else flags["seed"]
     if flags["on"] and chosen == "sim":
         raise UsageError("a simulated run cannot use a running cluster", place="--on", remedy="--world proc")
@@ -87,21 +79,19 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
             raise UsageError("is for a campaign, and this is one run", place=f"--{name}", remedy="add --seeds N")
     if flags["schedule"] and chosen != "sim":
         raise UsageError("is for the simulator only", place="--schedule", remedy="--world sim")
+    if chosen == "proc":
+        require_linux()
     printer = RunPrinter(quiet=output == "json")
     place = Path(flags["directory"]) if flags["directory"] else _new_folder(scenario, chosen, seed)
     replay = replaying(file, chosen, seed, schedule=flags["schedule"], on=flags["on"])
-    began = datetime.now(UTC).isoformat(timespec="seconds")
-    venue = RunEnvironment(chosen, replay=replay, started_at=began, schedule=flags["schedule"])
-    run_directory.create(place, _meta(scenario, venue, seed), scenario.text, str(files.find(file).absolute()))
+    venue = RunEnvironment(chosen, replay=replay, started_at=runs.now(), schedule=flags["schedule"])
+    runs.begin_record(place, scenario, str(files.find(file).absolute()), venue, seed)
     printer.begin(scenario, venue, seed)
     if chosen == "sim":
         run = simulate(scenario, seed, environment=venue, on_progress=printer.line)
     else:
-        run = _proc(scenario, seed, venue, place, flags["on"], printer)
-    verdict = evaluate(run, scenario.checks, time.monotonic)
-    run_directory.write(run, verdict, place)
-    if flags["report"]:
-        run_directory.write_reports(run, verdict, place)
+        run = asyncio.run(_proc(scenario, seed, venue, place, flags["on"], printer))
+    verdict = runs.judge(run, scenario, place, report=flags["report"])
     printer.end(run, verdict, place, report=flags["report"])
     if output == "json":
         print(out.to_json({"folder": str(place), "seed": seed, "world": chosen, **to_data(verdict)}))
@@ -110,24 +100,6 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
 
 def _new_folder(scenario: Scenario, world: str, seed: int) -> Path:
     return new_folder(Path.cwd() / STATE / "runs", f"{scenario.name}-{world}-{seed}")
-
-
-def _meta(scenario: Scenario, environment: RunEnvironment, seed: int) -> Meta:
-    shape = scenario.shape
-    problem = "it is still running, or was killed"
-    return Meta(
-        scenario.name,
-        scenario.title,
-        environment.name,
-        seed,
-        shape.engine,
-        0.0,
-        environment.started_at,
-        environment.replay,
-        profile=shape.profile,
-        complete=False,
-        problem=problem,
-    )
 
 
 class RunPrinter:
@@ -154,72 +126,16 @@ class RunPrinter:
 # ── real processes ───────────────────────────────────────────────────────────────────────────────────────────
 
 
-def _proc(scenario: Scenario, seed: int, environment: RunEnvironment, place: Path, on: str, printer: RunPrinter) -> Run:
+async def _proc(
+    scenario: Scenario, seed: int, environment: RunEnvironment, place: Path, on: str, printer: RunPrinter
+) -> Run:
     if on:
-        return asyncio.run(_on_cluster(scenario, seed, environment, on, printer))
-    return asyncio.run(_own_cluster(scenario, seed, environment, place, printer))
+        return await runs.on_cluster(cluster_folder(on), scenario, seed, environment, printer.line, _guarded)
+    return await runs.on_own_processes(place, scenario, seed, environment, printer.line, _guarded)
 
 
-async def _on_cluster(
-    scenario: Scenario, seed: int, environment: RunEnvironment, name: str, printer: RunPrinter
-) -> Run:
-    from cluster._admin.boot import folders
-    from cluster.world.proc.world import ProcWorld
-
-    where = cluster_folder(name)
-    spec = load_spec(where)
-    world = await ProcWorld.connect(where)
-    try:
-        await world.call("leash", end="heal")
-        there = replace(environment, spec=spec, folders=folders(where, world), subnet=spec.subnet)
-        run = await _guarded(Runner(world, scenario, seed, there, printer.line))
-        await world.call("leash", end="")
-        return run
-    finally:
-        await world.close()
-
-
-async def _own_cluster(
-    scenario: Scenario, seed: int, environment: RunEnvironment, place: Path, printer: RunPrinter
-) -> Run:
-    """In a cluster in the run's folder, which is stopped in any case."""
-    from cluster._admin.boot import free_subnet, proc_config, scenario_folders
-    from cluster.world.proc.launch import down, launch
-
-    where = (place / "cluster").absolute()
-    subnet = free_subnet(str(where))
-    spec = cluster_spec(scenario, replace(environment, subnet=subnet))
-    config = replace(
-        proc_config(spec),
-        seed=str(seed),
-        journal=scenario.shape.journal,
-        journal_bytes=LARGE,
-        drifting=_drifts(scenario.timeline),
-    )
-    world = launch(where, config)
-    try:
-        await world.call("leash", end="down")
-        there = replace(environment, folders=scenario_folders(where, world, spec), subnet=subnet)
-        return await _guarded(Runner(world, scenario, seed, there, printer.line))
-    finally:
-        with contextlib.suppress(UsageError):
-            await world.close()
-        _keep_logs(where, place)
-        down(where, wipe=True)
-
-
-def _keep_logs(where: Path, place: Path) -> None:
-    """Copy the logs of its processes into the run's folder."""
-    with contextlib.suppress(OSError):
-        shutil.copytree(where / "log", place / "log", dirs_exist_ok=True)
-
-
-def _drifts(steps: tuple[Step, ...]) -> bool:
-    return any(step.action == "clockDrift" or _drifts(step.steps) for step in steps)
-
-
-async def _guarded(runner: Runner) -> Run:
-    """The run. When it is interrupted (SIGINT, SIGTERM), its faults are undone and it is incomplete."""
+async def _guarded(runner: Runner) -> None:
+    """Carries out the run. When it is interrupted (SIGINT, SIGTERM), its faults are undone and it is incomplete."""
     task = asyncio.ensure_future(runner.run())
     loop = asyncio.get_running_loop()
     before = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM)}
@@ -233,9 +149,6 @@ async def _guarded(runner: Runner) -> Run:
             signal.signal(number, handler)  # while it is stopped, signals are handled as before
     if not task.cancelled() and (error := task.exception()) is not None:
         raise error
-    run = await runner.result()
-    await runner.context.close()
-    return run
 
 
 # ── replay ───────────────────────────────────────────────────────────────────────────────────────────────────

@@ -13,10 +13,9 @@ from contextlib import suppress
 
 import click
 
-from cluster._admin.session import folder, load_spec
+from cluster._admin.session import folder, load_spec, suggest
 from cluster.addresses import CLUSTER_DOMAIN, dns_ip
 from cluster.errors import UsageError
-from cluster.program import program
 from cluster.world.proc._syscalls import pidfd_open
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.network import seccomp
@@ -47,7 +46,7 @@ def run_on_command(machine: str, argv: tuple[str, ...], cluster: str, cluster_dn
     KUBECONFIG is the cluster's, and the exit status the command's."""
     spec = load_spec(folder(cluster))
     if cluster_dns and not spec.dns:
-        remedy = f"`{program()} down`, then `{program()} up --dns`"
+        remedy = f"{suggest(folder(cluster), 'down')}, then {suggest(folder(cluster), 'up --dns')}"
         raise UsageError("this cluster has no kube-dns", place="--cluster-dns", remedy=remedy, status=1)
     nameserver, resolver = (dns_ip(spec.subnet), RESOLVER) if cluster_dns else ("", {})
     layout = Layout.of(folder(cluster))
@@ -57,7 +56,7 @@ def run_on_command(machine: str, argv: tuple[str, ...], cluster: str, cluster_dn
     if why := seccomp.unavailable():
         raise UsageError(f"faults cannot reach a command here: {why}", remedy="see docs/faults.md", status=1)
     if not layout.network.exists():
-        remedy = f"`{program()} up --runtime process`, with a worker"
+        remedy = f"{suggest(layout.root, 'up --runtime process')}, with a worker"
         raise UsageError("this cluster has no data path", remedy=remedy, status=1)
     adopt_orphans()
     child, listener = _start(argv, {**os.environ, **resolver, "KUBECONFIG": str(layout.root / "kubeconfig")})

@@ -17,25 +17,24 @@ from typing import Any
 
 import click
 
-from cluster._admin.boot import endpoint, start_cluster, wait_ready
+from cluster._admin import boot
+from cluster._admin.boot import endpoint, wait_ready
+from cluster._admin.handle import AsyncCluster, opened
 from cluster._admin.objects.apply import apply_one
 from cluster._admin.objects.manifests import load
-from cluster._admin.options import make_spec
-from cluster._admin.session import STATE, Session
+from cluster._admin.session import STATE, Session, suggest
 from cluster.api.meta import deleting, name_of, uid_of
 from cluster.api.views import pod_node, pod_ready
 from cluster.checkers.failover_timeline import FailoverTimeline, last_renewal
 from cluster.cli import output as out
 from cluster.cli.cap import ledger_table
-from cluster.cli.lifecycle import add_worker, remove_worker
 from cluster.client.client import Client
 from cluster.client.informer import InformerSet
 from cluster.config import ClusterSpec, Timing
 from cluster.errors import StatusError, UsageError
 from cluster.experiments.cap.experiment import CapSetup, run_cap
-from cluster.program import program
 from cluster.scenario.parse_context import MANIFESTS
-from cluster.topology import Placement, members, workers
+from cluster.topology import ClusterPaths, Placement, members, placements, workers
 from cluster.world.proc.launch import down
 from cluster.world.proc.supervisor.registry import is_free
 from cluster.world.proc.world import ProcWorld
@@ -129,16 +128,18 @@ async def _tour(tour: TourReport, keep: bool) -> int:
     where = Path.cwd() / STATE / NAME
     if where.exists():
         down(where, wipe=True)
-    spec = make_spec(where, masters=3, workers=3, engine="raft", profile="fast", runtime="process", zones="", subnet=0)
+    plan = boot.plan(where, {})
+    spec = plan.spec
     placed: list[Placement] = []
     try:
         try:
-            placed = await _up(tour, spec, where)
-            async with Session(NAME) as session:
+            placed = await _up(tour, plan, where)
+            async with opened(NAME) as cluster:
+                session = cluster._session
                 await _deployment(tour, session)
                 await _cap(tour, session)
-                await _failover(tour, session)
-                await _daemonset(tour, session)
+                await _failover(tour, cluster)
+                await _daemonset(tour, cluster)
         except (StatusError, UsageError, AssertionError, TimeoutError) as error:
             tour.expect(False, f"the tour comes to its end: {type(error).__name__}: {error}")
     finally:
@@ -158,8 +159,7 @@ async def _tour(tour: TourReport, keep: bool) -> int:
         tour.write_line(f"The cluster's logs stay in {where / 'log'} until the next tour.")
     if keep:
         tour.write_line(
-            f"The cluster is still up: `{program()} get pods --name {NAME}`; to stop it: `{program()} down "
-            f"--wipe --name {NAME}`."
+            f"The cluster is still up: {suggest(where, 'get pods')}; to stop it: {suggest(where, 'down --wipe')}."
         )
     return 1 if tour.failed else 0
 
@@ -167,14 +167,12 @@ async def _tour(tour: TourReport, keep: bool) -> int:
 # ── 1 start ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-async def _up(tour: TourReport, spec: ClusterSpec, where: Path) -> list[Placement]:
+async def _up(tour: TourReport, plan: boot.Boot, where: Path) -> list[Placement]:
+    spec, placed = plan.spec, placements(plan.spec, ClusterPaths(pki="pki"))
     tour.title(f"1 Start a cluster of {spec.masters} masters and {spec.workers} workers")
     began = time.monotonic()
-    world, placed = await start_cluster(spec, where)
-    await world.close()
+    seconds = (await boot.up(where, plan)).ready - began
     async with Session(NAME) as session:
-        await wait_ready(session, workers(spec))
-        seconds = time.monotonic() - began
         hosts = list((await session.world.status())["hosts"].values())
     by_machine: dict[str, list[str]] = {}
     for host in hosts:
@@ -340,7 +338,8 @@ async def _cap(tour: TourReport, session: Session) -> None:
 # ── 4 failover ───────────────────────────────────────────────────────────────────────────────────────────────
 
 
-async def _failover(tour: TourReport, session: Session) -> None:
+async def _failover(tour: TourReport, cluster: AsyncCluster) -> None:
+    session = cluster._session
     client = await session.client()
     pods = [p for p in await _pods(session) if not deleting(p)]
     node = pod_node(pods[0])
@@ -350,7 +349,7 @@ async def _failover(tour: TourReport, session: Session) -> None:
     async with ObjectWatcher(client, ("Node", "Pod", "EndpointSlice")) as observer:
         observer.on_event(lambda kind, type, obj: clock.feed(kind, type, obj, time.time()))
         await observer.synced()
-        await session.world.poweroff(node)
+        fault = await cluster.poweroff(node)
         renewed = last_renewal(await client.get("Lease", node, "kube-node-lease"))
         timing = session.spec.timing
         tour.write_line(
@@ -390,14 +389,15 @@ async def _failover(tour: TourReport, session: Session) -> None:
         not early,
         f"each step came when the timing profile predicts it{', but not ' + ', '.join(early) if early else ''}",
     )
-    await session.world.poweron(node)
+    await fault.heal()
     await wait_ready(session, [node])
 
 
 # ── 5 a DaemonSet ────────────────────────────────────────────────────────────────────────────────────────────
 
 
-async def _daemonset(tour: TourReport, session: Session) -> None:
+async def _daemonset(tour: TourReport, cluster: AsyncCluster) -> None:
+    session = cluster._session
     tour.title("5 A DaemonSet, and a worker that joins and leaves")
     client = await session.client()
     most: dict[str, int] = {}
@@ -419,14 +419,13 @@ async def _daemonset(tour: TourReport, session: Session) -> None:
         seconds = await _until("a pod on each worker", lambda: _on_each(session, workers(session.spec)), 20)
         tour.expect(True, f"a pod runs on each of {', '.join(workers(session.spec))} after {seconds:.2f} s")
         began = time.monotonic()
-        joined = await add_worker(session)
-        await wait_ready(session, [joined])
+        joined = await cluster.add_worker()
         ready = time.monotonic() - began
-        await _until(f"a pod on {joined}", lambda: _on_each(session, [*workers(session.spec), joined]), 20)
+        await _until(f"a pod on {joined}", lambda: _on_each(session, workers(cluster.spec)), 20)
         took = time.monotonic() - began
         tour.expect(True, f"{joined} was added: it is Ready after {ready:.2f} s, and its pod runs after {took:.2f} s")
         began = time.monotonic()
-        await remove_worker(session, joined)
+        await cluster.remove_worker(joined)
         await _until("the deletion of the pod", lambda: _none_on(session, joined), 30)
         reclaimed = time.monotonic() - began
         tour.expect(True, f"{joined} was removed; its pod is deleted after {reclaimed:.2f} s")

@@ -10,7 +10,7 @@ from typing import Any
 
 import click
 
-from cluster._admin.session import Session
+from cluster._admin.session import Session, suggest
 from cluster.addresses import PORT_SHIFT
 from cluster.api import addon_hints, meta, network_policy, views
 from cluster.api.network_policy import Peer, PolicySet
@@ -94,7 +94,7 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
         request = {"protocol": protocol, "from": from_ip, "to": [ip, port]}
         way = await data_path.ask(Layout.of(session.folder).network, "trace", request)
         if not way:
-            remedy = f"`{program()} up --runtime process`, with a worker"
+            remedy = f"{suggest(session.folder, 'up --runtime process')}, with a worker"
             raise UsageError("this cluster has no data path", remedy=remedy, status=1)
         await warn_of_unreached(session)
     if way["outcome"] == "open" and not udp and not await _listens(*way["server"]):

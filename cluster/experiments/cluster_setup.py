@@ -73,9 +73,9 @@ def _check_step(step: Step, scenario: Scenario, world: str, joined: bool) -> Non
     if world not in action.worlds:
         text = f"{step.action} cannot be done in {world}: {action.world_reason}"
         raise UsageError(text, place=step.place, remedy=f"run it with --world {action.worlds[0]}")
-    if joined and (action.group == "membership" or step.action in ("join", "leave")):
+    if joined and step.action in ("grow", "shrink", "replaceMember", "join", "leave"):
         text = f"{step.action} would change the members or workers that the cluster's file lists"
-        raise UsageError(text, place=step.place, remedy="leave out --on to run it in a new cluster")
+        raise UsageError(text, place=step.place, remedy="leave out --on to run it in a new cluster, or use `strike`")
     if action.group == "membership" and scenario.shape.engine != "raft":
         text = f"{step.action} is not possible with engine {scenario.shape.engine}"
         raise UsageError(text, place=step.place, remedy="cluster: {engine: raft}")

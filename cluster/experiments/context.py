@@ -18,8 +18,8 @@ from cluster.config import PROFILES, ClusterSpec, default_pack
 from cluster.errors import UsageError
 from cluster.experiments.run_log import RunLog
 from cluster.rpc import Rpc
-from cluster.scenario.model import Scenario
-from cluster.topology import ClusterPaths, apiservers, members, store_machines, workers
+from cluster.scenario.model import ClusterShape, Scenario
+from cluster.topology import ClusterPaths, Placement, apiservers, members, store_machines, workers
 from cluster.world.host import Address, Host
 from cluster.world.interface import HostStatus, Spec, World
 
@@ -29,6 +29,8 @@ if TYPE_CHECKING:
 OBSERVER = "observer"
 """Host and machine from which the run observes the cluster. It is outside of the cluster, and no fault applies to
 it."""
+_COMMANDS = "client"
+"""Machine from which commands such as `get` reach a cluster that is up."""
 CLIENTS = "clients"
 """Machine of the workload clients for which the scenario names no machine. No fault applies to it either."""
 API_TIMEOUT = 5.0
@@ -150,6 +152,23 @@ class RunContext:
 
     def remove_member(self, member: Address) -> None:
         self.spec = replace(self.spec, stores={n: m for n, m in store_machines(self.spec).items() if n != member})
+
+    async def _save(self) -> None:
+        """Called after members or workers have changed. A cluster that outlasts this process writes them down."""
+
+    async def _boot_anew(self, placed: Placement) -> None:
+        """Replaces a host that keeps nothing on its disk by one with a new configuration."""
+        await self.world.remove(placed.name)
+        await self.world.start(placed.name, placed.machine, placed.spec)
+
+    async def _shape(self) -> ClusterShape:
+        """Returns the cluster as it is now, for the validation of single entries."""
+        spec, machines = self.spec, await self.machines()
+        hosts = (*machines, *(host for on_it in machines.values() for host in on_it))
+        workers = sum(machine.startswith("worker-") for machine in machines)
+        return ClusterShape(
+            "cluster", spec.masters, workers, spec.zones, spec.profile, spec.engine, addons=spec.addons, hosts=hosts
+        )
 
     # ── clients ──────────────────────────────────────────────────────────────────────────────────────────────
 

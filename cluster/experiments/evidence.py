@@ -132,7 +132,7 @@ def _rule_links(result: ActionResult, evidence: Mapping[str, Sequence[Count]]) -
         for src, dst, hit, passed in evidence.get(rule, ()):
             pair = counts.setdefault((src, dst), [0, 0])
             pair[0], pair[1] = pair[0] + hit, pair[1] + passed
-    return [LinkCount(src, dst, hit, passed) for (src, dst), (hit, passed) in counts.items() if src != OBSERVER]
+    return [LinkCount(src, dst, *pair) for (src, dst), pair in counts.items() if src.partition("-")[0] != OBSERVER]
 
 
 def _describe_counts(fault: InjectedFault, links: Sequence[LinkCount]) -> str:

@@ -12,11 +12,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster.errors import StatusError, UsageError
+from cluster.experiments import _injector
 from cluster.experiments.conditions import ConditionEvaluator
 from cluster.experiments.context import RunContext
 from cluster.experiments.evidence import describe_changes, proof_of
 from cluster.experiments.nemesis.action import ActionContext, ActionResult
-from cluster.experiments.nemesis.registry import ACTION_FUNCTIONS
 from cluster.experiments.observer import Observer
 from cluster.experiments.targets import TargetResolver
 from cluster.history.run import InjectedFault, LinkCount
@@ -27,8 +27,6 @@ NON_FAULT_GROUPS = ("objects", "control")
 """Groups of actions that are not faults: the run records them as events of the timeline. `delete` is a fault."""
 BACKGROUND_ACTIONS = ("grow", "shrink", "replaceMember", "join", "leave", "drain")
 """Slow actions: the next entry begins while they are still going on."""
-UNDO_TIMEOUT = 30.0
-"""Seconds that undoing one fault may take."""
 
 
 @dataclass(slots=True)
@@ -172,7 +170,7 @@ class Timeline:
         if action.group not in NON_FAULT_GROUPS:
             await self.conditions.record_baseline(self._changes)
         try:
-            result = await ACTION_FUNCTIONS[step.action](act)
+            result = await _injector.act(act)
         except UsageError as problem:
             place = "" if problem.place == step.place else problem.place
             error = str(UsageError(problem.args[0], place=place, remedy=problem.remedy))
@@ -239,12 +237,9 @@ class Timeline:
         if fault not in self._active_faults:
             return
         self._active_faults.remove(fault)
-        undo = fault.result.undo
-        assert undo is not None
         began = min(self._log.now(), fault.expires)
         try:
-            async with asyncio.timeout(UNDO_TIMEOUT):
-                await undo()
+            await _injector.undo(fault.result)
         except (StatusError, UsageError, OSError) as error:  # TimeoutError is an OSError
             self._log.report_progress(f"undoing {fault.result.name}: {type(error).__name__}: {error}")
             self._log.problem = self._log.problem or f"{fault.result.name} could not be undone: {error}"

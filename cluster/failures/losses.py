@@ -8,8 +8,8 @@ from itertools import combinations_with_replacement
 from typing import Any
 
 from cluster.errors import UsageError
+from cluster.experiments._injector import Injector
 from cluster.experiments.context import RunContext
-from cluster.experiments.single_entry import find
 
 ZONES, WORKERS = ("a", "b", "c"), 6
 Case = tuple[str, ...]
@@ -95,5 +95,6 @@ async def entries(context: RunContext, case: Case) -> list[dict[str, Any]]:
     for number, name in enumerate(case):
         loss = LOSSES[name]
         target = loss.second if number and _share_a_group(case) else loss.first
-        found.append({loss.action: target if loss.group == "workers" else await find(context, target), **loss.fields})
+        target = target if loss.group == "workers" else (await Injector(context).find(target))[0]
+        found.append({loss.action: target, **loss.fields})
     return found

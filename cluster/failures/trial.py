@@ -6,10 +6,11 @@ import asyncio
 from contextlib import suppress
 
 from cluster.config import PROFILES, ClusterSpec
+from cluster.experiments._injector import Injector, undo
+from cluster.experiments._standing import StandingContext
 from cluster.experiments.cluster_setup import start_cluster_hosts, wait_nodes_ready
 from cluster.experiments.context import CLIENTS, RunContext
 from cluster.experiments.nemesis.objects import write_all
-from cluster.experiments.single_entry import find, perform, plain_context
 from cluster.failures.functions import FUNCTIONS, Functions, objects
 from cluster.failures.losses import LOSSES, WORKERS, ZONES, Case, entries
 from cluster.failures.table import Outage, Row, Settings, cell_of
@@ -29,12 +30,13 @@ PRECISION = 0.03
 def measure(settings: Settings, case: Case) -> Row:
     spec = ClusterSpec(settings.masters, WORKERS, profile="kubernetes", timing=PROFILES["kubernetes"], zones=ZONES)
     with SimWorld(settings.seed, tolerate_exits=True) as world:
-        return world.run(_Trial(plain_context(world, spec, settings.seed)).run(case, settings.lasting))
+        return world.run(_Trial(StandingContext(world, spec, settings.seed)).run(case, settings.lasting))
 
 
 class _Trial:
     def __init__(self, context: RunContext) -> None:
         self._context = context
+        self._injector = Injector(context)
         self._lost_at = self._changed = 0.0
         self._repaired = asyncio.Event()
         self._outages: dict[str, list[Outage]] = {name: [] for name in FUNCTIONS}
@@ -45,14 +47,13 @@ class _Trial:
     async def run(self, case: Case, lasting: float) -> Row:
         async with asyncio.timeout(RECOVERY):
             functions = await self._boot()
-        done = [await perform(self._context, entry) for entry in await entries(self._context, case)]
+        done = [await self._injector.inject(entry) for entry in await entries(self._context, case)]
         self._lost_at = self._context.world.time()
         trying = asyncio.gather(*(self._keep_trying(functions, name) for name in FUNCTIONS))
         while (left := min(lasting, self._last_trouble() + QUIET) - self._now()) > 1e-3:  # noqa: ASYNC110
             await asyncio.sleep(left)
         for result in done:
-            assert result.undo is not None
-            await result.undo()
+            await undo(result)
         self._changed = self._now()
         self._repaired.set()
         with suppress(TimeoutError):
@@ -66,7 +67,7 @@ class _Trial:
         await wait_nodes_ready(await context.client(), workers(context.spec))
         await asyncio.sleep(context.spec.timing.node_monitor_period + 1)  # until no node has the taint of new ones
         await write_all(await context.client(), objects(), "failures")
-        first = apiservers(context.spec).index(await find(context, LOSSES["apiserver"].first))
+        first = apiservers(context.spec).index((await self._injector.find(LOSSES["apiserver"].first))[0])
         client = context.api_client(await context.connect("client", CLIENTS), apiservers(context.spec, first), PROMPT)
         functions = Functions(context, client, self._pause)
         await functions.heal()

@@ -16,27 +16,27 @@ from contextlib import asynccontextmanager
 from dataclasses import asdict
 from pathlib import Path
 
-from cluster._admin.live_cluster import CommandContext
-from cluster._admin.session import Session
+from cluster._admin.context import LiveContext
+from cluster._admin.session import Session, suggest
 from cluster.config import parse
 from cluster.durable import replace_file
 from cluster.errors import UsageError
 from cluster.gym.catalogue import catalogue
 from cluster.gym.round import Round
 from cluster.gym.strike import draw_places, strike
-from cluster.program import program
-from cluster.scenario.model import Scenario
+from cluster.program import _command_line
 
 OPEN, CLOSED, LOCK = "gym.json", "gym-closed.json", "gym.lock"
 """While OPEN exists, other commands and the live page hide faults. LOCK also marks a cluster as the gym's."""
 
 
 def gym_words(where: Path, words: str) -> str:
-    return f"{program()} gym {words}{'' if where.name == 'gym' else f' --name {where.name}'}"
+    name = () if where.name == "gym" else ("--name", where.name)
+    return _command_line("gym", *words.split(), *name, folder=where.parent.parent)
 
 
-def context_of(session: Session, seed: int) -> CommandContext:
-    return CommandContext(session, Scenario("gym", "gym", "gym"), seed)
+def context_of(session: Session, seed: int) -> LiveContext:
+    return LiveContext(session, seed)
 
 
 def load(where: Path) -> Round:
@@ -46,7 +46,7 @@ def load(where: Path) -> Round:
         except FileNotFoundError:
             continue
         except (ValueError, UsageError) as error:
-            remedy = f"`{program()} down --wipe --name {where.name}`"
+            remedy = suggest(where, "down --wipe")
             raise UsageError(f"damaged: {error}", place=str(file), remedy=remedy) from None
     raise UsageError(f"there is no round in {where.name!r}", remedy=f"`{gym_words(where, 'start')}`")
 
@@ -102,7 +102,7 @@ def strike_later(where: Path) -> None:
 
 
 async def _wait_and_strike(name: str) -> None:
-    async with Session(name) as session:
+    async with Session(name, observer=True) as session:
         while (played := load(session.folder)).outcome == "open" and (left := played.due - session.world.time()) > 0:
             await asyncio.sleep(min(left, 0.5))
             await session.world.call("ping")  # raises once the cluster is down

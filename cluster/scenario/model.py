@@ -105,6 +105,8 @@ class ClusterShape:
     journal: Literal["messages", "events"] = "messages"
     addons: tuple[str, ...] = ()
     pack: int | None = None
+    hosts: tuple[str, ...] = ()
+    """The hosts and machines of a cluster that is up. Their numbers may have gaps."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,6 +10,7 @@ import difflib
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 
 from cluster.errors import UsageError
 from cluster.scenario.model import ClusterShape, Condition, Step, Target, TargetTerm
@@ -56,7 +57,10 @@ class ClusterExtent:
 
 
 def cluster_extent(shape: ClusterShape, steps: Sequence[Step]) -> ClusterExtent:
-    members, workers = shape.masters, 0 if shape.only == "store" else shape.workers
+    members, workers = (
+        len(_present("store", shape.hosts)) or shape.masters,
+        0 if shape.only == "store" else shape.workers,
+    )
     for step in steps:
         times = max(step.repeat, 1) if not step.every or step.repeat else _MANY
         if step.action == "grow":
@@ -118,6 +122,8 @@ def _beyond_the_store(atom: TargetTerm) -> bool:
 
 
 def _name(name: str, extent: ClusterExtent) -> Problem | None:
+    if name in extent.shape.hosts:
+        return None
     match = _NUMBERED.fullmatch("cloud-0" if name == "cloud" else name)
     if match is None:
         known = [n for kind in (*COMPONENTS, "master", "worker") for n in _all(kind, extent)[:50]]
@@ -127,20 +133,38 @@ def _name(name: str, extent: ClusterExtent) -> Problem | None:
             "store", extent
         )
     count = extent.count_of(match[1])
-    if int(match[2]) < count and str(int(match[2])) == match[2]:
+    exists = match[0] in _all(match[1], extent) if extent.shape.hosts else int(match[2]) < count
+    if exists and str(int(match[2])) == match[2]:
         return None
     if count == 0 and extent.shape.only == "store":
         return f"{name} in a cluster of the store alone", "cluster.only: cluster"
     return f"this cluster has no {name}", _range(match[1], extent)
 
 
+@lru_cache(maxsize=32)
+def _present(kind: str, hosts: tuple[str, ...]) -> tuple[int, ...]:
+    return tuple(sorted(int(m[2]) for name in hosts if (m := _NUMBERED.fullmatch(name)) and m[1] == kind))
+
+
+def _numbers(kind: str, extent: ClusterExtent) -> Sequence[int]:
+    """Returns the numbers that hosts or machines of a kind have, or may get in the timeline."""
+    shape = extent.shape
+    if not shape.hosts:
+        return range(min(extent.count_of(kind), _MANY))
+    present, first = _present(kind, shape.hosts), cluster_extent(shape, ())
+    coming = min(extent.count_of(kind) - first.count_of(kind), 5000)
+    return [*present, *(max(present, default=-1) + 1 + i for i in range(coming))]
+
+
 def _all(kind: str, extent: ClusterExtent) -> list[str]:
-    return [f"{kind}-{i}" for i in range(min(extent.count_of(kind), _MANY))]
+    return [f"{kind}-{i}" for i in _numbers(kind, extent)]
 
 
 def _range(kind: str, extent: ClusterExtent) -> str:
-    count = extent.count_of(kind)
-    return f"{kind}-0 to {kind}-{count - 1}" if count > 1 else f"{kind}-0" if count else f"it has no {kind} at all"
+    numbers = _numbers(kind, extent)
+    if len(numbers) > 1 and numbers[-1] - numbers[0] + 1 == len(numbers):
+        return f"{kind}-{numbers[0]} to {kind}-{numbers[-1]}"
+    return ", ".join(f"{kind}-{i}" for i in numbers[:10]) or f"it has no {kind} at all"
 
 
 def _zone(zone: str, extent: ClusterExtent) -> Problem | None:
@@ -150,7 +174,7 @@ def _zone(zone: str, extent: ClusterExtent) -> Problem | None:
     if zone not in zones:
         near = difflib.get_close_matches(zone, zones, n=1)
         return f"there is no zone {zone!r}", f"one of {', '.join(near or zones)}"
-    if zones.index(zone) >= extent.workers:
+    if not _resolve_names(TargetTerm("zone", zone), extent):
         return f"zone {zone!r} has no worker", f"{len(zones)} zones need {len(zones)} workers"
     return None
 
@@ -165,7 +189,7 @@ def _resolve_names(atom: TargetTerm, extent: ClusterExtent) -> set[str] | None:
         return set(_all({"members": "store", "masters": "master", "workers": "worker"}[atom.role], extent)[:5000])
     if atom.role == "zone":
         zones = extent.shape.zones
-        return {f"worker-{i}" for i in range(min(extent.workers, 5000)) if zones[i % len(zones)] == atom.arg}
+        return {f"worker-{i}" for i in _numbers("worker", extent)[:5000] if zones[i % len(zones)] == atom.arg}
     return None
 
 

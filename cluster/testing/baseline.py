@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 
+from cluster._admin.objects.access import DEFINITION, unless_missing
 from cluster.api.kinds import KINDS, kind_key
 from cluster.api.meta import controller_of, deleting, finalizers_of, name_of, namespace_of, revision_of, uid_of
 from cluster.client.client import Client, Object
 from cluster.errors import StatusError, UsageError
 from cluster.scenario.target import LEASES
-from cluster.testing.objects import DEFINITION
 
 Place = tuple[str, str, str]
 """Kind, name, namespace."""
@@ -43,8 +43,11 @@ class Baseline:
                     kept[place_of(obj)] = obj
         self._kept, self._revisions = kept, {place: revision_of(obj) for place, obj in kept.items()}
 
-    async def restore(self, within: float) -> None:
-        """Repeats until a list shows no difference: controllers go on working meanwhile."""
+    async def restore(self, within: float, workers: Collection[str] | None = None) -> None:
+        """Repeats until a list shows no difference: controllers go on working meanwhile. If the cluster's `workers`
+        are given, the Node of one that has joined stays, and that of one that has left does not come back."""
+        if workers is not None:
+            await self._follow(workers)
         now = asyncio.get_running_loop().time
         began, self._refusal = now(), ""
         while True:
@@ -66,6 +69,13 @@ class Baseline:
                 text = f"the cluster is not reset after {within:g} s: {names}{self._refusal}"
                 raise UsageError(text, remedy="stop the controller under test before the test ends", status=1)
             await asyncio.sleep((now() - began) / 20)
+
+    async def _follow(self, workers: Collection[str]) -> None:
+        for place in [p for p in self._kept if p[0] == "Node" and p[1].startswith("worker-") and p[1] not in workers]:
+            del self._kept[place]
+        for name in [name for name in workers if ("Node", name, "") not in self._kept]:
+            if node := await unless_missing(self._client.get("Node", name)):
+                self._kept[place_of(node)], self._revisions[place_of(node)] = node, revision_of(node)
 
     def _belongs(self, place: Place, live: Mapping[Place, Object], depth: int = 0) -> bool:
         """Whether it was kept, or the cluster makes it for something that was."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import math
 import shlex
 from collections.abc import Mapping
@@ -11,12 +10,12 @@ from typing import Any
 
 import yaml
 
-from cluster._admin.session import STATE
+from cluster._admin.session import folder
 from cluster.api.meta import controller_of, labels_of
 from cluster.documents.reader import parse_manifest, value_of
 from cluster.errors import UsageError
-from cluster.program import program
-from cluster.scenario import reader
+from cluster.experiments import _injector
+from cluster.program import _cluster_command
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import ClusterShape, Step
 from cluster.scenario.target import LEASES
@@ -37,7 +36,7 @@ def read_click(entry: Mapping[str, Any], shape: ClusterShape) -> Step:
     actions = [key for key in entry if key != "for"]
     if len(actions) != 1 or actions[0] not in OFFERED:
         raise UsageError("not an action of the page", place="entry", remedy=f"one of {', '.join(OFFERED)}")
-    step = reader.entry(json.dumps(entry, ensure_ascii=False), shape).timeline[0]
+    step = _injector.read(entry, shape).timeline[0]
     if ACTIONS[step.action].reversible and not 0 < step.lasting <= MAX_SECONDS:
         raise UsageError(f"how long does {step.action} last?", place="for", remedy="up to 1h")
     return step
@@ -52,12 +51,12 @@ def apply_entry(manifest: str, file: str) -> dict[str, Any]:
 
 
 def command_line(cluster: str, *words: str) -> str:
-    return shlex.join((program(), *words, *(() if cluster == "dev" else ("--name", cluster))))
+    return _cluster_command(folder(cluster), *words)
 
 
 def kubectl_line(cluster: str, *words: str) -> str:
     """With the kubeconfig: in the shell that it is pasted into, kubectl may be set to a cluster that matters."""
-    return shlex.join(("kubectl", *words, "--kubeconfig", f"{STATE}/{cluster}/kubeconfig"))
+    return shlex.join(("kubectl", *words, "--kubeconfig", str(folder(cluster) / "kubeconfig")))
 
 
 def command_of(entry: Mapping[str, Any], step: Step, cluster: str, file: str = "") -> str:

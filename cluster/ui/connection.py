@@ -7,13 +7,13 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from cluster._admin.live_cluster import CommandContext
-from cluster._admin.session import API_TIMEOUT, Session, hides_faults, load_spec
-from cluster.client.client import Client
+from cluster._admin.context import LiveContext
+from cluster._admin.session import Session, hides_faults
+from cluster.addresses import split_machine
 from cluster.errors import StatusError, UsageError
 from cluster.rpc import Rpc
-from cluster.scenario.model import ClusterShape, Scenario
-from cluster.topology import apiservers
+from cluster.scenario.model import ClusterShape
+from cluster.scenario.semantics import POD_ADDONS
 from cluster.ui.clients import Clients
 from cluster.ui.network import Fault
 from cluster.ui.picture import Picture
@@ -27,19 +27,10 @@ TICK = 0.1
 STATUS_TIMEOUT = 1.0
 
 
-class _Context(CommandContext):
-    """A command's client knows only the apiservers that ran when it began."""
-
-    def __init__(self, session: Session, rpc: Rpc) -> None:
-        super().__init__(session, Scenario("ui", "ui", "ui"), 0)
-        self.api = Client(rpc, apiservers(session.spec), timeout=API_TIMEOUT, user="admin")
-
-    async def client(self) -> Client:
-        return self.api
-
-
 class Connection:
-    """`publish`: called with the time when the picture may have changed. `on_end`: as for `Strikes`."""
+    """Keeps a picture of one running cluster up to date, for as long as a page shows it.
+
+    `publish` is called with the time whenever the picture may have changed, and `on_end` when a click's fault ends."""
 
     def __init__(
         self, session: Session, rpc: Rpc, picture: Picture, publish: Callable[[float], None], on_end: Callable[[], None]
@@ -47,10 +38,10 @@ class Connection:
         self.session = session
         self.rpc = rpc
         self.world = session.world
-        self.context = _Context(session, rpc)
+        self.context = LiveContext(session)
         self.strikes = Strikes(self.context, self.world, on_end)
         self.clients = Clients(self.context, picture)
-        self.watches = Watches(self.context.api, picture, session.spec.timing, self.world.time)
+        self.watches = Watches(self.context.api_client(rpc), picture, session.spec.timing, self.world.time)
         self._picture = picture
         self._publish = publish
         self._tail = JournalTail()
@@ -63,10 +54,13 @@ class Connection:
         return hides_faults(self.session.folder)
 
     def shape(self) -> ClusterShape:
-        spec, machines = self.context.spec, self._picture.machine_of.values()
-        workers = max((int(m.removeprefix("worker-")) + 1 for m in machines if m.startswith("worker-")), default=0)
+        """Returns a new cluster like this one, in which the simulator can repeat the clicks."""
+        spec, numbers = self.context.spec, [split_machine(name)[1] for name in self.context.workers_ever]
         masters, engine = max(spec.masters, len(self.context.members)), "raft" if spec.etcd else spec.engine
-        return ClusterShape("cluster", masters, workers, tuple(spec.zones), spec.profile, engine)
+        addons = tuple(name for name in spec.addons if name not in POD_ADDONS)
+        return ClusterShape(
+            "cluster", masters, max(numbers, default=-1) + 1, spec.zones, spec.profile, engine, addons=addons
+        )
 
     async def run(self) -> None:
         """Until it is cancelled, or the cluster ends. Either way the faults of clicks are undone."""
@@ -118,7 +112,7 @@ class Connection:
         while True:
             events, seen = await self.world.events(seen, 1.0)
             if events:
-                self.context.spec = load_spec(self.session.folder)
+                self.context.reload()
             if events or self._counting or self.in_gym != self._picture.concealed:
                 await self.refresh()
 

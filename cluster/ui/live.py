@@ -30,7 +30,7 @@ LOG_LINES, LOG_BYTES, LOG_TIMEOUT = 300, 200_000, 5.0
 
 
 class Live:
-    """`notify`: called when there is something new to show."""
+    """One cluster on the page. `notify` is called when there is something new to show."""
 
     def __init__(self, name: str, notify: Callable[[], None]) -> None:
         self.name = name
@@ -63,7 +63,7 @@ class Live:
                 if not self.layout.is_up():
                     remedy = f"start it with `{clicks.command_line(self.name, 'up')}`"
                     raise UsageError(f"Cluster {self.name} is not up", remedy=remedy)
-                async with Session(self.name) as session:
+                async with Session(self.name, observer=True) as session:
                     rpc = await session.rpc()
                     self._connection = Connection(session, rpc, self.picture, self._publish, self.draft_changed)
                     await self._connection.run()
@@ -111,8 +111,7 @@ class Live:
     async def click(self, entry: Mapping[str, Any], file: str = "") -> dict[str, str]:
         """Carry it out, and add it to the draft. `file`: as for `command_of`."""
         connection, picture = self.connection, self.picture
-        shape = connection.shape()
-        step = clicks.read_click(entry, shape)
+        step = clicks.read_click(entry, await connection.context._shape())
         if step.action == "heal":
             return await self.heal()
         before = [] if self.draft.clicks else [o for kind in objects.KEPT for o in connection.watches.cache.list(kind)]
@@ -126,7 +125,7 @@ class Live:
         mends = step.action in ("resume", "poweron", "restart")
         if not mends and (not result.hits or any(row[2] for row in result.hits)):
             if not self.draft.clicks:
-                self.draft.shape = replace(shape, objects=tuple(objects.manifests(before)))
+                self.draft.shape = replace(connection.shape(), objects=tuple(objects.manifests(before)))
             self.draft.clicks.append(click)
         if result.undo is None:
             picture.event(click.time, "step", result.name, origin="this page")

@@ -14,7 +14,7 @@ from typing import Any
 from cluster._admin.session import SPEC, STATE
 from cluster.checkers.registry import CHECKS
 from cluster.errors import UsageError
-from cluster.program import program
+from cluster.program import _command_line, program
 from cluster.scenario import files
 from cluster.ui.clicks import apply_entry
 from cluster.ui.history import State, embedded, encode
@@ -150,7 +150,7 @@ class Operations:
 
     async def _save(self, body: Body) -> dict[str, str]:
         path = _write_new(body.name, self._draft(body))
-        return {"text": f"saved as {path}", "command": f"{program()} run {path.name}"}
+        return {"text": f"saved as {path}", "command": _command_line("run", path)}
 
     async def _run(self, body: Body) -> dict[str, str]:
         """The shipped scenario `id`, or the draft. `on`: in the cluster that the page shows."""

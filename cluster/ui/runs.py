@@ -20,7 +20,6 @@ from cluster._admin.session import STATE
 from cluster.checkers.registry import CHECKS
 from cluster.errors import UsageError
 from cluster.experiments import run_directory
-from cluster.program import program
 from cluster.report.compare import compare
 from cluster.scenario import files, writer
 from cluster.scenario.model import Scenario
@@ -107,7 +106,7 @@ class Runs:
             words = ("run", file, "--world", world, f"--seed={seed}", "--out", str(folder), f"--on={on}")
             process = await asyncio.create_subprocess_exec(
                 sys.executable,
-                _launcher(),
+                Path(__file__).parents[2] / "launch.py",
                 *words,
                 stdin=asyncio.subprocess.DEVNULL,
                 stdout=asyncio.subprocess.PIPE,
@@ -152,11 +151,6 @@ class Runs:
             self.jobs[id].stop()
         if ending:
             await asyncio.wait(ending.values())
-
-
-def _launcher() -> str:
-    called = Path(sys.argv[0])
-    return str(called if called.name == program() else Path(__file__).parents[2] / "launch.py")
 
 
 def _result(job: Job) -> dict[str, Any]:

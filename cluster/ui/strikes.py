@@ -11,13 +11,10 @@ from random import Random
 from typing import Any
 
 from cluster.errors import StatusError, UsageError
+from cluster.experiments._injector import Injector, undo
 from cluster.experiments.context import RunContext
-from cluster.experiments.nemesis.action import ActionContext, ActionResult, abridged
-from cluster.experiments.nemesis.registry import ACTION_FUNCTIONS
-from cluster.experiments.observer import Observer
-from cluster.experiments.targets import TargetResolver
+from cluster.experiments.nemesis.action import ActionResult, abridged
 from cluster.scenario.model import Step
-from cluster.ui.clicks import MAX_SECONDS
 from cluster.ui.draft import Click
 from cluster.ui.network import EFFECTS, Fault
 from cluster.world.faults import Rule, from_data
@@ -42,22 +39,21 @@ class Strike:
 
 
 class Strikes:
-    """`lock`: held while the cluster and `active` disagree. `on_end`: called when a click's fault has ended."""
+    """The faults that clicks have injected, each with the time at which it ends.
+
+    `lock` is held while the cluster and `active` disagree. `on_end` is called when a click's fault has ended."""
 
     def __init__(self, context: RunContext, world: ProcWorld, on_end: Callable[[], None]) -> None:
         self.active: dict[str, Strike] = {}
         self.lock = asyncio.Lock()
-        self._context = context
         self._world = world
         self._on_end = on_end
-        self._observer = Observer(context)
+        self._injector = Injector(context)
         self._numbers = count(1)
 
     async def strike(self, step: Step, click: Click) -> ActionResult:
-        self._context.deadline = self._world.time() + MAX_SECONDS
-        act = ActionContext(self._context, TargetResolver(self._observer), self._observer, step, Random())
         async with nullcontext() if step.action in THROUGH_THE_CLUSTER else self.lock:
-            result = await ACTION_FUNCTIONS[step.action](act)
+            result = await self._injector.act(step, Random())
             if result.undo is not None:
                 self.active[f"click-{next(self._numbers)}"] = Strike(
                     step.action, result, click, click.time + step.lasting
@@ -67,9 +63,8 @@ class Strikes:
     async def heal(self, id: str) -> list[Command]:
         """One of `in_force`. Returns the commands that do the same."""
         if strike := self.active.get(id):
-            assert strike.result.undo is not None
             async with nullcontext() if strike.action in THROUGH_THE_CLUSTER else self.lock:
-                await strike.result.undo()
+                await undo(strike.result)
                 self._end(id)
             if strike.action == "drain":
                 patch = "patch: {object: node/%s, patch: {spec: {unschedulable: false}}}"
@@ -96,14 +91,14 @@ class Strikes:
         for id in sorted(ids, key=lambda id: id in self.active and self.active[id].action == "drain"):
             try:
                 commands += await self.heal(id) if ":" in id or id in self.active else []
-            except (StatusError, UsageError) as error:
+            except (StatusError, UsageError, TimeoutError) as error:
                 errors.append(error)
         if errors:
             raise errors[0]
         return commands
 
     async def expire(self) -> None:
-        with suppress(StatusError, UsageError):  # it stays in the list, and is tried again
+        with suppress(StatusError, UsageError, TimeoutError):  # it stays in the list, and is tried again
             await self.heal_each([id for id, strike in self.active.items() if strike.until <= self._world.time()])
 
     def _end(self, id: str) -> None:
@@ -132,7 +127,8 @@ class Strikes:
             faults.append(Fault(id, strike.result.name, effect, tuple(map(_rule, own)), hit, strike.until, OWN))
         for id, data in rules.items():
             rule, effect = _rule(data), EFFECTS.get(data["type"], "")
-            ends = (", ".join(abridged(names)) or "all" for names in ((rule.src, rule.dst) if effect else (rule.src,)))
+            sides = [() if side in rule.outside and rule.TYPE != "partition" else data[side] for side in ("src", "dst")]
+            ends = (", ".join(abridged(names)) or "all" for names in sides[: 2 if effect else 1])
             text = f"{rule.TYPE} {(' <-> ' if rule.both else ' -> ').join(ends)}"
             faults.append(Fault(f"rule:{id}", text, effect, (rule,), _hits([data]), rule.expires, "a command"))
         for name, state in stopped.items():

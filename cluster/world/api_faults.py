@@ -89,7 +89,7 @@ class ApiFaultInjector:
 
 def _matches(rule: ApiFault, user: str, verb: str, kind: str) -> bool:
     return (
-        user not in rule.spares
+        not any(user == spared or user.startswith(f"{spared}-") for spared in rule.spares)
         and (not rule.verbs or any(fnmatchcase(word, p) for p in rule.verbs for word in (verb, kubernetes_verb(verb))))
         and (not rule.kinds or any(fnmatchcase(kind.lower(), p.lower()) for p in rule.kinds))
         and (not rule.users or any(fnmatchcase(user, p) for p in rule.users))

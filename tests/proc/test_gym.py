@@ -22,7 +22,7 @@ def test_a_round_from_the_unannounced_strike_to_the_explanation(tmp_path, monkey
     monkeypatch.chdir(tmp_path)
     where = tmp_path / ".capstan" / "gym"
     with free_subnet() as subnet:
-        monkeypatch.setattr("cluster._admin.boot.free_subnet", lambda name: subnet)
+        monkeypatch.setattr("cluster.cli.gym.free_subnet", lambda name: subnet)
         try:
             assert gym("--incident apiserver-errors --seed 1 --calm 1s")[0] == 0
             until(lambda: gym_state.load(where).struck is not None, "a strike in the background")

@@ -34,10 +34,10 @@ async def apply_one(client: Client, obj: Object, namespace: str, *, dry_run: boo
     """kubectl's client-side apply of an object of a built-in kind: create with the annotation, or a three-way strategic
     merge patch. "created", "configured" or "unchanged"."""
     kind = BUILT_IN.kind_of_object(obj)
-    return (await _apply(client, kind, in_namespace(kind, obj, namespace), dry_run))[0]
+    return (await apply_object(client, kind, in_namespace(kind, obj, namespace), dry_run))[0]
 
 
-async def _apply(client: Client, kind: Kind, obj: Object, dry_run: bool) -> tuple[str, Object]:
+async def apply_object(client: Client, kind: Kind, obj: Object, dry_run: bool) -> tuple[str, Object]:
     name, where = name_of(obj), namespace_of(obj)
     try:
         live = with_type_meta(kind, await client.get(api_kind(kind), name, where))

@@ -114,6 +114,8 @@ def split(words: Sequence[str]) -> list[tuple[str, str]]:
                 raise UsageError("KIND/NAME and KIND NAME cannot be mixed", place=word)
             result.append((kind, name))
         return result
+    if "" in words[1:]:  # as an unset variable gives it; it must not mean all
+        raise UsageError("a name is empty", place=words[0], remedy="give a name, or leave the argument out")
     return [(kind, name) for kind in words[0].split(",") for name in words[1:] or ("",)]
 
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from cluster._admin.objects.apply import _apply, in_namespace
+from cluster._admin.objects.apply import apply_object, in_namespace
 from cluster._admin.objects.batches import batches
 from cluster._admin.objects.kinds import (
     BUILT_IN,
@@ -36,9 +36,15 @@ Object = dict[str, Any]
 
 
 def namespace_options(function: Callable[..., Any]) -> Callable[..., Any]:
-    return click.option("-n", "--namespace", default="default", show_default=True, help="Namespace of the objects.")(
-        function
-    )
+    """Adds `-n`. As with kubectl an empty word, such as an unset variable gives, is `default` and never "all"."""
+    return click.option(
+        "-n",
+        "--namespace",
+        default="default",
+        show_default=True,
+        callback=lambda context, option, value: value or "default",
+        help="Namespace of the objects.",
+    )(function)
 
 
 def file_option(function: Callable[..., Any]) -> Callable[..., Any]:
@@ -145,7 +151,7 @@ async def apply_command(files: tuple[str, ...], namespace: str, dry_run: str, ou
                 kind = kinds.expected(obj)
                 return _result_text(kind, in_namespace(kind, obj, namespace), "configured", output, dry_run)
             kind = await kinds.kind(obj)
-            what, done = await _apply(client, kind, in_namespace(kind, obj, namespace), dry_run == "server")
+            what, done = await apply_object(client, kind, in_namespace(kind, obj, namespace), dry_run == "server")
             return _result_text(kind, done, what, output, dry_run)
 
         return await _each(definitions_first(found), "applying", apply)

@@ -11,14 +11,13 @@ import click
 
 from cluster._admin.objects.kinds import api_kind, resolve
 from cluster._admin.objects.pods import container_of, kubelet_of
-from cluster._admin.session import Session
+from cluster._admin.session import Session, suggest
 from cluster.api.meta import name_of
 from cluster.cli.component_logs import print_component_log
 from cluster.cli.kubectl.objects import namespace_options
 from cluster.cli.session import command
 from cluster.client.client import Client
 from cluster.errors import StatusError, UsageError
-from cluster.program import program
 from cluster.units import parse_duration
 
 Object = dict[str, Any]
@@ -121,7 +120,7 @@ async def _log(session: Session, pod: Object, flags: dict[str, Any]) -> None:
         if error.reason != "StreamBroken":
             raise
         text = f"{kubelet} does not answer (any more): {error.message}"
-        raise UsageError(text, remedy=f"see `{program()} status` and `faults`", status=1) from None
+        raise UsageError(text, remedy=f"see {suggest(session.folder, 'status')} and `faults`", status=1) from None
     if rest:
         _write(prefix + rest + b"\n")
 

@@ -1,29 +1,20 @@
-"""`store member`: add, remove and replace members of the store while the cluster runs.
-
-The order allows to repeat a command that was interrupted. To add: process, file of the cluster, configuration of the
-store; to remove: the other way round.
-"""
+"""`store member`: add, remove and replace members of the store while the cluster runs."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import replace
 from typing import Any
 
 import click
 
-from cluster._admin.session import Session, save_spec
+from cluster._admin import changes
+from cluster._admin.handle import AsyncCluster, opened
+from cluster._admin.session import Session
 from cluster._admin.store_clients import raft_only
-from cluster.addresses import machine_ip
 from cluster.cli import output as out
 from cluster.cli.session import command
-from cluster.config import ClusterSpec
-from cluster.errors import StatusError, UsageError
-from cluster.topology import masters, placements, store_machines, store_spec
-from store.client.admin import AdminClient, Membership
-
-LIMIT = 60.0
-"""Timeout, in seconds, for a new member to catch up."""
+from cluster.errors import UsageError
+from cluster.topology import store_machines
+from store.client.admin import Membership
 
 
 @click.group("member")
@@ -38,10 +29,16 @@ _limit = click.option(
     "--timeout",
     "limit",
     type=click.FloatRange(min=0),
-    default=LIMIT,
+    default=changes.CATCH_UP,
     show_default=True,
     help="Seconds that it has to catch up.",
 )
+
+
+def _named(context: click.Context, parameter: click.Parameter, name: str) -> str:
+    if not name:  # the library would choose one
+        raise UsageError("'' is not a member's name", place="store member", remedy="store-N, such as store-3")
+    return name
 
 
 def _say(output: str, data: Any, text: str) -> int:
@@ -80,7 +77,7 @@ def _disk(row: dict[str, Any]) -> str:
 
 
 @member_group.command("add")
-@click.argument("member", metavar="NAME")
+@click.argument("member", metavar="NAME", callback=_named)
 @_machine
 @click.option("--learner", is_flag=True, help="Add it as a learner: it gets the log, but has no vote.")
 @_limit
@@ -88,12 +85,9 @@ def _disk(row: dict[str, Any]) -> str:
 @command
 async def add_command(member: str, machine: str, learner: bool, limit: float, output: str, cluster: str) -> int:
     """Start a member NAME (store-N), let it catch up as a learner, and give it a vote."""
-    async with Session(cluster) as session:
-        _, administrator = await raft_only(session, "store member add")
-        machine = await begin(session, administrator, member, machine)
-        if not learner:
-            await administrator.join(member, within=limit)
-        now = await administrator.members()
+    async with opened(cluster) as running:
+        await running.add_member(member, machine, learner=learner, within=limit)
+        now, machine = await _membership(running), store_machines(running.spec).get(member, machine)
     role = now.role(member)
     data = {"name": member, "machine": machine, "role": role, "voters": list(now.voters)}
     return _say(output, data, f"{member} on {machine} is a {role}; voters: {', '.join(now.voters)}")
@@ -105,10 +99,9 @@ async def add_command(member: str, machine: str, learner: bool, limit: float, ou
 @command
 async def promote_command(member: str, output: str, cluster: str) -> int:
     """Give a learner a vote once it has caught up."""
-    async with Session(cluster) as session:
-        _, administrator = await raft_only(session, "store member promote")
-        await administrator.promote(member)
-        now = await administrator.members()
+    async with opened(cluster) as running:
+        await running.promote_member(member)
+        now = await _membership(running)
     return _say(output, _voters(member, now), f"{member} is a voter; voters: {', '.join(now.voters)}")
 
 
@@ -122,113 +115,27 @@ def _voters(member: str, now: Membership) -> dict[str, Any]:
 @command
 async def remove_command(member: str, output: str, cluster: str) -> int:
     """Remove a member: it loses its vote, its process is stopped, and its data is deleted. It may be down."""
-    async with Session(cluster) as session:
-        _, administrator = await raft_only(session, "store member remove")
-        now = await administrator.members()
-        if now.role(member):
-            await administrator.remove(member)
-        elif member not in store_machines(session.spec):
-            raise _unknown(member, now)
-        await remove_process(session, member)
-        now = await administrator.members()
+    async with opened(cluster) as running:
+        await running.remove_member(member)
+        now = await _membership(running)
     return _say(output, _voters(member, now), f"{member} is removed; voters: {', '.join(now.voters)}")
 
 
 @member_group.command("replace")
 @click.argument("old", metavar="OLD")
-@click.argument("new", metavar="NEW")
+@click.argument("new", metavar="NEW", callback=_named)
 @_machine
 @_limit
 @out.as_json
 @command
 async def replace_command(old: str, new: str, machine: str, limit: float, output: str, cluster: str) -> int:
     """Start NEW, let it catch up, and give it OLD's vote in one step; then stop OLD and delete its data."""
-    async with Session(cluster) as session:
-        _, administrator = await raft_only(session, "store member replace")
-        now = await administrator.members()
-        if now.role(old) != "voter" and now.role(new) != "voter":
-            raise _unknown(old, now)
-        if now.role(new) != "voter" or now.role(old):
-            machine = await begin(session, administrator, new, machine)
-            await administrator.join(new, within=limit, instead_of=old)
-        await remove_process(session, old)
-        now = await administrator.members()
+    async with opened(cluster) as running:
+        await running.replace_member(old, new, machine, within=limit)
+        now = await _membership(running)
     text = f"{new} has replaced {old}; voters: {', '.join(now.voters)}"
     return _say(output, {"removed": old, **_voters(new, now)}, text)
 
 
-def _unknown(member: str, now: Membership) -> UsageError:
-    known = f"one of {', '.join(seat.name for seat in now.members)}"
-    return UsageError(f"{member} is no member", place="store member", remedy=known, status=1)
-
-
-# ── processes ────────────────────────────────────────────────────────────────────────────────────────────────
-
-
-async def begin(session: Session, administrator: AdminClient, member: str, machine: str) -> str:
-    """Start the member's process and add it as a learner. Returns its machine. It is removed if the leader refuses."""
-    hosts = await session.world.call("hosts")
-    now = await administrator.members()
-    if now.role(member) == "voter":
-        raise UsageError(f"{member} is a member already", place="store member add", remedy="another name", status=1)
-    before = session.spec
-    if member in hosts:
-        if machine not in ("", hosts[member]["machine"]):
-            raise UsageError(f"{member} runs on {hosts[member]['machine']}", place="--machine", status=1)
-        machine = str(hosts[member]["machine"])
-        if hosts[member]["state"] != "running":
-            await session.world.restart(member)
-    else:
-        machine = _machine_for(session, member, machine)
-        spec = replace(before, stores={**store_machines(before), member: machine})
-        await session.world.start(member, machine, store_spec(spec))
-        await save_cluster_spec(session, spec)
-    if not now.role(member):
-        try:
-            await administrator.add(member)
-        except StatusError as error:
-            if error.definite and session.spec is not before:
-                await session.world.remove(member)
-                await save_cluster_spec(session, before)
-            raise
-    return machine
-
-
-def _machine_for(session: Session, member: str, machine: str) -> str:
-    role, dash, number = member.rpartition("-")
-    if role != "store" or not dash or not number.isdecimal() or str(int(number)) != number:
-        raise UsageError(f"{member!r} is not a member's name", place="store member", remedy="store-N, such as store-3")
-    taken = store_machines(session.spec).values()
-    if not machine:
-        free: Callable[[str], bool] = lambda name: name not in taken  # noqa: E731
-        machine = next(filter(free, (*masters(session.spec), f"master-{number}")), "")
-    if not machine:
-        raise UsageError(
-            f"master-{number} has a member already",
-            place="store member",
-            remedy="choose another with --machine master-N",
-        )
-    machine_ip(session.spec.subnet, machine)
-    return machine
-
-
-async def remove_process(session: Session, member: str) -> None:
-    """Stop its process and delete its data; `up` does not start it again."""
-    left = {name: machine for name, machine in store_machines(session.spec).items() if name != member}
-    await save_cluster_spec(session, replace(session.spec, stores=left))
-    if member in await session.world.call("hosts"):
-        await session.world.remove(member)
-
-
-async def save_cluster_spec(session: Session, spec: ClusterSpec) -> None:
-    """For `up`, for every command, and for components that use the store when they are restarted. (While they run they
-    learn the members from the store.)"""
-    from cluster._admin.boot import folders
-
-    session.spec = spec
-    save_spec(session.folder, spec)
-    hosts = await session.world.call("hosts")
-    for placed in placements(spec, folders(session.folder, session.world)):
-        if placed.component in ("store", "apiserver") and placed.name in hosts:
-            config = dict(placed.spec.config)
-            await session.world.call("configure", name=placed.name, target=placed.spec.target, config=config)
+async def _membership(cluster: AsyncCluster) -> Membership:
+    return await (await changes.admin_of(cluster._context, "list")).members()

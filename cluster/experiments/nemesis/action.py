@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, is_dataclass
 from random import Random
 from typing import Any, Literal, TypeVar
 
 from cluster.errors import UsageError
-from cluster.experiments.context import RunContext
+from cluster.experiments.context import _COMMANDS, RunContext
 from cluster.experiments.observer import Observer
 from cluster.experiments.targets import TargetKind, TargetResolver
 from cluster.scenario.actions import ACTIONS
@@ -36,6 +37,7 @@ class ActionResult:
     evidence: EvidenceKind = "rules"
     undo: Undo | None = None
     revision: int = 0
+    _installed: dict[str, Rule] = field(default_factory=dict, init=False, repr=False, compare=False)
 
 
 @dataclass(slots=True)
@@ -49,6 +51,7 @@ class ActionContext:
     step: Step
     rng: Random
     since: float = 0.0
+    _installed: dict[str, Rule] = field(default_factory=dict, init=False)
 
     def mark_resolved(self, found: Found) -> Found:
         """Set `since` to now. Returns `found`, the resolved targets."""
@@ -74,16 +77,20 @@ class ActionContext:
         return tuple(await self.context.machines())
 
     async def any_machine(self) -> tuple[str, ...]:
-        """The default for `from` and `to`: the cluster's machines. Links of the run's own clients outside of the
-        cluster are not affected."""
-        return await self.machines()
+        """Returns the default for `from` and `to`: the cluster's machines and, if it outlasts the run, the machine of
+        the user's commands. The observer and the run's own clients are not among them."""
+        environment = self.context.environment
+        has_commands = environment.name == "proc" and environment.spec is not None
+        return (*await self.machines(), *([_COMMANDS] if has_commands else []))
 
     async def install_rules(self, rules: Sequence[Rule]) -> tuple[str, ...]:
         """Install rules and return their ids. They expire after the entry's `for`, or at the run's deadline, even if
         this process has ended."""
         left = max(1.0, self.context.deadline - self.context.world.time())
         duration = min(self.step.lasting, left) if self.step.lasting else left
-        return tuple(await self.context.world.faults(rules, duration=duration))
+        ids = await self.context.world.faults(rules, duration=duration if duration < math.inf else 0.0)
+        self._installed.update(zip(ids, rules, strict=True))
+        return tuple(ids)
 
     def undo_rules(self, rules: Sequence[str]) -> Undo:
         async def undo() -> None:

@@ -61,8 +61,8 @@ async def drift(act: ActionContext) -> ActionResult:
     statuses = await context.world.host_statuses()
     hits = []
     for machine in machines:
+        await context.world.drift(machine, rate)  # first: a world that cannot do it must keep its wall clocks too
         await context.world.skew(machine, rate=rate)
-        await context.world.drift(machine, rate)
         running = [name for name, s in statuses.items() if s.machine == machine and s.state == "running"]
         changed = rate != 1 or machine in skewed
         hits += [change(host, changed, f"runs at {rate:g}", "keeps true time") for host in running]

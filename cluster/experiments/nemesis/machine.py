@@ -7,8 +7,8 @@ import asyncio
 from cluster.api.meta import controller_of, name_of, namespace_of
 from cluster.client.client import Client
 from cluster.errors import StatusError
+from cluster.experiments import _membership
 from cluster.experiments.nemesis.action import ActionContext, ActionResult, Undo, change, join_names
-from cluster.topology import worker_hosts
 
 EVICTION_TIMEOUT = 30.0
 """Seconds after which a drain gives up on pods that are still there."""
@@ -54,10 +54,7 @@ async def join(act: ActionContext) -> ActionResult:
     context = act.context
     first = 1 + max((int(name.removeprefix("worker-")) for name in context.workers_ever), default=-1)
     machines = tuple(f"worker-{first + i}" for i in range(act.arg("workers")))
-    hosts = [p for machine in machines for p in worker_hosts(context.spec, machine, context.environment.folders)]
-    await asyncio.gather(*(context.world.start(p.name, p.machine, p.spec) for p in hosts))
-    for machine in machines:
-        context.add_worker(machine)
+    await _membership.add_workers(context, machines)
     hits = [(machine, "joined", 1, 0) for machine in machines]
     return ActionResult(f"join {join_names(machines)}", machines, (), act.plain_args(), hits=hits, evidence="done")
 
@@ -69,18 +66,8 @@ async def leave(act: ActionContext) -> ActionResult:
     for machine in machines:
         if not machine.startswith("worker-"):
             raise act.usage_error(f"{machine} is not a worker", "targets such as worker-0")
-    client = await context.client()
     for machine in machines:
-        hosts = [h for h, s in (await context.world.host_statuses()).items() if s.machine == machine]
-        await context.world.poweroff(machine)
-        for host in hosts:
-            await context.world.remove(host)
-        context.remove_worker(machine)
-        try:
-            context.wrote("Node", await client.delete("Node", machine))
-        except StatusError as error:
-            if error.reason != "NotFound":
-                raise
+        await _membership.remove_worker(context, machine)
     hits = [(machine, "left", 1, 0) for machine in machines]
     return ActionResult(f"leave {join_names(machines)}", machines, (), act.plain_args(), hits=hits, evidence="done")
 

@@ -6,10 +6,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from cluster.errors import StatusError
-from cluster.experiments.context import OBSERVER, RunContext
+from cluster.experiments import _membership
 from cluster.experiments.nemesis.action import ActionContext, ActionResult, join_names
-from cluster.topology import masters, store_machines, store_spec
+from cluster.topology import store_machines
 
 if TYPE_CHECKING:
     from store.client.admin import AdminClient
@@ -19,42 +18,16 @@ CATCH_UP_TIMEOUT = 30.0
 
 
 async def membership_admin(act: ActionContext) -> AdminClient:
-    from store.client.admin import AdminClient  # a slow import that few commands need
-    from store.client.client import StoreClient
-
-    store = await act.context.store()
-    if act.context.spec.engine != "raft" or not isinstance(store, StoreClient):
-        text = f"{act.step.action} is not possible with engine {act.context.spec.engine}"
-        raise act.usage_error(text, "cluster: {engine: raft}")
-    return AdminClient(await act.context.connect(OBSERVER, OBSERVER), store.router)
-
-
-async def _start_candidate(context: RunContext, machine: str = "") -> str:
-    """Start the process of a new member, on `machine` or on a free one. Returns its name."""
-    number = context.next_member()
-    member, machine = f"store-{number}", machine or _free_machine(context) or f"master-{number}"
-    context.add_member(member, machine)
-    await context.world.start(member, machine, context.store_options(store_spec(context.spec)))
-    return member
-
-
-async def _discard_member(context: RunContext, member: str) -> None:
-    """Remove a member's process, after the store has removed it or refused to add it."""
-    context.remove_member(member)
-    await context.world.remove(member)
+    return await _membership.admin_of(act.context, act.step.place)
 
 
 async def grow(act: ActionContext) -> ActionResult:
     context, admin = act.context, await membership_admin(act)
     joined: list[str] = []
     for _ in range(act.arg("members")):
-        member = await _start_candidate(context)
-        try:
-            await admin.join(member, within=CATCH_UP_TIMEOUT)
-        except StatusError as error:
-            if error.definite and not (await admin.members()).role(member):
-                await _discard_member(context, member)
-            raise
+        member = f"store-{context.next_member()}"
+        machine = _membership.free_machine(context, member) or member.replace("store", "master")
+        await _membership.add_member(context, admin, member, machine, within=CATCH_UP_TIMEOUT)
         joined.append(member)
     hits = [(member, "votes", 1, 0) for member in joined]
     return ActionResult(
@@ -62,17 +35,12 @@ async def grow(act: ActionContext) -> ActionResult:
     )
 
 
-def _free_machine(context: RunContext) -> str:
-    taken = store_machines(context.spec).values()
-    return next((machine for machine in masters(context.spec) if machine not in taken), "")
-
-
 async def shrink(act: ActionContext) -> ActionResult:
     admin, members = await membership_admin(act), await act.targets("hosts")
     _check_members(act, members)
     for member in members:
         await admin.remove(member)
-        await _discard_member(act.context, member)
+        await _membership.discard_member(act.context, member)
     hits = [(member, "left", 1, 0) for member in members]
     return ActionResult(
         f"{join_names(members)} leaves the store", members, (), act.plain_args(), hits=hits, evidence="done"
@@ -85,14 +53,8 @@ async def replace(act: ActionContext) -> ActionResult:
     if len(old) != 1:
         raise act.usage_error(f"only one member can be replaced at a time, not {join_names(old)}", "name one member")
     context = act.context
-    member = await _start_candidate(context, store_machines(context.spec)[old[0]])
-    try:
-        await admin.join(member, within=CATCH_UP_TIMEOUT, instead_of=old[0])
-    except StatusError as error:
-        if error.definite and not (await admin.members()).role(member):
-            await _discard_member(context, member)
-        raise
-    await _discard_member(context, old[0])
+    member, machine = f"store-{context.next_member()}", store_machines(context.spec)[old[0]]
+    await _membership.add_member(context, admin, member, machine, within=CATCH_UP_TIMEOUT, instead_of=old[0])
     hits = [(member, f"in the place of {old[0]}", 1, 0)]
     return ActionResult(
         f"{member} takes the place of {old[0]}", (old[0], member), (), act.plain_args(), hits=hits, evidence="done"

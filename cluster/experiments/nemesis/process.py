@@ -65,7 +65,8 @@ async def restart(act: ActionContext) -> ActionResult:
     for host in targets:
         await act.context.world.restart(host, wipe=wipe)
     wiped = " with an empty disk" if wipe else ""
-    return ActionResult(f"restart {join_names(targets)}{wiped}", targets, (), act.plain_args(), evidence="boots")
+    name, hits = f"restart {join_names(targets)}{wiped}", [(host, "booted", 1, 0) for host in targets]
+    return ActionResult(name, targets, (), act.plain_args(), hits=hits, evidence="boots")
 
 
 async def crash_loop(act: ActionContext) -> ActionResult:
@@ -77,6 +78,7 @@ async def crash_loop(act: ActionContext) -> ActionResult:
             await world.restart(host)
             await asyncio.sleep(up)
 
+    hits = await act.hosts_in(targets, ("running", "paused"), "ended")
     for host in targets:
         await world.crash(host)
     tasks = [asyncio.get_running_loop().create_task(loop(host)) for host in targets]
@@ -88,7 +90,7 @@ async def crash_loop(act: ActionContext) -> ActionResult:
         await restart_stopped(act.context, targets)
 
     return ActionResult(
-        f"crash loop of {join_names(targets)}", targets, (), act.plain_args(), evidence="ends", undo=undo
+        f"crash loop of {join_names(targets)}", targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo
     )
 
 

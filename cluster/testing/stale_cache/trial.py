@@ -7,11 +7,11 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from cluster._admin.objects import access as objects
 from cluster.api.kinds import kind_key
 from cluster.api.meta import deleting, name_of, namespace_of, owners_of, uid_of
 from cluster.client.client import Object
 from cluster.errors import StatusError, UsageError
-from cluster.testing import objects
 from cluster.testing.baseline import place_of
 from cluster.testing.cluster import Cluster
 from cluster.testing.stale_cache.compare import Reference, Trace, Write, fields_of

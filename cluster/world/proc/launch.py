@@ -30,7 +30,9 @@ TIMEOUT = 30.0
 """Seconds for the tree to start or to end."""
 
 
-def launch(directory: Path | str, config: ProcConfig | Mapping[str, Any] | None = None) -> ProcWorld:
+def launch(
+    directory: Path | str, config: ProcConfig | Mapping[str, Any] | None = None, *, cores: str = ""
+) -> ProcWorld:
     """Start a tree in `directory` and wait until its supervisor answers. It outlives the calling process.
 
     UsageError if it is up already, a port is in use, the folder is of another version, or the tree fails."""
@@ -44,7 +46,7 @@ def launch(directory: Path | str, config: ProcConfig | Mapping[str, Any] | None 
         _check_ports(config)
         end_strays_of_cluster(layout.root)
         layout.prepare()
-        _start(layout, config, lock)
+        _start(layout, config, lock, cores)
     finally:
         os.close(lock)
     return ProcWorld(layout.root)
@@ -107,12 +109,12 @@ def _check_ports(config: ProcConfig) -> None:
             )
 
 
-def _start(layout: Layout, config: ProcConfig, lock: int) -> None:
+def _start(layout: Layout, config: ProcConfig, lock: int, cores: str) -> None:
     ready, on_ready = os.pipe()
     log = layout.log("supervisor")
     with open(log, "ab") as out:
         begin = out.tell()
-        prefork = prefork_pool.pop() if prefork_pool else PreforkProcess()
+        prefork = prefork_pool.pop() if prefork_pool else PreforkProcess(cores=cores)
         prefork.configure(layout.root, asdict(config), (lock, on_ready, out.fileno()))
     os.close(on_ready)
     process = prefork.process

@@ -9,10 +9,12 @@ from typing import Any
 
 import pytest
 
+from cluster._admin.session import save_spec
 from cluster.cli.main import main
 from cluster.config import ClusterSpec, Etcd
 from cluster.world.faults import Delay, Loss, Partition, Rule
 from cluster.world.interface import HostStatus
+from cluster.world.proc.layout import Layout
 from store.client.client import MemberStatus
 
 STATES = {"running": "running", "stopped": "paused", "dead": "down"}
@@ -62,8 +64,9 @@ def world(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> RecordingWorld:
     world = RecordingWorld()
 
     class Session:
-        def __init__(self, name: str) -> None:
+        def __init__(self, name: str, *, observer: bool) -> None:
             self.world, self.spec, self.folder = world, world.spec, tmp_path
+            save_spec(tmp_path, world.spec)
 
         async def __aenter__(self) -> Session:
             return self
@@ -84,7 +87,9 @@ def world(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> RecordingWorld:
 
             return SimpleNamespace(list=listed)
 
-    monkeypatch.setattr("cluster.cli.faults.Session", Session)
+    world.layout = Layout.of(tmp_path)
+    monkeypatch.setattr("cluster._admin.handle.Session", Session)
+    monkeypatch.setattr("cluster._admin.context.LiveContext.store", lambda context: context.session.store())
     return world
 
 
@@ -138,7 +143,7 @@ def test_a_random_choice_is_named_and_is_one_that_can_be_hit(world: RecordingWor
         (["isolate", "store-1", "--for", "soon"], 2, "--for: 'soon' is not a duration; such as 250ms, 10s, 1m30s"),
         (["delay", "-1s"], 2, "No such option"),
         (["delay", "1s", "--jitter", "x"], 2, "--jitter: 'x' is not a duration"),
-        (["delay", "1s", "--distribution", "x"], 2, "unknown distribution 'x'; one of constant, uniform"),
+        (["delay", "1s", "--distribution", "x"], 2, "distribution: 'x' is not possible here; one of constant, uniform"),
         (["loss", "200%"], 2, "SHARE: '200%' is not a share from 0 to 1"),
     ],
 )
@@ -201,9 +206,20 @@ def test_one_way_is_from_left_to_right(world: RecordingWorld) -> None:
 def test_delay_and_loss_reach_clients_outside_of_the_cluster_too(world: RecordingWorld, capsys: Capture) -> None:
     assert main(["delay", "100ms", "--jitter", "20ms", "--distribution", "normal", "--from", "leader:store"]) == 0
     assert main(["loss", "30%", "--to", "worker-1, store-0", "--both", "--kind", "lease.renew"]) == 0
+    anyone = ("master-0", "master-1", "master-2", "worker-0", "worker-1", "client")
     assert world.rules == [
-        (Delay(src=("store-2",), seconds=0.1, jitter=0.02, distribution="normal"), 0.0),
-        (Loss(dst=("worker-1", "store-0"), both=True, kinds=("lease.renew",), probability=0.3), 0.0),
+        (Delay(src=("store-2",), dst=anyone, outside=("dst",), seconds=0.1, jitter=0.02, distribution="normal"), 0.0),
+        (
+            Loss(
+                src=anyone,
+                dst=("worker-1", "store-0"),
+                outside=("src",),
+                both=True,
+                kinds=("lease.renew",),
+                probability=0.3,
+            ),
+            0.0,
+        ),
     ]
     first, second = capsys.readouterr().out.splitlines()
     assert first.startswith("f1: delay of 100ms store-2 -> anyone, in force after ")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 
 import pytest
@@ -87,7 +88,8 @@ def test_the_command_that_replays_a_run() -> None:
     assert replaying("a b.yaml", "sim", 3, schedule="pct:2") == (
         f"{program()} run 'a b.yaml' --world sim --seed 3 --schedule pct:2"
     )
-    assert replaying("zone-lost", "proc", 0, on="dev") == f"{program()} run zone-lost --world proc --seed 0 --on dev"
+    here = f"{program()} -C {shlex.quote(str(Path.cwd()))}"
+    assert replaying("zone-lost", "proc", 0, on="dev") == f"{here} run zone-lost --world proc --seed 0 --on dev"
 
 
 @pytest.mark.parametrize(

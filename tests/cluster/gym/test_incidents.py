@@ -9,9 +9,10 @@ import shlex
 
 import pytest
 
+from cluster.experiments._injector import Injector
+from cluster.experiments._standing import StandingContext
 from cluster.experiments.cluster_setup import start_cluster_hosts, wait_nodes_ready
 from cluster.experiments.nemesis.objects import write_all
-from cluster.experiments.single_entry import perform, plain_context
 from cluster.gym import shop
 from cluster.gym.catalogue import GRADES, catalogue
 from cluster.gym.health import examine
@@ -41,10 +42,10 @@ async def type_in(line, context, seat, played, machines):
         case ["capstan", "store", "alarm", action]:
             await store.alarm(action)
         case ["capstan", action, *targets]:
-            await perform(context, {action: targets})
+            await Injector(context).inject({action: targets})
         case ["kubectl", "patch", kind, name, "-p", patch]:
             change = {"object": f"{kind}/{name}", "namespace": "shop", "patch": json.loads(patch)}
-            await perform(context, {"patch": change})
+            await Injector(context).inject({"patch": change})
         case ["kubectl", "uncordon", *nodes]:
             for node in nodes:
                 await client.patch("Node", node, {"spec": {"unschedulable": None}})
@@ -98,4 +99,4 @@ def test_each_incident_shows_its_symptom_until_its_remedy(grade, draw, monkeypat
                 await asyncio.sleep(1)
 
     with SimWorld(draw, keep_records=False, tolerate_exits=True) as world:
-        world.run(play_all(plain_context(world, shop.SPEC, draw)))
+        world.run(play_all(StandingContext(world, shop.SPEC, draw)))

@@ -3,6 +3,7 @@
 import json
 import shlex
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
@@ -47,7 +48,8 @@ checks: [linearizable]
 @pytest.mark.parametrize("entry", CLICKS)
 def test_the_command_is_the_same_entry(entry):
     step = read_click(entry, SHAPE)
-    _, word, text, *options = shlex.split(command_of(entry, step, "other"))
+    folder, word, text, *options = shlex.split(command_of(entry, step, "other").partition(" -C ")[2])
+    assert Path(folder) == Path.cwd()
     assert (word, options) == ("strike", [*(("--for", "1s") if step.lasting else ()), "--name", "other"])
     assert reader.entry(text, SHAPE).timeline[0].args == step.args
 

@@ -22,12 +22,14 @@ from cluster.framing import FrameBuffer, encode_frame
 
 
 class PreforkProcess:
-    """`preload`: "module:NAME" of a list of modules to import at once. OSError if no process can be started."""
+    """`preload`: "module:NAME" of a list of modules to import at once. `cores`: the value of CAPSTAN_CORES, if not the
+    cores of this process. OSError if no process can be started."""
 
-    def __init__(self, preload: str = "") -> None:
+    def __init__(self, preload: str = "", cores: str = "") -> None:
         self._socket, child_end = socket.socketpair()
         root = str(Path(cluster.__file__).absolute().parents[1])
         path = os.pathsep.join(p for p in (root, os.environ.get("PYTHONPATH", "")) if p)
+        chosen = {compiled.VARIABLE: cores} if cores else compiled.environment()
         with child_end:
             self.process = subprocess.Popen(
                 # -P: not a folder `cluster` in the working directory.
@@ -44,7 +46,7 @@ class PreforkProcess:
                 stdout=subprocess.DEVNULL,
                 start_new_session=True,
                 pass_fds=(child_end.fileno(),),
-                env={**os.environ, **compiled.environment(), "PYTHONPATH": path},
+                env={**os.environ, **chosen, "PYTHONPATH": path},
             )
 
     def configure(self, directory: Path, config: Mapping[str, Any], fds: tuple[int, int, int]) -> None:

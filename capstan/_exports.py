@@ -1,0 +1,43 @@
+"""Imports the names of the public API when they are first used."""
+
+from __future__ import annotations
+
+import importlib
+import importlib.util
+import sys
+from pathlib import Path
+
+PLACES = {
+    "AsyncCluster": "cluster._admin.handle",
+    "AsyncFault": "cluster._admin.handle",
+    "Cluster": "cluster._admin.blocking",
+    "Fault": "cluster._admin.blocking",
+    "Result": "cluster._admin.results",
+    "Status": "cluster._admin.results",
+    "StatusError": "cluster.errors",
+    "UsageError": "cluster.errors",
+    "run": "cluster._admin.runs",
+}
+OURS = ("cluster", "store", "nodes")
+
+
+def load(name: str) -> object:
+    if name == "__version__":
+        from importlib import metadata
+
+        return metadata.version("capstan")
+    if name not in PLACES:
+        raise AttributeError(f"module 'capstan' has no attribute {name!r}")
+    check_names()
+    return getattr(importlib.import_module(PLACES[name]), name)
+
+
+def check_names() -> None:
+    """Raises ImportError if a module of the user's project hides one of Capstan's packages."""
+    root = Path(__file__).resolve().parents[1]
+    for name in OURS:
+        spec = getattr(sys.modules.get(name), "__spec__", None) or importlib.util.find_spec(name)
+        if spec is not None and (spec.origin is None or Path(spec.origin).resolve().parents[1] != root):
+            place = spec.origin or next(iter(spec.submodule_search_locations or ()), name)
+            remedy = "rename it, or move it into a package of your own"
+            raise ImportError(f"{place} hides the package {name!r}, which Capstan needs to run a cluster; {remedy}")

@@ -1,0 +1,59 @@
+"""Carries out one entry of a timeline from its beginning to its end, on a cluster that is up."""
+
+from __future__ import annotations
+
+from copy import copy
+from dataclasses import replace
+
+from cluster.errors import UsageError
+from cluster.experiments.context import RunContext
+from cluster.experiments.evidence import confirm_faults
+from cluster.experiments.observer import Observer
+from cluster.experiments.run_log import RunLog
+from cluster.experiments.timeline import Timeline
+from cluster.scenario import semantics
+from cluster.scenario.actions import ACTIONS
+from cluster.scenario.model import Condition, Scenario
+from cluster.units import parse_duration
+
+MARGIN = 120.0
+"""Seconds over what the entry may take, after which its rules end by themselves even if this process is gone."""
+
+
+def with_duration(scenario: Scenario, lasting: float | str, option: str) -> Scenario:
+    """Gives the entry the duration of `option`. Raises UsageError if a fault in it would have no end."""
+    step = scenario.timeline[0]
+    if lasting:
+        if not ACTIONS[step.action].reversible or step.lasting:
+            text = "says it already" if step.lasting else "is over at once"
+            raise UsageError(f"{step.action} {text}", place=option, remedy="leave it out")
+        step = replace(step, lasting=parse_duration(lasting, place=option))
+    for inner in semantics.walk_steps((step,)):
+        if ACTIONS[inner.action].reversible and not inner.lasting:
+            remedy = f"for: 5s in the entry, or {option} 5s; it is undone then"
+            raise UsageError(f"how long does {inner.action} last?", place=inner.place, remedy=remedy)
+    return replace(scenario, timeline=(step,))
+
+
+async def strike(standing: RunContext, scenario: Scenario, seed: int) -> RunLog:
+    """Returns the log of what was done, with the evidence. Faults are undone however it ends."""
+    world, steps = standing.world, list(semantics.walk_steps(scenario.timeline))
+    waits = sum(s.within for s in steps if s.action == "await" or s.when is not None)
+    began = world.time()
+    context = copy(standing)  # with the same connections, but a log and an end of its own
+    context.scenario, context.seed, context.log = scenario, seed, RunLog(lambda: world.time() - began)
+    context.deadline = began + semantics.minimum_duration(scenario.timeline) + waits + MARGIN
+    observer = Observer(context)
+    timeline = Timeline(context, observer)
+    try:
+        if any(isinstance(c, Condition) for s in steps for c in (s.when, s.until, s.args.get("condition"))):
+            await observer.start()
+        await timeline.run()
+    finally:
+        await timeline.undo_all()
+        await observer.stop()
+        standing.spec, standing.workers = context.spec, context.workers
+    # A running cluster's journal is long, or switched off: the states of processes before the action stand in for it.
+    counted = {n: r if r.rules else replace(r, evidence="done") for n, r in timeline.results.items()}
+    context.log.faults = confirm_faults(context.log.faults, counted, await world.fault_counts(), ())
+    return context.log

@@ -1,0 +1,96 @@
+"""The one way from an entry of a timeline to its effect: validate it, act, count the evidence, undo.
+
+Scenarios, the fault commands, `strike`, the live page, the gym and the Python API all come through here, so an entry
+means the same wherever it is given.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import Mapping
+from random import Random
+from typing import Any
+
+from cluster.errors import UsageError
+from cluster.experiments.cluster_setup import check_supported
+from cluster.experiments.context import RunContext
+from cluster.experiments.evidence import _rule_links
+from cluster.experiments.nemesis.action import ActionContext, ActionResult
+from cluster.experiments.nemesis.registry import ACTION_FUNCTIONS
+from cluster.experiments.observer import Observer
+from cluster.experiments.targets import TargetResolver
+from cluster.scenario import reader
+from cluster.scenario.model import ClusterShape, Scenario, Step
+from cluster.scenario.target import parse
+
+Entry = str | Mapping[str, Any]
+"""One entry of a timeline, as YAML text or as data: {"kill": "leader:store"}."""
+
+UNDO_TIMEOUT = 30.0
+"""Seconds that undoing one fault may take."""
+
+
+def read(entry: Entry, shape: ClusterShape, place: str = "entry") -> Scenario:
+    """Returns a scenario of this entry alone. Raises UsageError with all that is wrong with it in such a cluster."""
+    try:
+        text = entry if isinstance(entry, str) else json.dumps(dict(entry), ensure_ascii=False)
+    except (TypeError, ValueError) as error:
+        raise UsageError(str(error), place=place, remedy="give text, numbers, lists and dicts") from None
+    scenario = reader.entry(text, shape, place)
+    if len(scenario.timeline) != 1:
+        raise UsageError(f"{len(scenario.timeline)} entries", place=place, remedy="one, or `parallel`, or `sequence`")
+    return scenario
+
+
+async def act(action: ActionContext) -> ActionResult:
+    result = await ACTION_FUNCTIONS[action.step.action](action)
+    result._installed = action._installed
+    return result
+
+
+async def undo(result: ActionResult) -> None:
+    """Undoes a fault, unless that has been done. If it fails, it can be tried again."""
+    if result.undo is not None:
+        async with asyncio.timeout(UNDO_TIMEOUT):
+            await result.undo()
+        result.undo = None
+
+
+class Injector:
+    """Carries out single entries on a cluster that is up, in either world. A fault stays until the caller undoes it."""
+
+    def __init__(self, context: RunContext) -> None:
+        self.context = context
+        self.observer = Observer(context)
+        self.resolver = TargetResolver(self.observer)
+        self._draws: dict[str, int] = {}
+
+    async def read(self, entry: Entry, place: str = "entry") -> Scenario:
+        """Validates an entry against the cluster as it is now. Raises UsageError, and changes nothing."""
+        scenario = read(entry, await self.context._shape(), place)
+        check_supported(scenario, self.context.environment.name)
+        return scenario
+
+    async def inject(self, entry: Entry, place: str = "entry") -> ActionResult:
+        """Validates an entry that names one action, and carries it out."""
+        scenario = await self.read(entry, place)
+        return await self.act(scenario.timeline[0], self._rng(scenario.title))
+
+    async def act(self, step: Step, rng: Random) -> ActionResult:
+        """Carries out a step that `read` has returned."""
+        return await act(ActionContext(self.context, self.resolver, self.observer, step, rng))
+
+    async def hits(self, result: ActionResult) -> int:
+        """Counts the messages, requests, processes or objects that an action has changed so far."""
+        links = _rule_links(result, await self.context.world.fault_counts() if result.rules else {})
+        return sum(link.hit for link in links) + sum(hit for _, _, hit, _ in result.hits)
+
+    async def find(self, target: str) -> tuple[str, ...]:
+        """Returns the hosts, machines or pods that a target means now. Raises UsageError if it means none."""
+        return await self.resolver.resolve((parse(target),), self._rng(target), "ends")
+
+    def _rng(self, text: str) -> Random:
+        """Returns random numbers that follow from the seed and the text, and differ when the text is repeated."""
+        count = self._draws[text] = self._draws.get(text, -1) + 1
+        return self.context.rng(f"{text}#{count}" if count else text)

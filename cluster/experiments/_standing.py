@@ -1,0 +1,24 @@
+"""The context of a cluster that stands by itself, without a scenario."""
+
+from __future__ import annotations
+
+import math
+
+from cluster.config import ClusterSpec
+from cluster.experiments.context import SIM, RunContext, RunEnvironment
+from cluster.experiments.run_log import RunLog
+from cluster.scenario.model import Scenario
+from cluster.world.interface import Spec, World
+
+
+class StandingContext(RunContext):
+    """Gives actions and conditions their world, spec and clients. Its faults have no end unless an entry gives one."""
+
+    def __init__(self, world: World, spec: ClusterSpec, seed: int, environment: RunEnvironment = SIM) -> None:
+        began = world.time()
+        log = RunLog(lambda: world.time() - began)
+        super().__init__(world, Scenario("", "", ""), spec, environment, seed, log, deadline=math.inf)
+
+    def store_options(self, base: Spec) -> Spec:
+        """Leaves a member's options as they are: only the report of a run needs its trace."""
+        return base

@@ -1,0 +1,51 @@
+"""Runs the examples of docs/python.md as a user would, and sees that a temporary cluster leaves nothing."""
+
+import os
+import re
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.proc.harness import PATIENCE, until
+
+pytestmark = pytest.mark.proc
+
+PAGE = (Path(__file__).parents[2] / "docs" / "python.md").read_text()
+EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
+
+
+@pytest.fixture
+def environment(tmp_path):
+    (tmp_path / "tmp").mkdir()
+    return {**os.environ, "TMPDIR": str(tmp_path / "tmp"), "PYTEST_ADDOPTS": "", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+
+
+@pytest.mark.parametrize("number", range(6))
+def test_example(number, tmp_path, environment):
+    assert len(EXAMPLES) == 6
+    (tmp_path / "web.yaml").write_text(re.search(r"```yaml\n(.*?)```", PAGE, re.DOTALL)[1])
+    (tmp_path / "test_example.py").write_text(EXAMPLES[number])
+    runner = ["-m", "pytest", "-p", "capstan", "--basetemp", "base"] if "def test_" in EXAMPLES[number] else []
+    words = [sys.executable, "-Werror", *runner, "test_example.py"]
+    done = subprocess.run(words, cwd=tmp_path, env=environment, text=True, capture_output=True, timeout=3 * PATIENCE)
+    assert (done.returncode, done.stderr) == (0, ""), done.stdout + done.stderr
+    assert list((tmp_path / "tmp").glob("capstan-*/.capstan")) == []
+
+
+@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGINT], ids=["killed", "interrupted"])
+def test_a_temporary_cluster_ends_with_its_program(number, tmp_path, environment):
+    program = """if True:
+        import capstan
+        with capstan.Cluster.up(masters=1, workers=0, profile="kubernetes") as cluster:
+            print(cluster.directory, flush=True)
+            cluster.wait("nodes = 7", within="1h")
+    """
+    words, pipe = [sys.executable, "-c", program], subprocess.PIPE
+    with subprocess.Popen(words, env=environment, stdout=pipe, stderr=subprocess.DEVNULL, text=True) as process:
+        directory = Path(process.stdout.readline().strip())
+        assert (directory / ".capstan" / "dev" / "kubeconfig").exists()
+        process.send_signal(number)
+    until(lambda: not directory.exists())
