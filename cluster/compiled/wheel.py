@@ -24,7 +24,7 @@ _SHIPPED = {
 
 def _shipped_files() -> dict[Path, Path]:
     """Maps each shipped file of the checkout to its place in a wheel."""
-    files = {}
+    files: dict[Path, Path] = {}
     for folder, (target, patterns) in _SHIPPED.items():
         found = sorted(path for pattern in patterns for path in Path(folder).glob(pattern))
         if not found:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 from cluster.checkers.checker import CheckResult, Finding, Verdict
 from cluster.errors import UsageError
-from cluster.program import program
+from cluster.program import _command_line
 
 FORMAT = 1
 OUTCOMES = ("holds", "violated", "unknown")
@@ -90,7 +91,7 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
         raise UsageError(
             'outcome is "holds", but the checks do not have their expected outcomes',
             place=place,
-            remedy=f"evaluate the run again: {program()} check",
+            remedy=f"evaluate the run again: {_command_line('check', Path(place).parent)}",
         )
     return Verdict(outcome, str(fields.get("reason", "")), judged)  # type: ignore[arg-type]
 
