@@ -5,16 +5,23 @@ import json
 import pytest
 
 import bench.api
+import bench.api_server
 import bench.check
+import bench.failover
+import bench.links
 import bench.memory
 import bench.scale
 import bench.sim
 import bench.store
 import bench.store_turn
+import bench.traffic
 import bench.ui
 import bench.workloads
+from bench.boot import NAME
 from cluster.cli.bench import NAMES
 from cluster.cli.main import main
+from tests.proc.harness import Shell
+from tests.subnets import SUBNET
 
 SMALL = {
     bench.api: {"PODS": 20, "WATCHERS": 5, "CONNECTIONS": 4, "KEYS": 5000, "SCHEMA_FIELDS": (200,)},
@@ -37,7 +44,24 @@ OPTIONS = {
     "idle": ("--minutes", "0.02"),
     "day": ("--minutes", "6"),
 }
+SMALL_UP = {
+    bench.failover: ("--workers", "0"),
+    bench.links: ("--workers", "1"),
+    bench.scale: (),
+    bench.traffic: (),
+    bench.workloads: ("--masters", "1", "--profile", "kubernetes"),
+}
+"""What is added to the `up` of each."""
 IN_PROCESS = ("check", "day")
+
+
+def forked_launch(shell, options):
+    def launch(*words):
+        done = shell.attempt(*words, *((*options, "--subnet", SUBNET) if words[0] == "up" else ()))
+        assert done.status == 0, done.text
+        return done.out
+
+    return launch
 
 
 @pytest.mark.parametrize("name", [n if n in IN_PROCESS else pytest.param(n, marks=pytest.mark.proc) for n in NAMES])
@@ -48,8 +72,13 @@ def test_a_benchmark_gives_rows_with_figures(name, tmp_path, monkeypatch, capsys
     for module, constants in SMALL.items():
         for constant, value in constants.items():
             monkeypatch.setattr(module, constant, value)
+    monkeypatch.setattr(bench.api_server, "SUBNET", SUBNET)
+    for module, options in SMALL_UP.items():
+        monkeypatch.setattr(module, "launch", forked_launch(Shell(tmp_path, NAME), options))
     assert main(["bench", name, "--rounds", "1", *OPTIONS.get(name, ()), "-o", "json"]) in (0, 1)
-    rows = json.loads(capsys.readouterr().out)
+    said = capsys.readouterr()
+    assert said.out, said.err
+    rows = json.loads(said.out)
     assert any(row["value"] is not None for row in rows)
     assert all(row["value"] is not None or row["detail"] for row in rows), rows
 

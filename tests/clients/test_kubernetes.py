@@ -80,10 +80,11 @@ def test_a_pod_is_watched_read_and_talked_to(api: Any) -> None:
     from kubernetes.stream import stream
 
     core = api.CoreV1Api()
+    before = core.list_namespaced_pod("default").metadata.resource_version
     core.create_namespaced_pod("default", talking_pod("py"))
     looking = watch.Watch()
     seen = []
-    for event in looking.stream(core.list_namespaced_pod, "default", timeout_seconds=120):
+    for event in looking.stream(core.list_namespaced_pod, "default", resource_version=before, timeout_seconds=120):
         if event["object"].metadata.name == "py":
             seen.append(event["object"].status.phase)
         if seen[-1:] == ["Running"]:

@@ -35,7 +35,7 @@ apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata: {name: scaler}
 spec:
-  scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: db}
+  scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: absent}  # so it never has a measurement
   maxReplicas: 5
   metrics: [{type: Resource, resource: {name: memory, target: {type: AverageValue, averageValue: 64Mi}}}]
 """
@@ -121,8 +121,8 @@ MORE_KINDS: dict[str, tuple[Row, ...]] = {
         row("create -f -", "podtemplate/mould created", stdin=TEMPLATE),
         row("get podtemplates", r"^NAME +CONTAINERS +IMAGES +POD LABELS", r"^mould +main +nginx +app=mould"),
         row("create -f -", "horizontalpodautoscaler.autoscaling/scaler created", stdin=AUTOSCALER),
-        row("get hpa scaler", r"^scaler +StatefulSet/db +memory: <unknown>/64Mi +1 +5 +0"),
-        row("describe hpa scaler", r"^Reference: +StatefulSet/db", r"^Max replicas: +5"),
+        row("get hpa scaler", r"^scaler +StatefulSet/absent +memory: <unknown>/64Mi +1 +5 +0"),
+        row("describe hpa scaler", r"^Reference: +StatefulSet/absent", r"^Max replicas: +5"),
         row("autoscale sts db --min=1 --max=3 --cpu-percent=50", "horizontalpodautoscaler.autoscaling/db autoscaled"),
         row("get hpa db", r"^db +StatefulSet/db +cpu: <unknown>/50% +1 +3"),
         row("get horizontalpodautoscalers.v1.autoscaling db -o yaml", "targetCPUUtilizationPercentage: 50"),

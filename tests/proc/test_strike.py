@@ -66,7 +66,9 @@ def test_rules_of_a_strike_end_with_it(shell: Shell) -> None:
 
 def test_an_awaited_condition_is_the_exit_status(shell: Shell) -> None:
     assert "ok" in shell.run("strike", '{"await": "all nodes are Ready", "within": "2m"}')
-    assert "violated" in shell.run("strike", '{"await": "nodes = 7", "within": "200ms"}', status=1)
+    # The first wait lets it see the nodes: before that, the second would be unknown.
+    waits = "sequence: [{await: nodes = 1, within: 2m}, {await: nodes = 7, within: 200ms}]"
+    assert "violated" in shell.run("strike", waits, status=1)
 
 
 @pytest.mark.parametrize(
