@@ -10,6 +10,7 @@ from typing import Any
 
 from cluster.addresses import POD_RANGES, service_cidr
 from cluster.api.meta import Object
+from cluster.api.views import node_address
 from cluster.errors import UsageError
 from cluster.pki.encryption_at_rest import ENCRYPTED_PREFIX
 from cluster.wire import WireError, pack, unpack
@@ -79,7 +80,10 @@ def plan_move(space: Space, target: int) -> AddressMove:
     """Plans the move of the addresses of Services, nodes and pods into the subnet `target`.
 
     Raises UsageError if an object that would have to change is encrypted."""
-    sources = tuple(sorted(set(service_subnets(space).values()) - {target}))
+    # After a restore by an earlier version, the nodes may be in another subnet than all Services.
+    nodes = [node for node in objects(space, "nodes").values() if (node.get("spec") or {}).get("podCIDR")]
+    of_nodes = {int(match[1]) for node in nodes if (match := _ADDRESS.fullmatch(node_address(node)))} - {0}
+    sources = tuple(sorted({*service_subnets(space).values(), *of_nodes} - {target}))
     if not sources:
         return AddressMove(())
     mover = _Mover(space, sources, target)

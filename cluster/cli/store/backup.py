@@ -100,5 +100,5 @@ async def restore_command(file: Path, keys: Path | None, output: str, cluster: s
     where = folder(cluster)
     masters, subnet = options["masters"] or 0, options["subnet"] or 0
     data = await restore_cluster(file, where, keys=keys, masters=masters, subnet=subnet, bump=options["bump"])
-    begin = f"{', '.join(data['members'])} begin at revision {data['revision']}"
+    begin = f"its store ({', '.join(data['members'])}) begins at revision {data['revision']}"
     return _say(output, data, f"cluster {cluster!r}: {begin}; {suggest(where, 'up')} starts it")

@@ -20,7 +20,7 @@ async def recover_command(member: str, accepted: bool, output: str, cluster: str
     where = folder(cluster)
     data = await recover(where, member, accepted=accepted)
     text = (
-        f"{', '.join(data['members'])} begin with the {data['keys']} keys of {data['member']}; {data['risk']}\n"
+        f"the store ({', '.join(data['members'])}) begins with the {data['keys']} keys of {data['member']}; {data['risk']}\n"
         f"the old disks and a backup are in {data['kept']}; {suggest(where, 'up')} starts the cluster"
     )
     print(out.to_json(data) if output == "json" else text)

@@ -268,6 +268,13 @@ def test_the_subnet_of_a_neighbour_or_with_a_busy_port_is_not_taken(tmp_path):
         assert service_subnets(stored(folder(name, tmp_path))) == {"default/kubernetes": subnet}
 
 
+def test_nodes_move_too_if_only_they_are_in_another_subnet():
+    status = {"addresses": [{"type": "InternalIP", "address": f"127.{NEW}.1.1"}]}
+    space = holding({**node(0, subnet=NEW), "status": status}).space
+    plan_move(space, OLD).apply(space)
+    assert objects(space, "nodes")["worker-0"]["spec"] == node(0)["spec"]
+
+
 def test_encrypted_addresses_are_not_moved_in_silence():
     space = holding().space
     space.put(b"/registry/pods/default/web", ENCRYPTED_PREFIX + b"key:...")
