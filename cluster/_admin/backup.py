@@ -12,24 +12,25 @@ import time
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, replace
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
 from cluster._admin import audit_policy
 from cluster._admin.backup_setup import Setup, bound_claims, describe, infer_spec
-from cluster._admin.certificates import PKI, import_keys
+from cluster._admin.certificates import DAYS, PKI, import_keys
 from cluster._admin.disks import Census, encrypted_values, member_folders, risk, state_of, take_census
 from cluster._admin.doctor.finding import some
 from cluster._admin.doctor.machine import check_ports
 from cluster._admin.session import SPEC, Session, load_spec, save_spec, suggest
 from cluster._admin.store_clients import raft_only
-from cluster._admin.stored_objects import AddressMove, plan_move, service_subnets
+from cluster._admin.stored_objects import AddressMove, apply_writes, plan_move, plan_root_ca, service_subnets
 from cluster._admin.subnets import free_subnet
 from cluster.config import ClusterSpec
 from cluster.durable import sync_folder
 from cluster.errors import StatusError, UsageError
 from cluster.pki import encryption_at_rest
-from cluster.pki.certificate_store import ENCRYPTION_FILE
+from cluster.pki.certificate_store import CA, ENCRYPTION_FILE, CertificateStore
 from cluster.topology import members
 from cluster.world.proc._remove_tree import remove_tree
 from cluster.world.proc.disk.disk import ProcDisk
@@ -269,6 +270,8 @@ async def restore_cluster(
         layout.check_version()
         _require_empty(layout)
         missing = _import_keys(where, keys, needed)
+        if not (certificates := CertificateStore(where / PKI)).names():
+            certificates.renew_authority(where.name, datetime.now(UTC), DAYS)
         data = await build(file, layout, spec, bump)
         audit_policy.save_policy(where, None if setup is None or setup.audit is None else dict(setup.audit))
         save_spec(where, spec)
@@ -367,11 +370,15 @@ def _require_empty(layout: Layout) -> None:
 
 
 async def build(file: Path, layout: Layout, spec: ClusterSpec, bump: int) -> dict[str, Any]:
-    """Write the data folder of each member, with all stored addresses in the subnet of `spec`. UsageError, and nothing
-    is written, if a member has data already."""
+    """Write the data folder of each member, with objects that fit the subnet of `spec` and the folder's certificate
+    authority. UsageError, and nothing is written, if a member has data already."""
+    authority = CertificateStore(layout.root / PKI).cert_path(CA)
 
-    def move_addresses(space: Space) -> None:
-        plan_move(space, spec.subnet).apply(space)
+    def fit(space: Space) -> None:
+        writes = list(plan_move(space, spec.subnet).writes)
+        if authority.exists():
+            writes += plan_root_ca(space, authority.read_text(errors="replace"))
+        apply_writes(space, writes)
 
     names = members(spec)
     _require_empty(layout)
@@ -383,7 +390,7 @@ async def build(file: Path, layout: Layout, spec: ClusterSpec, bump: int) -> dic
             disks[name] = ProcDisk(layout.data(name))
         try:
             with backup_file(file) as source:
-                head = await restore(source, disks, bump=bump, edit=move_addresses)
+                head = await restore(source, disks, bump=bump, edit=fit)
         finally:
             for disk in disks.values():
                 disk.close()

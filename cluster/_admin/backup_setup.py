@@ -85,7 +85,8 @@ def infer_spec(space: Space) -> ClusterSpec:
     runtimes = [str(_field(node, "status", "nodeInfo", "containerRuntimeVersion")) for node in nodes.values()]
     simulated = any("simulated" in runtime for runtime in runtimes)
     spec = ClusterSpec(
-        workers=max(nodes, default=-1) + 1,
+        workers=len(nodes),
+        worker_numbers=() if sorted(nodes) == list(range(len(nodes))) else tuple(sorted(nodes)),
         subnet=service_subnets(space).get("default/kubernetes", ClusterSpec().subnet),
         zones=_zones({i: _field(node, "metadata", "labels", ZONE) for i, node in nodes.items()}),
         profile=profile,

@@ -1,9 +1,9 @@
-"""Reads the objects of a key space that no store serves, and moves their addresses to another subnet."""
+"""Reads the objects of a key space that no store serves, and fits them to another subnet and certificate authority."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 from ipaddress import IPv4Network
 from typing import Any
@@ -24,6 +24,8 @@ IPS = "/registry/ranges/serviceips/"
 NETWORK_KINDS = ("services", "endpoints", "endpointslices", "nodes", "networkpolicies")
 """Every address in these is moved. In other kinds only the status is: the rest is a user's text, and a changed pod
 template would start a rollout."""
+Write = tuple[bytes, bytes | None]
+"""A key and its new value, or None to delete it."""
 _POD_OCTETS = range(16, 16 + POD_RANGES)
 _ADDRESS = re.compile(r"(?<![\d.])127\.(\d{1,3})\.(\d{1,3})(\.\d{1,3}(?:/(?:1[6-9]|2\d|3[0-2]))?)(?![\d.])")
 
@@ -59,21 +61,34 @@ def service_subnets(space: Space) -> dict[str, int]:
 
 @dataclass(frozen=True, slots=True)
 class AddressMove:
-    """The writes that take stored objects from the subnets `sources` to another one; a value of None deletes its key.
-    `left` names the objects in which an old address stays as text."""
+    """The writes that take stored objects from the subnets `sources` to another one. `left` names the objects in which
+    an old address stays as text."""
 
     sources: tuple[int, ...]
-    writes: tuple[tuple[bytes, bytes | None], ...] = ()
+    writes: tuple[Write, ...] = ()
     left: tuple[str, ...] = ()
 
-    def apply(self, space: Space) -> None:
-        revision = space.revision + 1
-        for key, value in self.writes:
-            row = space.row(key)
-            if value is None:
-                space.delete(key, None, revision)
-            else:
-                space.write(key, value, row[5] if row else 0, revision)
+
+def apply_writes(space: Space, writes: Iterable[Write]) -> None:
+    """Makes all of them in one revision."""
+    revision = space.revision + 1
+    for key, value in writes:
+        row = space.row(key)
+        if value is None:
+            space.delete(key, None, revision)
+        else:
+            space.write(key, value, row[5] if row else 0, revision)
+
+
+def plan_root_ca(space: Space, certificate: str) -> Iterator[Write]:
+    """Puts the certificate into the ConfigMap with which the pods of each namespace verify the apiserver.
+
+    A controller does that too, but a pod may start first, read the old certificate once, and never reach the API."""
+    for row in _rows(space, f"{REGISTRY}configmaps/"):
+        if row[0].endswith(b"/kube-root-ca.crt"):
+            obj = _decoded(row[1])  # an encrypted one is deleted, and pods wait for the controller
+            if obj is None or obj.get("data") != {"ca.crt": certificate}:
+                yield row[0], None if obj is None else pack({**obj, "data": {"ca.crt": certificate}})
 
 
 def plan_move(space: Space, target: int) -> AddressMove:
@@ -87,7 +102,7 @@ def plan_move(space: Space, target: int) -> AddressMove:
     if not sources:
         return AddressMove(())
     mover = _Mover(space, sources, target)
-    writes: list[tuple[bytes, bytes | None]] = []
+    writes: list[Write] = []
     for address, service in _service_addresses(space).items():
         if (new := mover.address(address)) != address:
             writes += [((IPS + address).encode(), None), ((IPS + new).encode(), service.encode())]

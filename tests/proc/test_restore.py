@@ -70,13 +70,15 @@ def test_a_backup_gives_its_cluster_back_in_another_subnet(tmp_path):
     try:
         assert f"moved from 127.{SUBNET}.x.y to 127.{OTHER_SUBNET}.x.y" in said
         assert "will be bound to empty disks: default/pages" in said
-        assert "1 masters, 2 workers" in other.run("up")
+        assert "1 master, 2 workers" in other.run("up")
         until(lambda: ingress_answers(other, OTHER_SUBNET))
         address = other.data("get", "service", "web")["spec"]["clusterIP"]
         assert address.startswith(f"127.{OTHER_SUBNET}.")
         other.shows(address, "exec", "web", "--", "nslookup", "web.default.svc.cluster.local")
         for kind in ("pods", "nodes", "services", "endpoints", "endpointslices"):
             assert f'"127.{SUBNET}.' not in other.run("get", kind, "-A", "-o", "json").replace('\\"', "")
+        for name in ("kube-dns", "kube-ingress"):
+            other.run("rollout", "status", f"deployment/{name}", "-n", "kube-system", "--timeout=120s")
         assert problems(other) == []
         assert "worker-1" in other.run("isolate", "zone:b")
     finally:

@@ -57,7 +57,8 @@ async def examine(layout: Layout) -> list[Finding]:
     spec = load_spec(where)
     with looking_at("keys"):
         found += check_keys(where, spec)
-        found += check_issued(where, spec)
+        if layout.boots("apiserver-0").exists():  # a restored cluster has only its authority until the first `up`
+            found += check_issued(where, spec)
     lost: Collection[str] = ()
     if spec.engine == "raft":
         with looking_at("store"):

@@ -19,8 +19,9 @@ async def recover_command(member: str, accepted: bool, output: str, cluster: str
     """Found the store anew from one member, when a majority of the disks is lost. The old disks are kept."""
     where = folder(cluster)
     data = await recover(where, member, accepted=accepted)
+    names = ", ".join(data["members"])
     text = (
-        f"the store ({', '.join(data['members'])}) begins with the {data['keys']} keys of {data['member']}; {data['risk']}\n"
+        f"the store ({names}) begins with the {data['keys']} keys of {data['member']}; {data['risk']}\n"
         f"the old disks and a backup are in {data['kept']}; {suggest(where, 'up')} starts the cluster"
     )
     print(out.to_json(data) if output == "json" else text)

@@ -11,11 +11,12 @@ import pytest
 from cluster._admin import audit_policy
 from cluster._admin.backup import inspect, recover, restore_cluster, take_from_disk
 from cluster._admin.backup_setup import Setup, infer_spec
+from cluster._admin.certificates import make_identities
 from cluster._admin.disks import member_folders, state_of
 from cluster._admin.doctor.examine import examine
 from cluster._admin.session import folder, load_spec, save_spec
 from cluster._admin.startup import check_before_start
-from cluster._admin.stored_objects import objects, plan_move, service_subnets
+from cluster._admin.stored_objects import apply_writes, objects, plan_move, service_subnets
 from cluster.addons import ingress, kube_dns
 from cluster.addresses import pod_cidr
 from cluster.api.kinds import KINDS
@@ -129,7 +130,7 @@ def before_start(where):
 
 @pytest.mark.parametrize("policy", [POLICY, {}, None])
 def test_the_whole_spec_and_the_audit_policy_come_back(tmp_path, policy):
-    spec = replace(SPEC, stores={"store-4": "master-0"})
+    spec = replace(SPEC, stores={"store-4": "master-0"}, worker_numbers=(0, 5))
     where = cluster(tmp_path / "old", spec)
     audit_policy.save_policy(where, policy)
     write_disk(where, "store-4", 7, {"store-4": 7})
@@ -163,6 +164,15 @@ def test_the_commands_say_what_is_in_a_backup_and_what_is_not(tmp_path, monkeypa
         assert warning in said
         assert "does not hold the contents of volumes, built images, or the keys" in said
         assert "profile kubernetes, zones a,b, dns, ingress, cloud, without proxy" in said
+
+
+def test_pods_find_the_new_certificate_authority_from_their_first_start(tmp_path):
+    machine = holding(thing("ConfigMap", "kube-root-ca.crt", "team", data={"ca.crt": "the old one"}))
+    machine.space.put(b"/registry/configmaps/secret/kube-root-ca.crt", ENCRYPTED_PREFIX + b"key:...")
+    restore(backup(tmp_path / "b", machine, Setup(SPEC).encode()), tmp_path / "new")
+    make_identities(tmp_path / "new", SPEC)  # as `up` does
+    found = {name: obj["data"] for name, obj in objects(stored(tmp_path / "new"), "configmaps").items()}
+    assert found == {"team/kube-root-ca.crt": {"ca.crt": (tmp_path / "new/pki/ca.crt").read_text()}}
 
 
 def test_code_that_a_backup_names_is_not_run(tmp_path):
@@ -205,7 +215,7 @@ def test_the_cluster_of_an_earlier_backup_is_inferred_from_its_objects(tmp_path)
     )
 
 
-@pytest.mark.parametrize("zones", ["abcab", "aab", "aaaa"])
+@pytest.mark.parametrize("zones", ["abcab", "aab", "a.ca", ".b", "aaaa"])
 def test_inferred_workers_and_zones_are_those_of_the_nodes(zones):
     nodes = {number: zone for number, zone in enumerate(zones) if zone != "."}
     spec = infer_spec(holding(*(node(*each) for each in nodes.items())).space)
@@ -271,7 +281,7 @@ def test_the_subnet_of_a_neighbour_or_with_a_busy_port_is_not_taken(tmp_path):
 def test_nodes_move_too_if_only_they_are_in_another_subnet():
     status = {"addresses": [{"type": "InternalIP", "address": f"127.{NEW}.1.1"}]}
     space = holding({**node(0, subnet=NEW), "status": status}).space
-    plan_move(space, OLD).apply(space)
+    apply_writes(space, plan_move(space, OLD).writes)
     assert objects(space, "nodes")["worker-0"]["spec"] == node(0)["spec"]
 
 
