@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
-from tests import lanes
+from tests import examples, lanes
 
 # How fast a loaded machine draws examples decides no test.
 settings.register_profile("capstan", deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -28,7 +28,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """A shell has what it starts in the background ignore Ctrl-C, and so would the commands that are tried here."""
+    examples.is_soaking = lanes.asked_seeds(config) > 1
+    # A shell has what it starts in the background ignore Ctrl-C, and so would the commands that are tried here.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import cache
+from itertools import takewhile
 from pathlib import Path
 
 import pytest
@@ -62,7 +63,8 @@ def test_a_shipped_scenario_has_its_expected_outcome(scenario: str, seed: int) -
 def test_two_pods_of_one_name_run_if_the_machine_was_not_off(name: str) -> None:
     """As the descriptions of both say."""
     scenario = load(name)
-    steps = tuple(replace(s, action="isolate") if s.action == "poweroff" else s for s in scenario.timeline)
+    outage = takewhile(lambda step: step.action != "heal", scenario.timeline)
+    steps = tuple(replace(s, action="isolate") if s.action == "poweroff" else s for s in outage)
     _, verdict = play(replace(scenario, timeline=steps), 0)
     findings = {result.finding.check: result.finding for result in verdict.results}
     assert findings["one-running-pod-per-identity"].outcome == "violated"

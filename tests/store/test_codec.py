@@ -30,6 +30,7 @@ from store.raft.messages import (
     VoteReply,
 )
 from store.server import commands
+from tests.examples import examples
 
 EXAMPLES: list[Message] = [
     Append("a", "b", 3, 7, 2, (Entry(2, 8, b"x"), Entry(3, 9, b"", 1)), 7, 5),
@@ -69,7 +70,7 @@ def message_from_b(kind: str, body: Any) -> Message:
     return codec.message_of(kind, "b", "a", body)
 
 
-@settings(max_examples=300)
+@settings(max_examples=examples(300))
 @given(BODIES)
 def test_any_body_is_taken_or_refused(body: Any) -> None:
     readers: list[Callable[[Any], Any]] = [

@@ -16,6 +16,7 @@ from store.mvcc.rows import op_row
 from store.mvcc.values import Compare, Delete, Put, Range, Txn
 from store.server import commands
 from store.server.state_machine import StateMachine
+from tests.examples import examples
 from tests.store.mvcc.playing import outcome
 from tests.store.mvcc.strategies import KEYS, TXNS, puts, ranges
 from tests.store.mvcc.twin import ambiguous
@@ -42,7 +43,7 @@ def refusal(kind: str, body: Any) -> str:
     return caught.value.message
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=examples(200), deadline=None)
 @given(TXNS)
 def test_transactions_survive_the_wire(txn: Any) -> None:
     _, compares, success, failure = txn
@@ -200,7 +201,7 @@ BODIES: st.SearchStrategy[Any] = st.recursive(
 )
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=examples(300), deadline=None)
 @given(st.sampled_from(sorted(GOOD)), BODIES, st.lists(st.integers(0, 6), max_size=4))
 def test_what_is_let_through_can_be_applied(kind: str, junk: Any, place: list[int]) -> None:
     """A good body with one part, at any depth, replaced by junk."""

@@ -11,6 +11,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from store.wal import format as wal_format
+from tests.examples import examples
 
 NAME = wal_format.segment_name(1)
 PAYLOADS = [b"first", b"", b"third \0 one" * 3, b"x"]
@@ -174,7 +175,7 @@ def test_a_record_is_valid_at_its_own_place_only() -> None:
         )
 
 
-@settings(max_examples=300)
+@settings(max_examples=examples(300))
 @given(st.binary(max_size=200), st.booleans())
 def test_any_bytes_are_read_or_refused(data: bytes, with_head: bool) -> None:
     data = wal_format.head(1) + data if with_head else data

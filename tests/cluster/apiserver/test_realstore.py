@@ -6,6 +6,8 @@ import asyncio
 from functools import partial
 from typing import Any
 
+import pytest
+
 from cluster.apiserver import component
 from cluster.client.client import Client
 from cluster.client.informer import InformerSet
@@ -96,6 +98,7 @@ def test_objects_survive_a_machine_that_is_cut_off(seed: int) -> None:
         world.run(story(world))
 
 
+@pytest.mark.costly(seeds=3)
 def test_informers_live_through_the_death_of_every_host(seed: int) -> None:
     async def story(world: SimWorld) -> None:
         boot(world)

@@ -99,6 +99,7 @@ class Leaders:
         return names[0] if len(names) == 1 else ""
 
 
+@pytest.mark.costly(seeds=2)
 @pytest.mark.parametrize("fault", ["crash", "pause", "cut", "apiserver"])
 def test_one_leads_at_a_time_and_another_takes_over(fault: str, seed: int) -> None:
     terms: list[str] = []

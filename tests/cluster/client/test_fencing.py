@@ -63,13 +63,13 @@ def leaders(real: Real) -> list[str]:
     return [r[2] for r in real.world.notes("role") if r[5]["role"] == "leader" and r[5].get("name") == "job"]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("fault", ["pause", "cut", "deaf", "mute"])
-@pytest.mark.parametrize("rng", range(2))
-def test_writers_take_turns(fault: str, rng: int) -> None:
+def test_writers_take_turns(fault: str, seed: int) -> None:
     """deaf: the leader's requests arrive and the answers do not; mute: the other way round."""
 
     async def scenario(real: Real) -> None:
-        world, busy, random = real.world, Busy(real), Random(rng)
+        world, busy, random = real.world, Busy(real), Random(seed)
         for i in range(3):
             world.add(f"manager-{i}", f"machine-{i}", busy.run)
         await eventually(lambda: bool(leaders(real)), within=5, what="a leader")
@@ -93,7 +93,7 @@ def test_writers_take_turns(fault: str, rng: int) -> None:
         assert await terms(real) == turns_of
         assert len(turns_of) >= 4
 
-    on_real_store(scenario, seed=rng)
+    on_real_store(scenario, seed=seed)
 
 
 def test_a_standbys_writes_are_not_sent() -> None:

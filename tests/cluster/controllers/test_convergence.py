@@ -324,6 +324,7 @@ async def _settle(town: Town, leader: Leader) -> None:
     raise AssertionError("it never settled")
 
 
+@pytest.mark.costly(seeds=3)
 def test_random_faults_end_in_the_right_state(seed: int) -> None:
     asyncio.run(live_through(seed, 1200)).settled()
 
@@ -356,5 +357,6 @@ async def _blind(seed: int) -> Town:
     return town
 
 
+@pytest.mark.costly(seeds=3)
 def test_nothing_is_collected_because_a_cache_lags(seed: int) -> None:
     asyncio.run(_blind(seed)).settled()

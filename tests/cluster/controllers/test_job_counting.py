@@ -5,6 +5,8 @@ import asyncio
 from random import Random
 from typing import cast
 
+import pytest
+
 from cluster.api import meta, views
 from cluster.checkers.kubernetes.jobs import find_miscounted_pods
 from cluster.client.cache import Cache, Scope
@@ -169,6 +171,7 @@ def problems(server):
     return [str(found) for found in find_miscounted_pods({"type": type, "object": obj} for type, obj in server.log)]
 
 
+@pytest.mark.costly(seeds=3)
 def test_pods_are_counted_once_whatever_dies(seed):
     for number in range(seed * 10, seed * 10 + 10):
         assert problems(asyncio.run(run(number))) == [], f"number {number}"

@@ -16,6 +16,7 @@ from cluster.documents import encoding, reader
 from cluster.errors import UsageError
 from cluster.scenario import files
 from tests.cluster.documents.cases import SAVED, VALUES, manifest
+from tests.examples import examples
 
 MAP = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata:\n  text: |\n    Grüße\n    again\n"
 SCENARIO = "capstan: 1\ntitle: Grüße\ncluster:\n  objects: [%s]\nchecks: [converged]\n"
@@ -117,7 +118,7 @@ def test_what_is_written_is_read_back(value):
         assert reader.load(text, "f") == [value]
 
 
-@settings(deadline=None, derandomize=True, max_examples=300)
+@settings(deadline=None, derandomize=True, max_examples=examples(300))
 @given(st.lists(st.sampled_from([*"{}[],:\"'\\\n\t -?|%1a\0\ud83c", ": ", "&a ", "*a", "<<", "!!int ", "!!merge "])))
 def test_any_text_is_read_or_refused_with_its_line(pieces):
     try:

@@ -13,6 +13,7 @@ from cluster.history.edn import Keyword
 from cluster.history.formats import WRITABLE, detect, dump, load
 from cluster.history.jepsen import from_edn, from_log, to_log
 from cluster.history.record import NEVER, Operation, Recorder
+from tests.examples import examples
 
 LOSSLESS = [format for format in WRITABLE if format != "log"]
 
@@ -210,7 +211,7 @@ def named(text: str) -> bool:
     return bool(text) and text[0].isalpha() and all(c.isalnum() and c.isascii() for c in text)
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=examples(300), deadline=None)
 @given(plain.filter(lambda v: not isinstance(v, dict) or all(map(named, v))))
 def test_written_edn_is_read_back(value: object) -> None:
     if isinstance(value, tuple) and not all(map(keys_are_named, value)):

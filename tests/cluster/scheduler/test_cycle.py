@@ -15,6 +15,7 @@ from cluster.scheduler import scores
 from cluster.scheduler.cycle import SchedulingCycle, feasible_nodes_to_find
 from cluster.scheduler.snapshot import PodInfo, Snapshot
 from tests.cluster.scheduler.objects import Object, node, pod
+from tests.examples import examples
 
 
 def snapshot(nodes: list[Object], pods: dict[str, list[Object]] | None = None) -> Snapshot:
@@ -278,7 +279,7 @@ memories = st.sampled_from(["", "1Gi", "3Gi"])
 ports = st.sampled_from([[], [80], [81]])
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=examples(200), deadline=None)
 @given(st.data())
 def test_the_filters_agree_with_a_quadratic_loop(data: st.DataObject) -> None:
     nodes = [

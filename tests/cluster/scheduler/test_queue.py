@@ -6,6 +6,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cluster.scheduler.queue import SchedulingQueue
+from tests.examples import examples
 
 
 def queue() -> SchedulingQueue:
@@ -93,7 +94,7 @@ moves = st.tuples(
 )
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=examples(300), deadline=None)
 @given(st.lists(moves, max_size=30))
 def test_no_pod_is_ever_lost(history: list[tuple[str, str]]) -> None:
     """Whatever happens, each pod that is known and not being tried comes out again by the longest wait."""

@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 
 from cluster.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
 from tests.cluster.scheduler.objects import Object, node, pod
+from tests.examples import examples
 
 
 def bound(wanted: Object, name: str) -> Object:
@@ -72,7 +73,7 @@ steps = st.tuples(
 )
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=examples(300), deadline=None)
 @given(st.lists(steps, max_size=15))
 def test_counters_equal_those_of_a_snapshot_made_anew(history: list[tuple[str, str, str]]) -> None:
     made = Snapshot()

@@ -12,6 +12,7 @@ from nodes.kubelet.observed_state import Instant, PodFacts, PodFailure, recover_
 from nodes.kubelet.podstate import TERMINAL, ReportBackoff
 from nodes.kubelet.probes import Health
 from nodes.kubelet.runtime import Container, ContainerKey
+from tests.examples import examples
 from tests.nodes.kubelet.fakes import EPOCH, RULES, Play, deleted, pod
 
 
@@ -341,7 +342,7 @@ def test_a_finished_pod_stays_finished_after_a_restart() -> None:
 EVENTS = ("run", "exit0", "exit1", "trouble", "sick", "wait", "delete", "remove", "reboot")
 
 
-@settings(max_examples=300)
+@settings(max_examples=examples(300))
 @given(
     st.sampled_from(["Always", "OnFailure", "Never"]),
     st.booleans(),

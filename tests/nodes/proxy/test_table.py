@@ -8,6 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from nodes.proxy.table import Endpoint, ForwardingRule, ServiceAddress, ServiceTable
+from tests.examples import examples
 from tests.nodes.proxy.objects import endpoint, service, slice_of
 
 CLUSTER = ServiceAddress("127.7.240.1", 80, "TCP")
@@ -136,7 +137,7 @@ def from_scratch(services: dict[str, Any], slices: dict[str, Any]) -> dict[Servi
     return result
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=examples(200), deadline=None)
 @given(st.lists(steps, max_size=12))
 def test_the_updated_table_equals_a_new_one(history: list[tuple[str, str, Any]]) -> None:
     made = ServiceTable("worker-0", "127.7.1.1")

@@ -20,6 +20,7 @@ from store.engines.eventual.merkle import SMALL, Difference, MerkleTree
 from store.engines.eventual.replica import STRIDE, Replica, ReplicaSettings
 from store.engines.eventual.values import Record, Stamp, conflict, increment, merge, merge_vectors
 from store.mvcc.values import Compare, Delete, Op, Put, Range, RangeResult
+from tests.examples import examples
 
 NAMES = ("a", "b", "c")
 SERIALS = count(1)
@@ -205,7 +206,7 @@ steps = st.lists(
 )
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=examples(200), deadline=None)
 @given(steps, st.tuples(*(st.floats(-3, 3) for _ in range(3))))
 def test_replicas_converge_to_the_last_write_and_report_exactly_the_concurrent_ones(
     todo: list[tuple[str, int, bytes | int, bytes | None]], skews: tuple[float, float, float]

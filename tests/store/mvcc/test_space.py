@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 from cluster.errors import InvariantViolation, StatusError
 from store.mvcc.space import Dump, Space
 from store.mvcc.values import UNBOUNDED, Delete, KeyValue, Op, Put, PutResult, Range, RangeResult, prefix_end
+from tests.examples import examples
 from tests.store.mvcc.playing import dumped, outcome, play, step
 from tests.store.mvcc.strategies import ENDS, KEYS, STEPS, ranges
 from tests.store.mvcc.twin import Twin
@@ -30,7 +31,7 @@ def reason_of(work: Any) -> str:
 # ── against the twin ─────────────────────────────────────────────────────────────────────────────────────────
 
 
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=examples(150), deadline=None)
 @given(STEPS, KEYS, ENDS, SEGMENTS)
 def test_every_readable_revision_is_as_the_twin_says(
     steps: list[Any], key: bytes, end: bytes | None, segment: int
@@ -47,7 +48,7 @@ def test_every_readable_revision_is_as_the_twin_says(
         assert all(kv.value == b"" for kv in page.kvs)
 
 
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=examples(150), deadline=None)
 @given(STEPS, st.lists(ranges(), min_size=1, max_size=6), SEGMENTS)
 def test_limits_orders_and_filters_are_as_the_twin_says(steps: list[Any], queries: list[Range], segment: int) -> None:
     space, twin = play(steps, segment)

@@ -24,6 +24,7 @@ from store.mvcc.values import (
     Txn,
     TxnResult,
 )
+from tests.examples import examples
 from tests.store.mvcc.playing import dumped
 from tests.store.mvcc.strategies import BRANCHES
 from tests.store.mvcc.twin import ambiguous
@@ -191,7 +192,7 @@ def test_then_and_else_exclude_each_other(branch: list[Op]) -> None:
     check_branches(rows.op_rows(branch), ())
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=examples(300), deadline=None)
 @given(BRANCHES)
 def test_duplicates_are_found_as_by_walking_every_path(branch: list[Op]) -> None:
     try:
@@ -202,7 +203,7 @@ def test_duplicates_are_found_as_by_walking_every_path(branch: list[Op]) -> None
         assert not ambiguous(branch)
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=examples(200), deadline=None)
 @given(BRANCHES, st.booleans())
 def test_operations_survive_as_rows(branch: list[Op], succeeded: bool) -> None:
     assert rows.ops_of(rows.op_rows(branch)) == branch

@@ -11,6 +11,7 @@ from store.mvcc import rows
 from store.mvcc.space import Space
 from store.mvcc.values import UNBOUNDED, Delete, Event, Put, WatchBatch, prefix_end
 from store.mvcc.watchers import EventBatch, Watcher, Watchers, portions
+from tests.examples import examples
 from tests.store.mvcc.playing import outcome, step
 from tests.store.mvcc.strategies import ENDS, GRANTS, KEYS, REVOKES, TXNS, WRITES
 from tests.store.mvcc.twin import Twin
@@ -61,7 +62,7 @@ ACTIONS = st.lists(
 )
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=examples(200), deadline=None)
 @given(ACTIONS, st.integers(1, 4))
 def test_every_watcher_sees_what_the_twin_says(actions: list[Any], chunk: int) -> None:
     space, twin, audience = Space(3), Twin(), Audience(chunk)

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 
 from cluster.history.record import Kind, Operation, Outcome
 from tests.cluster.checkers.runs import cut, op, run, run_check
+from tests.examples import examples
 
 
 def acquire(owner: str, start: float, end: float, lasting: float = 0.0, **more: Any) -> Operation:
@@ -135,7 +136,7 @@ def test_an_order_cannot_go_back_before_an_expiry() -> None:
     assert run_check("linearizable", run(operations=[lease(0, 1), reads[0]]), model="lease").outcome == "ok"
 
 
-@settings(max_examples=400, deadline=None)
+@settings(max_examples=examples(400), deadline=None)
 @given(st.lists(about_a_lease(), max_size=6))
 def test_an_early_expiry_has_no_legal_order(history: list[Operation]) -> None:
     case = run(operations=[lease(0, 1), *history])

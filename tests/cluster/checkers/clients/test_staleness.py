@@ -13,6 +13,7 @@ from tests.cluster.checkers.runs import (
     run_check,
     write,
 )
+from tests.examples import examples
 
 OLD_NEW = [write(1, 0, 1, client="w"), write(2, 2, 3, client="w")]
 
@@ -42,7 +43,7 @@ def registers(draw: st.DrawFn) -> Operation:
     return write(draw(st.integers(0, 6)), start, start + length, outcome=outcome)
 
 
-@settings(max_examples=400, deadline=None)
+@settings(max_examples=examples(400), deadline=None)
 @given(st.lists(registers(), max_size=14))
 def test_staleness_agrees_with_a_slow_search(history: list[Operation]) -> None:
     assert [(a.number, a.seconds, a.versions) for a in measure_staleness(history)] == slow_ages(history)

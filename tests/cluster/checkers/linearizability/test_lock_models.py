@@ -15,6 +15,7 @@ from cluster.checkers.linearizability.models import CasRegister, Model
 from cluster.history.record import NEVER, Kind, Operation, Outcome
 from tests.cluster.checkers.linearizability.test_search import brute_force
 from tests.cluster.checkers.runs import run, run_check
+from tests.examples import examples
 
 
 def op(kind: Kind, value: Any, start: float, end: float, result: Any = None, outcome: Outcome = "ok") -> Operation:
@@ -57,19 +58,19 @@ REGISTERS: dict[Kind, Any] = {
 }
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=examples(300), deadline=None)
 @given(st.lists(of(LOCKS), max_size=6), st.sampled_from([1.0, 2.0]))
 def test_the_search_agrees_with_all_permutations_of_a_lock(history: list[Operation], fastest: float) -> None:
     assert (check_history(history, LockModel(fastest)).outcome == "ok") == brute_force(history, LockModel(fastest))
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=examples(300), deadline=None)
 @given(st.lists(of(LEASES), max_size=6))
 def test_the_search_agrees_with_all_permutations_of_a_lease(history: list[Operation]) -> None:
     assert (check_history(history, LeaseModel()).outcome == "ok") == brute_force(history, LeaseModel())
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=examples(300), deadline=None)
 @given(st.lists(of(REGISTERS), max_size=6))
 def test_the_search_agrees_with_all_permutations_of_a_register_with_deletes(history: list[Operation]) -> None:
     assert (check_history(history).outcome == "ok") == brute_force(history, CasRegister())

@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 
 from cluster.checkers.linearizability.revisions import CHANGES, find_conflicts, has_revisions
 from cluster.history.record import NEVER, Kind, Operation, Outcome
+from tests.examples import examples
 
 
 def op(
@@ -87,7 +88,7 @@ def operations(draw: st.DrawFn) -> Operation:
     return op(kind, key, value, (start, start + draw(st.integers(0, 4))), revision if known else 0, result, mode)
 
 
-@settings(max_examples=500, deadline=None)
+@settings(max_examples=examples(500), deadline=None)
 @given(st.lists(operations(), max_size=5))
 def test_it_agrees_with_all_placements_of_unknown_writes(history: list[Operation]) -> None:
     assert (not find_conflicts(history)) == brute_force(history)

@@ -18,6 +18,7 @@ from cluster.checkers.linearizability.check import Budget, check_history
 from cluster.checkers.linearizability.models import CasRegister, Model, Register, RevisionedKey
 from cluster.history.jepsen import from_log
 from cluster.history.record import NEVER, Kind, Operation, Outcome
+from tests.examples import examples
 
 RECORDED = os.environ.get("CAPSTAN_ETCD_HISTORIES", "")
 """Folder with Jepsen's logs against etcd and their `verdicts.txt`; they are not part of this project."""
@@ -88,21 +89,21 @@ def revisioned(draw: st.DrawFn) -> Operation:
     return op(kind, value, start, end, result, outcome)
 
 
-@settings(max_examples=400, deadline=None)
+@settings(max_examples=examples(400), deadline=None)
 @given(st.lists(operations(), max_size=6))
 def test_the_search_agrees_with_all_permutations(history: list[Operation]) -> None:
     verdict = check_history(history)
     assert (verdict.outcome == "ok") == brute_force(history, CasRegister())
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=examples(300), deadline=None)
 @given(st.lists(revisioned(), max_size=6))
 def test_the_search_agrees_with_all_permutations_of_a_revisioned_key(history: list[Operation]) -> None:
     verdict = check_history(history, RevisionedKey())
     assert (verdict.outcome == "ok") == brute_force(history, RevisionedKey())
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=examples(200), deadline=None)
 @given(st.lists(operations(), max_size=9))
 def test_the_result_is_a_legal_order(history: list[Operation]) -> None:
     """Also the prefix of an illegal history respects time and the model."""

@@ -20,6 +20,7 @@ from cluster.checkers.transactions.list_append import analyze_history, dependenc
 from cluster.checkers.transactions.suspects import find_suspects
 from cluster.history.record import NEVER, Operation, Outcome
 from cluster.history.run import Meta, Run
+from tests.examples import examples
 
 META = Meta("case", "a case", "sim", 1, "raft", 10.0, "", "")
 
@@ -207,7 +208,7 @@ def executed(draw: Any, count: int) -> list[Operation]:
     return [*history, txn(99, 20, 21, r("x", *last.get("x", ())), r("y", *last.get("y", ())))]
 
 
-@settings(max_examples=500, deadline=None)
+@settings(max_examples=examples(500), deadline=None)
 @given(st.data())
 def test_with_all_versions_read_it_agrees_with_all_serial_orders(data: st.DataObject) -> None:
     history = executed(data.draw, data.draw(st.integers(2, 4)))
@@ -230,7 +231,7 @@ def loose(draw: st.DrawFn) -> Operation:
     return txn(number, start, start + draw(st.integers(0, 4)), *steps)
 
 
-@settings(max_examples=500, deadline=None)
+@settings(max_examples=examples(500), deadline=None)
 @given(st.lists(loose(), max_size=4, unique_by=lambda o: o.process))
 def test_a_history_with_a_serial_order_has_no_anomaly(history: list[Operation]) -> None:
     """Also where reads show only a part."""
