@@ -8,13 +8,15 @@ from typing import Any
 
 from cluster._admin.boot import folders, proc_config
 from cluster._admin.certificates import ADMIN, PKI, make_identities
+from cluster._admin.subnets import free_subnet
 from cluster.config import ClusterSpec
 from cluster.topology import API_PORT, placements
 from cluster.world.proc.launch import down, launch
 from cluster.world.proc.world import ProcWorld
 
 SERVER = "apiserver-0"
-SUBNET = 152
+SUBNET = 0
+"""0 chooses a free subnet, so that the benchmark can run beside other clusters."""
 
 
 class ApiServer:
@@ -26,7 +28,7 @@ class ApiServer:
 
     async def start(self) -> None:
         down(self._folder, wipe=True)
-        spec = ClusterSpec(masters=3, workers=1, subnet=SUBNET)
+        spec = ClusterSpec(masters=3, workers=1, subnet=SUBNET or free_subnet(str(self._folder)))
         world = self._world = launch(self._folder, proc_config(spec))
         make_identities(self._folder, spec)
         placed = [

@@ -83,7 +83,9 @@ class Clients:
         end = outcome.began + phase.seconds
         gap = GAP if phase.kind == "watch" else 0.0
         limit = len(phase.keys(0)) if phase.kind == "fill" else 1 << 62
-        await asyncio.gather(*(self._run(step, end, gap, limit) for step in steps))
+        # On a busy machine a short mixed load could end before the put that its watchers wait for.
+        least = len(MIX) if phase.kind == "mixed" else 0
+        await asyncio.gather(*(self._run(step, end, gap, least, limit) for step in steps))
         outcome.ended = time.monotonic()
         return outcome
 
@@ -92,12 +94,12 @@ class Clients:
 
     # ── clients ──────────────────────────────────────────────────────────────────────────────────────────────
 
-    async def _run(self, step: Step, end: float, gap: float, limit: int) -> None:
+    async def _run(self, step: Step, end: float, gap: float, least: int, limit: int) -> None:
         outcome, now = self._outcome, time.monotonic
         latencies = outcome.latencies
-        for _ in range(limit):
+        for number in range(limit):
             began = now()
-            if began >= end:
+            if began >= end and number >= least:
                 return
             try:
                 succeeded = await step()
