@@ -36,7 +36,19 @@ def capstan(line, folder):
     return subprocess.run(command, cwd=folder, capture_output=True, text=True)
 
 
-@pytest.mark.parametrize("line", ["up", "tour", "doctor", "get pods", "cap --world proc", "gym start"])
+@pytest.mark.parametrize(
+    "line",
+    [
+        "up",
+        "tour",
+        "doctor",
+        "get pods",
+        "cap --world proc",
+        "gym start",
+        "run quorum-lost --world proc",
+        "store status",
+    ],
+)
 def test_real_processes_are_refused(line, work):
     done = capstan(line, work)
     assert done.returncode != 0
@@ -52,6 +64,7 @@ def test_real_processes_are_refused(line, work):
         "up --help",
         "run minority-with-leader --world sim",
         "cap --engines raft --seconds 2",
+        "failures scheduler --for 5s",
         "lab verify 10 --seeds 1 --sets 1",
     ],
 )
