@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import functools
+import inspect
 from collections.abc import Callable, Coroutine
 from pathlib import Path
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
@@ -45,20 +45,28 @@ class Fault:
         self.heal()
 
 
+def _describe(call: Any, method: Callable[..., Any]) -> None:
+    """Gives `help` the text and the arguments of the method. With `functools.wraps`, tools would take it for async."""
+    signature = inspect.signature(method)
+    returns = signature.return_annotation.removeprefix("Async")
+    call.__name__, call.__qualname__, call.__doc__ = method.__name__, f"Cluster.{method.__name__}", method.__doc__
+    call.__signature__ = signature.replace(return_annotation=returns)
+
+
 def _blocking(method: Method[P, T]) -> Callable[Concatenate[Cluster, P], T]:
-    @functools.wraps(method)
     def call(self: Cluster, /, *args: P.args, **kwargs: P.kwargs) -> T:
         __tracebackhide__ = True
         return self._call(method(self._async, *args, **kwargs))
 
+    _describe(call, method)
     return call
 
 
 def _injecting(method: Method[P, AsyncFault]) -> Callable[Concatenate[Cluster, P], Fault]:
-    @functools.wraps(method)
     def call(self: Cluster, /, *args: P.args, **kwargs: P.kwargs) -> Fault:
         return Fault(self, self._call(method(self._async, *args, **kwargs)))
 
+    _describe(call, method)
     return call
 
 

@@ -106,8 +106,8 @@ class AsyncCluster:
 
         async def restored(where: Path) -> boot.Boot:
             done = await restore_cluster(Path(file), where, keys=None if keys is None else Path(keys))
-            for warning in done["warnings"]:
-                notice(f"warning: {warning}")
+            for line in (*done["notes"], *(f"warning: {warning}" for warning in done["warnings"])):
+                notice(line)
             return await _plan(where, {})
 
         return await cls._start(*_place(name, directory), restored)
@@ -151,7 +151,9 @@ class AsyncCluster:
     async def _simulated(cls, world: SimWorld, given: Mapping[str, Any]) -> Self:
         cluster = cls(SimulatedContext(world, options.simulated_spec(given), world.seed))
         await start_cluster_hosts(world, cluster.spec)
-        await wait_nodes_ready(await cluster._prepare_client(), workers(cluster.spec), TIMEOUT)
+        client = await cluster._prepare_client()
+        await wait_nodes_ready(client, workers(cluster.spec), TIMEOUT)
+        await client.with_timeout(TIMEOUT).list("Node")  # without workers, only this shows that the store serves
         return cluster
 
     async def _prepare_client(self) -> Client:

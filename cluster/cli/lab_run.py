@@ -33,6 +33,7 @@ from cluster.maelstrom.workloads import WORKLOADS
 from cluster.program import _command_line
 from cluster.report.verdict import headline, to_data
 from cluster.units import parse_share
+from cluster.world.proc._remove_tree import remove_tree
 
 MAX_NODES, MAX_CLIENTS, MAX_REQUESTS = 100, 1000, 200_000
 MAX_FAULT_LINES = 10
@@ -90,7 +91,7 @@ def run_command(output: str, test_count: int, twice: bool, log_stderr: bool, log
         try:
             played, verdict = judge(replace(settings, seed=seed), folder, _replay(seed), twice=twice)
         except UsageError:
-            shutil.rmtree(folder, ignore_errors=True)
+            remove_tree(folder)
             raise
         if verdict.status:
             break

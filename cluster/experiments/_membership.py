@@ -60,8 +60,12 @@ async def add_member(
         except UsageError:
             await discard_member(context, member)
             raise
-    elif known.state != "running":
-        await context.world.restart(member)
+    else:
+        if member not in context.members:
+            context.add_member(member, known.machine)
+            await context._save()
+        if known.state != "running":
+            await context.world.restart(member)
     try:
         if not learner:
             await admin.join(member, within=within, instead_of=instead_of)

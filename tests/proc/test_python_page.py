@@ -44,8 +44,9 @@ def test_a_temporary_cluster_ends_with_its_program(number, tmp_path, environment
             cluster.wait("nodes = 7", within="1h")
     """
     words, pipe = [sys.executable, "-c", program], subprocess.PIPE
-    with subprocess.Popen(words, env=environment, stdout=pipe, stderr=subprocess.DEVNULL, text=True) as process:
+    with subprocess.Popen(words, env=environment, stdout=pipe, stderr=subprocess.STDOUT, text=True) as process:
         directory = Path(process.stdout.readline().strip())
-        assert (directory / ".capstan" / "dev" / "kubeconfig").exists()
+        assert (directory / ".capstan" / "dev" / "kubeconfig").exists(), process.stdout.read()
         process.send_signal(number)
+        process.communicate(timeout=PATIENCE)
     until(lambda: not directory.exists())

@@ -78,7 +78,9 @@ class Layout:
         if len(os.fsencode(run / max(SOCKETS, key=len))) <= MAX_SOCKET_PATH:
             return run
         digest = hashlib.blake2b(os.fsencode(self.root), digest_size=8).hexdigest()
-        return Path(tempfile.gettempdir()) / f"capstan-{os.getuid()}-{digest}"
+        private = Path(tempfile.gettempdir()) / f"capstan-{os.getuid()}-{digest}"
+        fits = len(os.fsencode(private / max(SOCKETS, key=len))) <= MAX_SOCKET_PATH
+        return private if fits else Path("/tmp", private.name)  # TMPDIR may be too long as well
 
     def _socket_folders_outside(self) -> set[Path]:
         """The private folder of the sockets, if there is one, and the one of a start with another TMPDIR."""
