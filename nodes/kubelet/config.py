@@ -36,11 +36,15 @@ class Config:
     stages: dict[str, Any] = field(default_factory=dict)
     service_links: bool = True
     """Set {SVC}_SERVICE_HOST and the like in containers (one request for the Services of the namespace per start)."""
-    version: str = f"{RELEASE}+capstan"
+    version: str = ""
+    """What the node reports; by default the apiserver's release, marked if its containers are simulated."""
     images: ImageSource = field(default_factory=ImageSource)
     cluster_dns: str = ""
 
     def __post_init__(self) -> None:
+        if not self.version:
+            # Digests cover the sizes of messages: recorded runs replay only while the simulated one has 14 characters.
+            object.__setattr__(self, "version", f"{RELEASE}+{'capstan' if self.runtime == 'process' else 'capsim'}")
         if self.runtime not in RUNTIMES:
             raise UsageError(f"unknown runtime {self.runtime!r}", place="kubelet", remedy="process or simulated")
         if not self.apiservers:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from cluster.api import meta
 from cluster.apiserver.rest.nonresource import VERSION
 from cluster.config import Timing
@@ -22,8 +24,10 @@ def test_heartbeats_do_not_count_as_changes() -> None:
 
 
 def test_a_node_reports_the_version_of_the_apiserver() -> None:
-    info = node_status(CONFIG, new_node(CONFIG), MACHINE, 1.0)["nodeInfo"]
+    real = replace(CONFIG, runtime="process", root="root", container_socket="socket", version="")
+    info = node_status(real, new_node(real), MACHINE, 1.0)["nodeInfo"]
     assert info["kubeletVersion"] == info["kubeProxyVersion"] == VERSION["gitVersion"]
+    assert CONFIG.version == VERSION["gitVersion"].replace("+capstan", "+capsim")
 
 
 def test_a_node_with_trouble_is_not_ready() -> None:
