@@ -26,6 +26,7 @@ from cluster._admin.session import SPEC, Session, load_spec, save_spec, suggest
 from cluster._admin.store_clients import raft_only
 from cluster._admin.stored_objects import AddressMove, apply_writes, plan_move, plan_root_ca, service_subnets
 from cluster._admin.subnets import free_subnet
+from cluster.checkers.numbers import counted
 from cluster.config import ClusterSpec
 from cluster.durable import sync_folder
 from cluster.errors import StatusError, UsageError
@@ -292,7 +293,8 @@ async def restore_cluster(
         )
         warnings.append(f"these claims will be bound to {kept}: {some(claims, MOST_NAMED)}")
     remedy = f"{suggest(where, 'secrets import COPY')} adds it from the old cluster's {PKI}/{ENCRYPTION_FILE}"
-    warnings += [f"{needed[name]} values are encrypted with {name}, which is missing; {remedy}" for name in missing]
+    for name in missing:
+        warnings.append(f"{counted(needed[name], 'value')} cannot be read without {name}, which is missing; {remedy}")
     notes = [f"it has {describe(spec)}", NOT_IN_IT]
     return {
         **data,

@@ -11,6 +11,7 @@ from typing import TextIO
 
 from cluster.campaign.result import Result
 from cluster.campaign.statistics import CampaignStatistics
+from cluster.checkers.numbers import counted
 
 WIDTH = 30
 SHOWN = 20
@@ -89,7 +90,7 @@ def lines(statistics: CampaignStatistics, replay: Replay) -> list[str]:
         firsts.setdefault(result.kind, result)
     found += [f"    first of {kind}: {replay(result.seed)}" for kind, result in firsts.items()]
     found.append(
-        f"{elapsed_text(statistics.seconds)}, {statistics.rate:.1f} seeds a second on {statistics.workers} workers; "
+        f"{elapsed_text(statistics.seconds)}, {statistics.rate:.1f} seeds a second on {counted(statistics.workers, 'worker')}; "
         f"{elapsed_text(statistics.virtual)} of virtual time, {ratio(statistics)} x real time; "
         f"{statistics.operations} operations"
     )

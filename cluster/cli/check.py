@@ -15,6 +15,7 @@ import click
 from cluster.checkers.checker import CheckResult, Verdict
 from cluster.checkers.linearizability.check import KINDS
 from cluster.checkers.linearizability.revisions import has_revisions
+from cluster.checkers.numbers import counted
 from cluster.checkers.registry import CHECKS, CheckRequest, ManualCheckRequest, evaluate, validate_request
 from cluster.checkers.transactions.anomalies import MODELS
 from cluster.cli import output as out
@@ -157,7 +158,7 @@ def _convert(history: Sequence[Operation], to: str, output: str) -> int:
         raise UsageError(
             f"cannot be written: {error.strerror}", place=f"-o {output}", remedy="name a file that can be written"
         ) from None
-    print(f"{output}: {len(history)} operations, {len(data)} bytes")
+    print(f"{output}: {counted(len(history), 'operation')}, {len(data)} bytes")
     return 0
 
 

@@ -19,6 +19,7 @@ from click.core import ParameterSource
 from cluster._admin.run_folders import new_folder
 from cluster._admin.session import STATE
 from cluster.checkers.checker import Verdict
+from cluster.checkers.numbers import counted
 from cluster.checkers.transactions.anomalies import MODELS
 from cluster.cli import output as out
 from cluster.cli.check import WORDS, describe
@@ -85,7 +86,7 @@ def run_command(output: str, test_count: int, twice: bool, log_stderr: bool, log
     The program runs with your rights. Exit status: 0 it holds, 1 it is violated, 2 unknown."""
     settings = _settings(**options)
     timeline_of(settings)  # before a folder is made
-    print(f"{len(settings.nodes)} nodes, {settings.time_limit:g} s of requests ...", file=sys.stderr)
+    print(f"{counted(len(settings.nodes), 'node')}, {settings.time_limit:g} s of requests ...", file=sys.stderr)
     for seed in range(settings.seed, settings.seed + test_count):
         folder = new_folder(Path(STATE) / "runs", f"{settings.workload}-seed{seed}")
         try:

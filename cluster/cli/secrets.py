@@ -10,6 +10,7 @@ import click
 
 from cluster._admin.certificates import PKI
 from cluster._admin.session import API_TIMEOUT, Session, folder, load_spec, suggest
+from cluster.checkers.numbers import counted
 from cluster.cli import output as out
 from cluster.cli.session import command
 from cluster.errors import StatusError, UsageError
@@ -84,7 +85,7 @@ async def rotate_command(output: str, cluster: str) -> int:
         reloaded, silent = await _reload_keys(session)
         resealed = (await _call_first_apiserver(session, "reseal", REENCRYPT_TIMEOUT))["resealed"]
     data = {"key": name, "told": reloaded, "silent": silent, "resealed": resealed}
-    text = f"{name} encrypts from now on; {resealed} values are encrypted again with it"
+    text = f"{name} encrypts from now on; encrypted again with it: {counted(resealed, 'value')}"
     if silent:
         text += (
             f"\nno answer from {', '.join(silent)}: it encrypts with an old key until this is repeated, or it restarts"

@@ -193,7 +193,7 @@ def test_the_store_is_founded_anew_from_its_last_disk(home):
     flip_bit(home, "store-1")
     assert "store recover` founds the store anew from store-2" in run("up", 1)
     assert "store-2 has the newest data" in run("store backup b --from-disk --member store-1", 1)
-    assert "2 values in it are encrypted" in run("store backup b --from-disk")
+    assert "it holds 2 values encrypted" in run("store backup b --from-disk")
     assert stat.S_IMODE(os.stat("b").st_mode) == 0o600
     before = contents(home / "data")
     assert "had not reached store-2 are lost" in run("store recover", 1)

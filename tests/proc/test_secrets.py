@@ -64,7 +64,7 @@ def test_secrets_are_encrypted_on_disk_and_in_backups(shell: Keeper) -> None:
     shutil.copy(shell.keys, shell.folder / "kept.yaml")
     shell.run("down", "--wipe")
     said = shell.run("store", "restore", "saved", "--subnet", str(SUBNET), "--masters", "1")
-    assert "warning: 1 values are encrypted with key-" in said
+    assert "warning: 1 value cannot be read without key-" in said
     shell.run("down", "--wipe")
     said = shell.run("store", "restore", "saved", "--subnet", str(SUBNET), "--masters", "1", "--keys", "kept.yaml")
     assert "warning" not in said

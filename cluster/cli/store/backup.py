@@ -10,6 +10,7 @@ import click
 from cluster._admin.backup import MOST, inspect, restore_cluster, take, take_from_disk
 from cluster._admin.certificates import PKI
 from cluster._admin.session import Session, folder, suggest
+from cluster.checkers.numbers import counted
 from cluster.cli import output as out
 from cluster.cli.session import command
 from cluster.errors import UsageError
@@ -24,7 +25,7 @@ def _summary(data: dict[str, Any]) -> str:
     if data["encrypted"]:
         names = ", ".join(data["encrypted"])
         count = sum(data["encrypted"].values())
-        text += f"\n{count} values in it are encrypted with {names}: keep {PKI}/{ENCRYPTION_FILE} too"
+        text += f"\nit holds {counted(count, 'value')} encrypted with {names}: keep {PKI}/{ENCRYPTION_FILE} too"
     return text
 
 
