@@ -13,6 +13,7 @@ from cluster._admin.handle import TIMEOUT, AsyncCluster, AsyncFault, PathLike
 from cluster._admin.loops import ThreadLoop, VirtualLoop
 from cluster.config import ClusterSpec
 from cluster.errors import UsageError
+from cluster.experiments.nemesis.action import ActionResult
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -22,9 +23,10 @@ Method = Callable[Concatenate[AsyncCluster, P], Coroutine[Any, Any, T]]
 class Fault:
     """A fault that is in force until `heal`, the end of its `with` block, or the end of the cluster's block."""
 
-    def __init__(self, cluster: Cluster, result: AsyncFault) -> None:
+    def __init__(self, cluster: Cluster, result: AsyncFault | ActionResult) -> None:
         self.name, self.targets = result.name, result.targets
-        self._cluster, self._fault = cluster, result
+        self._cluster = cluster
+        self._fault = result if isinstance(result, AsyncFault) else AsyncFault(cluster._async, result)
 
     def __repr__(self) -> str:
         return repr(self._fault)

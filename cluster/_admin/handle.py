@@ -177,6 +177,9 @@ class AsyncCluster:
     async def down(self, *, wipe: bool = False) -> None:
         """Ends every process of the cluster. `wipe` deletes its files too, as is always done for a temporary one."""
         try:
+            if not self._closed and self._is_up():
+                with suppress(UsageError, StatusError, OSError):
+                    await self.heal()  # a cordon would outlast the processes, and a crash loop would start new ones
             await self._disconnect()
         finally:
             keeper, self._keeper, self._started_here = self._keeper, None, False

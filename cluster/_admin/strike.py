@@ -52,7 +52,7 @@ async def strike(standing: RunContext, scenario: Scenario, seed: int) -> RunLog:
     finally:
         await timeline.undo_all()
         await observer.stop()
-        standing.spec, standing.workers = context.spec, context.workers
+        standing.spec, standing.workers, standing._store = context.spec, context.workers, context._store
     # A running cluster's journal is long, or switched off: the states of processes before the action stand in for it.
     counted = {n: r if r.rules else replace(r, evidence="done") for n, r in timeline.results.items()}
     context.log.faults = confirm_faults(context.log.faults, counted, await world.fault_counts(), ())

@@ -90,7 +90,8 @@ def lines(statistics: CampaignStatistics, replay: Replay) -> list[str]:
         firsts.setdefault(result.kind, result)
     found += [f"    first of {kind}: {replay(result.seed)}" for kind, result in firsts.items()]
     found.append(
-        f"{elapsed_text(statistics.seconds)}, {statistics.rate:.1f} seeds a second on {counted(statistics.workers, 'worker')}; "
+        f"{elapsed_text(statistics.seconds)}, {statistics.rate:.1f} seeds a second on "
+        f"{counted(statistics.workers, 'worker')}; "
         f"{elapsed_text(statistics.virtual)} of virtual time, {ratio(statistics)} x real time; "
         f"{statistics.operations} operations"
     )

@@ -306,4 +306,6 @@ def test_the_changed_cluster_comes_back_whole(rig):
         assert again.get("configmap", "keep")
         assert (again.status().members, again.status().workers) == (before.members, before.workers)
         assert again.diagnose() == []
-    assert (rig.shell.home / "cluster.json").exists()
+        again.fault("cordon", "worker-0")
+    with capstan.Cluster.up(directory=rig.shell.folder) as again:
+        assert not again.get("node", "worker-0")["spec"].get("unschedulable"), "its end has healed the fault"
