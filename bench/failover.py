@@ -45,6 +45,7 @@ async def _caught_up(session: Session, store: StoreClient) -> None:
 async def _measure(trials: int) -> list[float]:
     async with Session(NAME) as session:
         store = StoreClient(await session.rpc(), members(session.spec))
+        await _caught_up(session, store)  # also connects, which takes longer than `find_leader` waits
         return [await _trial(session, store, i) for i in range(trials)]
 
 

@@ -9,6 +9,9 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO
 
+from cluster.addresses import machine_ip
+from cluster.topology import PORTS
+
 NUMBERS = (*range(1, 20), *range(220, 255))
 """Clusters that choose their subnet by themselves take others: `cluster._admin.subnets.free_subnet`."""
 
@@ -19,7 +22,9 @@ def _claim() -> tuple[int, IO[str]]:
         file = (Path(tempfile.gettempdir()) / f"capstan-test-subnet-{number}").open("w")
         try:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
+            # A test run that was killed may have left its cluster behind.
+            socket.create_server((machine_ip(number, "master-0"), PORTS["store"])).close()
+        except OSError:
             file.close()
         else:
             return number, file

@@ -5,7 +5,7 @@ import json
 import pytest
 
 import bench.api
-import bench.api_server
+import bench.boot
 import bench.check
 import bench.failover
 import bench.links
@@ -17,10 +17,10 @@ import bench.store_turn
 import bench.traffic
 import bench.ui
 import bench.workloads
-from bench.boot import NAME
+from bench.boot import NAME, launch
 from cluster.cli.bench import NAMES
 from cluster.cli.main import main
-from tests.proc.harness import Shell
+from tests.proc import harness
 from tests.subnets import SUBNET
 
 SMALL = {
@@ -45,8 +45,8 @@ OPTIONS = {
     "day": ("--minutes", "6"),
 }
 SMALL_UP = {
-    bench.failover: ("--workers", "0"),
-    bench.links: ("--workers", "1"),
+    bench.failover: ("--workers", "1", "--profile", "kubernetes"),
+    bench.links: ("--workers", "1", "--profile", "kubernetes"),
     bench.scale: (),
     bench.traffic: (),
     bench.workloads: ("--masters", "1", "--profile", "kubernetes"),
@@ -56,12 +56,17 @@ IN_PROCESS = ("check", "day")
 
 
 def forked_launch(shell, options):
-    def launch(*words):
+    def forked(*words):
         done = shell.attempt(*words, *((*options, "--subnet", SUBNET) if words[0] == "up" else ()))
         assert done.status == 0, done.text
         return done.out
 
-    return launch
+    return forked
+
+
+def small_launch(*words):
+    """`bench boot` starts interpreters of its own, as that is what it measures."""
+    return launch(*words, *(harness.SMALL if words[0] == "up" else ()))
 
 
 @pytest.mark.parametrize("name", [n if n in IN_PROCESS else pytest.param(n, marks=pytest.mark.proc) for n in NAMES])
@@ -72,9 +77,9 @@ def test_a_benchmark_gives_rows_with_figures(name, tmp_path, monkeypatch, capsys
     for module, constants in SMALL.items():
         for constant, value in constants.items():
             monkeypatch.setattr(module, constant, value)
-    monkeypatch.setattr(bench.api_server, "SUBNET", SUBNET)
+    monkeypatch.setattr(bench.boot, "launch", small_launch)
     for module, options in SMALL_UP.items():
-        monkeypatch.setattr(module, "launch", forked_launch(Shell(tmp_path, NAME), options))
+        monkeypatch.setattr(module, "launch", forked_launch(harness.Shell(tmp_path, NAME), options))
     assert main(["bench", name, "--rounds", "1", *OPTIONS.get(name, ()), "-o", "json"]) in (0, 1)
     said = capsys.readouterr()
     assert said.out, said.err

@@ -41,7 +41,7 @@ def test_the_cap_experiment_on_real_processes(tmp_path: Path) -> None:
 @pytest.fixture
 def running(tmp_path: Path) -> Iterator[tuple[Command, Path, dict[str, int]]]:
     """A comparison whose members are up, its tree's folder, and who runs in it."""
-    process = start(tmp_path, "--engines", "raft", "--seconds", "600")
+    process = start(tmp_path, "--engines", "raft", "--seconds", "60")
     where = tmp_path / ".capstan" / f"cap-raft-{process.pid}"
     found: dict[str, int] = {}
     try:

@@ -23,6 +23,8 @@ pytestmark = pytest.mark.proc
 
 TIMEOUT = f"--timeout={PATIENCE:g}s"
 FOUNDERS = ("store-0", "store-1", "store-2")
+LEADER = "LEADER"
+"""In a command of `under_writes`: the member that leads then. An election may have to end first."""
 
 
 def names(shell: Shell) -> list[str]:
@@ -35,15 +37,21 @@ def leader(shell: Shell) -> str:
 
 
 def same_hashes(shell: Shell) -> bool:
-    return json.loads(shell.attempt("store", "hash", "-o", "json").out)["same"]
+    return shell.attempt("store", "hash").status == 0
 
 
 @pytest.fixture(scope="module")
-def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shell]:
-    """For tests that leave the three members as they found them."""
+def three_members(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shell]:
     options = ("--masters", "3", "--workers", "0", "--subnet", OTHER_SUBNET)
     with running(tmp_path_factory.mktemp("store"), *options, name="ops") as shell:
         yield shell
+
+
+@pytest.fixture
+def shared(three_members: Shell) -> Shell:
+    """For tests that leave the members as they found them. Without workers, `up` does not wait for a leader."""
+    until(lambda: same_hashes(three_members))
+    return three_members
 
 
 @pytest.fixture
@@ -60,6 +68,9 @@ async def under_writes(shell: Shell, *commands: tuple[str, ...]) -> list[bytes]:
     store = StoreClient(Rpc(await world.join("writer", "client")), FOUNDERS, timeout=1.0)
     acked: list[bytes] = []
     working = True
+
+    def run(words: tuple[str, ...]) -> None:
+        shell.run(*(leader(shell) if word == LEADER else word for word in words))
 
     async def write() -> None:
         number = 0
@@ -79,7 +90,7 @@ async def under_writes(shell: Shell, *commands: tuple[str, ...]) -> list[bytes]:
         await eventually(lambda: len(acked) > 50, within=PATIENCE)
         for words in commands:
             before = len(acked)
-            await asyncio.to_thread(shell.run, *words)
+            await asyncio.to_thread(run, words)
             await eventually(lambda before=before: len(acked) > before, within=PATIENCE)
         working = False
         await writing
@@ -99,7 +110,7 @@ def test_membership_changes_under_load(shell: Shell) -> None:
             ("kill", "store-1"),
             ("store", "member", "add", "store-4", "--machine", "master-4"),
             ("store", "member", "replace", "store-1", "store-5"),
-            ("kill", "leader:store"),
+            ("kill", LEADER),
         )
     )
     dead = next(h["name"] for h in shell.data("status")["hosts"] if h["state"] == "dead")
@@ -131,7 +142,7 @@ def test_clients_follow_when_all_members_are_replaced(shell: Shell) -> None:
     assert names(shell) == ["store-3", "store-4", "store-5"]
     # An apiserver that has missed all three replacements asks those who are gone first, and refuses a request or two.
     until(lambda: rolled_out(shell))
-    shell.run("kill", "leader:store")
+    shell.run("kill", leader(shell))
     leader(shell)
     for number in range(3):
         shell.run("restart", f"apiserver-{number}")
@@ -170,7 +181,6 @@ def test_refused_membership_changes_have_a_reason_and_a_remedy(shared: Shell) ->
     assert shared.run("store", "hash", status=1).endswith(f"no hash of {follower}\n")
     assert names(shared) == ["store-0", "store-1", "store-2"]
     shared.run("restart", follower)
-    until(lambda: same_hashes(shared))
 
 
 def refusal(shell: Shell, *words: str) -> str:
@@ -187,7 +197,7 @@ def test_a_member_with_a_damaged_log_stops_with_a_remedy(shared: Shell) -> None:
         file.write(bytes((byte ^ 1,)))
     assert f"{hurt} did not start: wal/0000000000000001: a record" in shared.run("restart", hurt, status=1)
     log = shared.home / "log" / f"{hurt}.log"
-    until(lambda: f"{hurt} has ended by itself; see {log}" in shared.run("store", "status"))
+    shared.shows(f"{hurt} has ended by itself; see {log}", "store", "status")
     line = log.read_text().splitlines()[-1]
     assert f" ERROR   {hurt} ended: wal/0000000000000001: a record" in line
     assert "at byte" in line
@@ -202,7 +212,7 @@ def test_a_member_with_a_lost_disk_is_replaced(shared: Shell) -> None:
     shared.run("kill", lost)
     shutil.rmtree(shared.home / "data" / lost)
     shared.run("restart", lost)
-    until(lambda: "has come back with another disk" in shared.run("store", "status"))
+    shared.shows("has come back with another disk", "store", "status")
     assert f"`store member remove {lost}`, then `store member add {lost}`" in shared.run("store", "status")
     shared.run("store", "member", "remove", lost)
     shared.run("store", "member", "add", lost)

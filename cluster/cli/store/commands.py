@@ -99,6 +99,8 @@ def _stamp(stamp: Sequence[Any]) -> str:
 T = TypeVar("T")
 ANSWER = 0.5
 """Timeout, in seconds, of a request for a member's status."""
+_RUNNING_TIMEOUT = 2.0
+"""The same for a member whose process runs. It includes the handshake, which is slow on a busy machine."""
 QUORUM_TIMEOUT = 5.0
 """Timeout, in seconds, of a request that needs a majority."""
 CATCH_UP = 10.0
@@ -139,7 +141,8 @@ async def member_reports(session: Session) -> list[MemberReport]:
     """The reports of all members, requested at once."""
     store, names = await session.store(), members(session.spec)
     hosts = await session.world.call("hosts")
-    answers = await asyncio.gather(*(_answer(store.status(name, timeout=ANSWER)) for name in names))
+    waits = {name: _RUNNING_TIMEOUT if hosts.get(name, {}).get("state") == "running" else ANSWER for name in names}
+    answers = await asyncio.gather(*(_answer(store.status(name, timeout=waits[name])) for name in names))
     return [
         MemberReport(
             name, str(hosts.get(name, {}).get("machine", "")), answer, str(hosts.get(name, {}).get("state", ""))
