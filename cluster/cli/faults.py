@@ -26,7 +26,7 @@ from cluster.scenario.actions import DISTRIBUTIONS
 from cluster.scenario.model import ClusterShape, Target
 from cluster.scenario.target import parse, parse_groups
 from cluster.units import parse_duration, parse_share
-from cluster.world.faults import Partition, to_data
+from cluster.world.faults import POD, Partition, to_data
 from cluster.world.ruleset import Count, is_traffic
 
 TARGETS = """
@@ -53,7 +53,12 @@ def _opened(name: str) -> AbstractAsyncContextManager[AsyncCluster]:
 
 async def _names(live: AsyncCluster, words: Sequence[str]) -> list[str]:
     """Returns what the targets of a network fault mean now. Entries get these names, so nothing is drawn twice."""
-    return list(await live._injector.resolver.resolve([parse(_tidy(word)) for word in words], Random(), "ends"))
+    return _as_targets(await live._injector.resolver.resolve([parse(_tidy(word)) for word in words], Random(), "ends"))
+
+
+def _as_targets(names: Sequence[str]) -> list[str]:
+    """Rules call a pod pod/NAMESPACE/NAME, which an entry writes as pod:NAMESPACE/NAME."""
+    return [f"pod:{name.removeprefix(POD)}" if name.startswith(POD) else name for name in names]
 
 
 # ── processes and machines ───────────────────────────────────────────────────────────────────────────────────
@@ -230,7 +235,7 @@ async def partition_command(groups: str, one_way: bool, cluster: str, **flags: A
     Each group is a target, as for `isolate`; `rest` is every machine that no other group names."""
     sides = [(side,) for side in parse_groups(_tidy(groups))]
     async with _opened(cluster) as live:
-        named = await live._injector.resolver.resolve_groups(sides, Random())
+        named = [_as_targets(side) for side in await live._injector.resolver.resolve_groups(sides, Random())]
         for i in range(len(named) - 1 if one_way else 1):
             await _inject(live, "partition", "partition", {"between": named[i:], "oneWay": one_way}, flags)
         await warn_of_unreached(live._session)

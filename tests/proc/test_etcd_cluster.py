@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.proc.etcd_servers import EtcdServers, servers
-from tests.proc.harness import SMALL, Shell, until
+from tests.proc.harness import SMALL, Shell, shows, until
 from tests.subnets import OTHER_SUBNET, SUBNET, free_ports
 
 pytestmark = pytest.mark.proc
@@ -154,4 +154,5 @@ def test_certificates_and_passwords_on_the_command_line(tmp_path: Path) -> None:
         with shell.up(*words) as said:
             assert "all nodes Ready" in said
             assert "worker-0" in shell.run("get", "nodes")
-            assert "real etcd" in shell.run("kill", "leader:store", status=1)
+            # Until etcd has checked the password within a second, the command finds no leader.
+            shows("real etcd", lambda: shell.run("kill", "leader:store", status=1))
