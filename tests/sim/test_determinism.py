@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import subprocess  # noqa: TID251  # another interpreter is another process
 import sys
+from functools import cache
 from itertools import zip_longest
 from pathlib import Path
 
@@ -23,6 +24,7 @@ def start(seed: int, what: str, hash_seed: str) -> subprocess.Popen[str]:
     return subprocess.Popen(command, cwd=ROOT, env=environment, text=True, stdout=subprocess.PIPE)
 
 
+@cache
 def both(seed: int, what: str) -> list[str]:
     """The output of two interpreters that run at the same time."""
     running = [start(seed, what, hash_seed) for hash_seed in ("1", "20241")]
@@ -48,6 +50,5 @@ def test_two_interpreters_write_the_same_journal(seed: int) -> None:
 
 
 def test_another_seed_gives_another_journal() -> None:
-    running = [start(seed, "digest", "0") for seed in (0, 1)]
-    one, other = (process.communicate()[0].split()[0] for process in running)
-    assert one != other
+    other = start(1, "digest", "20241").communicate()[0]
+    assert both(0, "digest")[1].split()[0] != other.split()[0]

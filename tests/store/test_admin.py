@@ -78,6 +78,7 @@ async def under_writes(world: SimWorld, count: int, work: Callable[[], Awaitable
 # ── who is a member ──────────────────────────────────────────────────────────────────────────────────────────
 
 
+@pytest.mark.costly(seeds=3)
 def test_three_grow_to_five_under_writes_while_one_of_them_dies_and_comes_back(seed: int) -> None:
     async def scenario(world: SimWorld) -> None:
         names = await start(world, 3, snapshot_entries=50, retain_entries=5)
@@ -118,6 +119,7 @@ async def writes(store: StoreClient) -> bool:
     return True
 
 
+@pytest.mark.costly(seeds=3)
 def test_five_shrink_to_three_under_writes_and_the_leader_goes_too(seed: int) -> None:
     async def scenario(world: SimWorld) -> None:
         await start(world, 5)
@@ -315,6 +317,7 @@ def test_a_request_that_the_bus_repeats_is_one_change_and_one_answer() -> None:
 # ── who leads ────────────────────────────────────────────────────────────────────────────────────────────────
 
 
+@pytest.mark.costly(seeds=3)
 def test_a_leader_that_is_moved_under_writes_loses_nothing(seed: int) -> None:
     async def scenario(world: SimWorld) -> None:
         names = await start(world, 3)
@@ -422,6 +425,7 @@ class Rebuilding(Ordeal):
         return final
 
 
+@pytest.mark.costly(seeds=3)
 def test_histories_stay_linearizable_while_members_come_and_go(seed: int) -> None:
     ordeal = Rebuilding(seed, options={"snapshot_entries": 40, "retain_entries": 5})
     ordeal.run()
@@ -441,6 +445,7 @@ def file_of(data: bytes) -> BackupFile:
     return BackupFile("demo.backup", len(data), lambda offset, size: data[offset : offset + size])
 
 
+@pytest.mark.costly(seeds=3)
 def test_a_backup_under_load_becomes_a_new_cluster_whose_revisions_are_higher(seed: int) -> None:
     kept: dict[str, Any] = {}
 

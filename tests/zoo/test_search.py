@@ -6,6 +6,7 @@ from itertools import chain
 
 import pytest
 
+from tests.lanes import asked_seeds
 from tests.zoo.bugs import ALL
 from tests.zoo.bugs.store import PROOF
 from tests.zoo.known_seeds import FIXED, KNOWN_SEEDS
@@ -16,6 +17,13 @@ MORE_SEEDS = 12
 CLUSTER = [name for name, bug in ALL.items() if bug.scenario != PROOF]
 """tests/store/bugs finds those of the store."""
 RUNS = sorted({(ALL[name].scenario, KNOWN_SEEDS[name]) for name in CLUSTER} | set(FIXED))
+FIRST_RUNS = sorted({min(run for run in RUNS if run[0] == scenario) for scenario, _ in RUNS} | set(FIXED))
+"""Each scenario once, and the seeds that have shown an error. With more seeds, as in `make soak`, all of RUNS run."""
+
+
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    if "number" in metafunc.fixturenames:
+        metafunc.parametrize(("scenario", "number"), RUNS if asked_seeds(metafunc.config) > 1 else FIRST_RUNS)
 
 
 @pytest.mark.parametrize("name", CLUSTER)
@@ -27,6 +35,5 @@ def test_the_check_finds_the_bug_and_explains_it(name: str) -> None:
     assert found.because
 
 
-@pytest.mark.parametrize(("scenario", "number"), RUNS)
 def test_no_violation_without_a_bug(scenario: str, number: int) -> None:
     assert run_healthy(scenario, number) is None

@@ -388,6 +388,7 @@ def test_watches_send_every_event_once_and_in_order(name: str) -> None:
     play(name, scenario)
 
 
+@pytest.mark.costly(seeds=2)
 @every_engine_of_ours("durable", "failover")
 def test_acknowledged_writes_survive_a_power_failure_of_all_members(name: str, seed: int) -> None:
     play(name, powerless, seed)

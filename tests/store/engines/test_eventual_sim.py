@@ -29,6 +29,7 @@ def play(scenario: Scenario, seed: int = 1, *, tolerate_exits: bool = False) -> 
         return world
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("snapshots", [5, 10_000])
 def test_replicas_converge_without_losing_acknowledged_writes(seed: int, snapshots: int) -> None:
     tale = Tale(seed, options={"snapshot_batches": snapshots, "wal_segment_bytes": 2000}).run()
@@ -37,6 +38,7 @@ def test_replicas_converge_without_losing_acknowledged_writes(seed: int, snapsho
     assert sum(len(told) for told in tale.seen.values()) > 100
 
 
+@pytest.mark.costly
 def test_a_short_grace_period_and_few_hints_lose_nothing(seed: int) -> None:
     tale = Tale(seed, options={"grace": 1.5, "max_hints": 2}).run()
     assert tale.problems == []

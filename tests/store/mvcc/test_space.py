@@ -129,6 +129,7 @@ def test_compacting_everything_leaves_nothing_but_what_is_live(steps: list[Any])
     assert len(space.history) == 1
 
 
+@pytest.mark.costly(seeds=2)
 @pytest.mark.parametrize("segment", [1, 7, 64])
 def test_a_long_life(seed: int, segment: int) -> None:
     rng, space, twin = Random(seed), Space(segment), Twin()
