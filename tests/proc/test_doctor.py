@@ -61,7 +61,9 @@ def healthy(tmp_path_factory):
     with contextlib.chdir(folder):
         try:
             subprocess.run(
-                [sys.executable, LAUNCH, "up", "--workers=0", f"--subnet={SUBNET}"], env=ascii_only, check=True
+                [sys.executable, LAUNCH, "up", "--workers=0", "--profile=kubernetes", f"--subnet={SUBNET}"],
+                env=ascii_only,
+                check=True,
             )
             until("get namespace default", "Active")
             until("create namespace team", "exists")

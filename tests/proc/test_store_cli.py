@@ -16,7 +16,7 @@ from cluster.rpc import Rpc
 from cluster.world.interface import eventually
 from cluster.world.proc.world import ProcWorld
 from store.client.client import StoreClient
-from tests.proc.harness import PATIENCE, SMALL, Shell, running, until
+from tests.proc.harness import PATIENCE, SMALL, Shell, running, shows, until
 from tests.subnets import OTHER_SUBNET, SUBNET
 
 pytestmark = pytest.mark.proc
@@ -164,10 +164,9 @@ def test_refused_membership_changes_have_a_reason_and_a_remedy(shared: Shell) ->
     follower = next(r["name"] for r in shared.data("store", "status")["members"] if r["role"] == "follower")
     other = next(n for n in FOUNDERS if n not in (follower, leader(shared)))
     shared.run("kill", follower)
-    until(
-        lambda: "2 voters would be left, 2 of them must answer and 1 does" in refusal(shared, "member", "remove", other)
-    )
-    assert f"{follower} does not answer" in refusal(shared, "move-leader", follower)
+    # Until the leader misses the follower, it would carry the removal out, and lose its majority.
+    shows(f"{follower} does not answer", lambda: refusal(shared, "move-leader", follower))
+    assert "2 voters would be left, 2 of them must answer and 1 does" in refusal(shared, "member", "remove", other)
     assert "is a member already" in refusal(shared, "member", "add", other)
     assert "store-9 is no member" in refusal(shared, "member", "remove", "store-9")
     assert "no address for master-300; master-0 to master-248" in shared.run(
