@@ -234,7 +234,7 @@ def test_objects_survive_down_and_up(tmp_path: Path) -> None:
         (shell.home / "VERSION").write_text("capstan 0\n")
         assert "the data folder is of 'capstan 0'" in shell.run("up", status=1)
         (shell.home / "VERSION").write_text(version)
-        assert "1 masters, 1 workers" in shell.run("up")
+        assert "1 master, 1 worker," in shell.run("up")
         assert "kept" in shell.run("get", "cm")
 
 

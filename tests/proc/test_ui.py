@@ -59,8 +59,11 @@ class Served:
         stopped = [name for name, host in status["hosts"].items() if host["state"] != "running"]
         return [(*rule["src"], *rule["dst"]) for rule in status["rules"]] + stopped
 
+    def is_connected(self):
+        return any(str(self.process.pid) in seat.split("-") for seat in self.control("status")["seats"])
+
     def wait_left(self):
-        until(lambda: f"cli-{self.process.pid}" not in self.control("status")["seats"])
+        until(lambda: not self.is_connected())
 
 
 class Tab(Browser):
@@ -200,6 +203,7 @@ def test_closing_the_page_heals_its_own_faults_only(tab, ui):
     ui.do("strike", **PAUSE)
     tab.sees("#faults", "scheduler-2 is paused")
     tab.sees("#heal-all", "(3)")
+    assert ui.is_connected()
     tab.fresh()
     ui.wait_left()
     assert ui.broken() == ["scheduler-2"]
