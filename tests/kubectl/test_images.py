@@ -4,13 +4,14 @@ import re
 import shlex
 import shutil
 import subprocess
+from dataclasses import replace
 from pathlib import Path
 
 import pymysql
 import pytest
 
 from nodes.network.ports import local_port
-from tests.kubectl.kubectl import cluster
+from tests.kubectl.kubectl import cluster, minor_of
 from tests.kubectl.row import row, until
 
 pytestmark = pytest.mark.proc
@@ -31,7 +32,7 @@ BY_REQUESTS = """{"spec": {"behavior": {"scaleDown": {"stabilizationWindowSecond
 "target": {"type": "AverageValue", "averageValue": "50m"}}}]}}"""
 AUTOSCALING = (
     row("apply -f scenarios/manifests/deployment-busy.yaml"),
-    row("autoscale deployment busy --cpu-percent=50 --min=1 --max=4"),
+    row("autoscale deployment busy --cpu=50% --min=1 --max=4"),
     until("get hpa busy", r"\d%/50% "),
     row("run load --image=busybox -- sh -c 'while sleep 0.2; do curl -s $BUSY_SERVICE_HOST:8080; done'"),
     until("get hpa busy", r"\d%/50% +1 +4 +4 "),
@@ -78,6 +79,8 @@ def test_the_page_shows_these_commands():
 def test_walk_through(kubectl, name, rows):
     inside = kubectl.inside(name)
     for each in rows:
+        if minor_of(kubectl.path) < 34:
+            each = replace(each, command=each.command.replace("--cpu=50%", "--cpu-percent=50"))
         inside.check(each)
 
 
