@@ -19,7 +19,7 @@ MARKED = "import pytest\n@pytest.mark.{}\ndef test_marked():\n    pass\n".format
 def project(tmp_path):
     """A project with our lanes and tests of its own, whose durations are not recorded."""
     (tmp_path / "tests/store").mkdir(parents=True)
-    for name in ("__init__.py", "store/__init__.py", "conftest.py", "lanes.py", "quick.py", "durations.txt"):
+    for name in "__init__.py store/__init__.py conftest.py examples.py lanes.py quick.py durations.txt".split():
         shutil.copy(lanes.ROOT / "tests" / name, tmp_path / "tests" / name)
     shutil.copy(lanes.ROOT / "pyproject.toml", tmp_path)
     return tmp_path
