@@ -80,30 +80,33 @@ class Cluster:
     _async: AsyncCluster
     _loop: ThreadLoop | VirtualLoop | None = None
 
+    def __init__(self, *args: object, **options: object) -> None:
+        raise UsageError("Cluster() starts nothing", remedy="use Cluster.up(), .connect(), .restore() or .simulated()")
+
     @classmethod
     def up(cls, name: str | None = None, directory: PathLike | None = None, **options: Any) -> Cluster:
         """Starts a cluster of processes with the options of `capstan up`, and waits until its nodes are Ready.
 
         With a name or a directory it lives in `DIRECTORY/.capstan/NAME` and keeps its data. Else it is temporary."""
-        return Cluster()._begin(ThreadLoop(), AsyncCluster.up(name, directory, **options))
+        return object.__new__(Cluster)._begin(ThreadLoop(), AsyncCluster.up(name, directory, **options))
 
     @classmethod
     def connect(cls, name: str = "dev", directory: PathLike = ".") -> Cluster:
         """Connects to the cluster that is up in `DIRECTORY/.capstan/NAME`, as `capstan up` starts one."""
-        return Cluster()._begin(ThreadLoop(), AsyncCluster.connect(name, directory))
+        return object.__new__(Cluster)._begin(ThreadLoop(), AsyncCluster.connect(name, directory))
 
     @classmethod
     def restore(
         cls, file: PathLike, name: str | None = None, directory: PathLike | None = None, *, keys: PathLike | None = None
     ) -> Cluster:
         """Starts the cluster that a backup was taken of. `keys` is its file `pki/encryption.yaml`, for Secrets."""
-        return Cluster()._begin(ThreadLoop(), AsyncCluster.restore(file, name, directory, keys=keys))
+        return object.__new__(Cluster)._begin(ThreadLoop(), AsyncCluster.restore(file, name, directory, keys=keys))
 
     @classmethod
     def simulated(cls, *, seed: int = 0, **options: Any) -> Cluster:
         """Starts a cluster on virtual time, which passes only during calls. The same seed repeats the same events."""
         loop = VirtualLoop(seed)
-        return Cluster()._begin(loop, AsyncCluster._simulated(loop.world, options))
+        return object.__new__(Cluster)._begin(loop, AsyncCluster._simulated(loop.world, options))
 
     def _begin(self, loop: ThreadLoop | VirtualLoop, start: Coroutine[Any, Any, AsyncCluster]) -> Self:
         try:
@@ -140,7 +143,7 @@ class Cluster:
 
     def __enter__(self) -> Self:
         if self._loop is None:
-            raise UsageError("this cluster does not run", remedy="with Cluster.up() as cluster: ...")
+            raise UsageError("the cluster was closed", remedy="start another, or connect anew", status=1)
         return self
 
     def __exit__(self, *error: object) -> None:
@@ -178,7 +181,7 @@ class Cluster:
                 return self._call(self._async.wait(condition, within))
             except AssertionError as error:  # without the frames of the other thread
                 raise AssertionError(*error.args) from None
-        limit, begin = waiting.seconds(within, "within"), self.time()
+        limit, begin = waiting.limit(condition, within), self.time()
         while not (found := condition()):  # in this thread: it calls blocking methods
             if self.time() >= begin + limit:
                 raise waiting.timed_out(condition, limit, found)

@@ -49,9 +49,10 @@ async def replace_member(
 ) -> str:
     """Gives a new member the vote of an old one, or finishes doing so. Returns the new one's name."""
     admin = await admin_of(context, "replace")
-    now, new = await admin.members(), new or f"store-{context.next_member()}"
+    now = await admin.members()
     if now.role(old) != "voter" and now.role(new) != "voter":
         raise _unknown(old, now)
+    new = new or f"store-{context.next_member()}"
     if now.role(new) != "voter" or now.role(old):
         machine = await machine_for(context, now, new, machine)
         await _membership.add_member(context, admin, new, machine, within=within, instead_of=old)

@@ -59,12 +59,12 @@ class AsyncFault:
 
     async def hits(self) -> int:
         """Counts the messages, requests or processes that it has changed: without any it has shown nothing."""
-        if not self._cluster._closed:
+        if not self._cluster._closed and not self._cluster._was_stopped():
             self._last_hits = await self._cluster._injector.hits(self._result)
         return self._last_hits
 
     async def heal(self) -> None:
-        if not self._cluster._closed:
+        if not self._cluster._closed and not self._cluster._was_stopped():
             await undo(self._result)
 
     async def __aenter__(self) -> Self:
@@ -191,6 +191,10 @@ class AsyncCluster:
     def _is_up(self) -> bool:
         return isinstance(self._context, LiveContext) and self._session.world.layout.is_up()
 
+    def _was_stopped(self) -> bool:
+        """Returns whether the processes that it has connected to have ended, and with them all their faults."""
+        return isinstance(self._context, LiveContext) and self._session.world._has_lost_supervisor()
+
     async def _disconnect(self) -> None:
         if not self._closed:
             with suppress(UsageError, StatusError, OSError):  # the cluster may have been stopped from outside
@@ -212,6 +216,8 @@ class AsyncCluster:
     def _live(self) -> RunContext:
         if self._closed:
             raise UsageError("the cluster was closed", remedy="use it inside of its `with` block", status=1)
+        if self._was_stopped():
+            raise UsageError("the cluster was stopped from outside", remedy="once it is up, connect anew", status=1)
         return self._context
 
     @property
@@ -285,8 +291,14 @@ class AsyncCluster:
         kind, namespace = await access.locate(client, kind, namespace or "default")
         return await access.unless_missing(client.get(kind, name, namespace))
 
-    async def list(self, kind: str, namespace: str = "default", labels: str = "") -> Sequence[Object]:
-        """Returns the objects of a kind in a namespace, or in all if that is ""."""
+    async def list(
+        self, kind: str, namespace: str = "default", labels: str | Mapping[str, str] = ""
+    ) -> Sequence[Object]:
+        """Returns the objects of a kind in a namespace, or in all if that is "". `labels` is a selector or a dict."""
+        if "=" in namespace:
+            raise UsageError(f"{namespace!r} is no namespace", place="list", remedy=f"labels={namespace!r}")
+        if isinstance(labels, Mapping):
+            labels = ",".join(f"{key}={value}" for key, value in labels.items())
         client = await self._live.client()
         kind, namespace = await access.locate(client, kind, namespace)
         return [*(await client.list(kind, namespace, labels=labels))["items"]]
@@ -306,7 +318,7 @@ class AsyncCluster:
 
         Returns that. Raises AssertionError, with what was seen instead, after `within` seconds."""
         __tracebackhide__ = True
-        limit, begin = waiting.seconds(within, "within"), self.time()
+        limit, begin = waiting.limit(condition, within), self.time()
         if isinstance(condition, str):
             await waiting.wait_for(self._injector, condition, limit)
             return True
@@ -416,10 +428,12 @@ class AsyncCluster:
         await changes.remove_worker(self._live, name)
 
     async def add_member(
-        self, name: str = "", machine: str = "", *, learner: bool = False, within: float = changes.CATCH_UP
+        self, name: str = "", machine: str = "", *, learner: bool = False, within: float | str = changes.CATCH_UP
     ) -> str:
         """Starts one more member of the store, lets it catch up and gives it a vote. Returns its name."""
-        return await changes.add_member(self._live, name, machine, learner=learner, within=within)
+        return await changes.add_member(
+            self._live, name, machine, learner=learner, within=waiting.seconds(within, "within")
+        )
 
     async def promote_member(self, name: str) -> None:
         """Gives a learner a vote."""
@@ -430,10 +444,10 @@ class AsyncCluster:
         await changes.remove_member(self._live, name)
 
     async def replace_member(
-        self, old: str, new: str = "", machine: str = "", *, within: float = changes.CATCH_UP
+        self, old: str, new: str = "", machine: str = "", *, within: float | str = changes.CATCH_UP
     ) -> str:
         """Gives a new member the vote of an old one in one step, and returns the new one's name."""
-        return await changes.replace_member(self._live, old, new, machine, within=within)
+        return await changes.replace_member(self._live, old, new, machine, within=waiting.seconds(within, "within"))
 
     async def backup(self, file: PathLike) -> Mapping[str, Any]:
         """Writes the store and the cluster's options to a new file. Returns what `store backup -o json` prints."""
@@ -463,6 +477,10 @@ async def opened(name: str, seed: int = 0) -> AsyncIterator[AsyncCluster]:
 def _place(name: str | None, directory: PathLike | None) -> tuple[Path, Keeper | None]:
     """Returns the folder of a new cluster, and its keeper if the cluster is temporary."""
     require_linux()
+    if not isinstance(name, str | None) or not isinstance(directory, str | os.PathLike | None):
+        raise UsageError(
+            "the first arguments are a name and a directory", place="up", remedy="up(masters=3, workers=2)"
+        )
     if name is not None or directory is not None:
         return folder("dev" if name is None else name, Path(directory or ".")), None
     top = Path(tempfile.mkdtemp(prefix="capstan-"))

@@ -5,10 +5,43 @@ from __future__ import annotations
 import asyncio
 import concurrent.futures
 import threading
-from collections.abc import Coroutine
-from typing import Any, TypeVar
+from collections.abc import Callable, Coroutine
+from contextvars import Context
+from typing import Any, Generic, TypeVar
 
 T = TypeVar("T")
+
+
+class _Call(Generic[T]):
+    """A coroutine that can be cancelled before or after it has begun."""
+
+    def __init__(self, work: Coroutine[Any, Any, T]) -> None:
+        self._work = work
+        self._task: asyncio.Task[Any] | None = None
+        self._cancelled = False
+
+    async def run(self) -> T:
+        if self._cancelled:
+            self._work.close()
+            raise asyncio.CancelledError
+        self._task = asyncio.current_task()
+        return await self._work
+
+    def cancel(self) -> None:
+        self._cancelled = True
+        if self._task is not None:
+            self._task.cancel()
+
+
+def _wait(future: concurrent.futures.Future[T], call: _Call[T], in_loop: Callable[[Callable[[], None]], object]) -> T:
+    """Returns the call's result. On Ctrl-C the call is cancelled, and has cleaned up when this raises."""
+    __tracebackhide__ = True
+    try:
+        return future.result()
+    finally:
+        if not future.done():
+            in_loop(call.cancel)
+            concurrent.futures.wait([future])
 
 
 class ThreadLoop:
@@ -20,20 +53,8 @@ class ThreadLoop:
         self._thread.start()
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
-        """Returns the result of `work`. On Ctrl-C the work is cancelled, and has cleaned up when this raises."""
-        tasks: list[asyncio.Task[Any] | None] = []
-
-        async def tracked() -> T:
-            tasks.append(asyncio.current_task())
-            return await work
-
-        future = asyncio.run_coroutine_threadsafe(tracked(), self._loop)
-        try:
-            return future.result()
-        finally:
-            if not future.done():
-                self._loop.call_soon_threadsafe(self._loop.call_soon, lambda: [t.cancel() for t in tasks if t])
-                concurrent.futures.wait([future])
+        call = _Call(work)
+        return _wait(asyncio.run_coroutine_threadsafe(call.run(), self._loop), call, self._loop.call_soon_threadsafe)
 
     def close(self) -> None:
         self.run(self._end_tasks())
@@ -56,16 +77,17 @@ class VirtualLoop:
         from cluster.world.sim import SimWorld
 
         self.world = SimWorld(seed, tolerate_exits=True)
+        self._thread = concurrent.futures.ThreadPoolExecutor(1, "capstan")
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
-        try:
-            asyncio.get_running_loop()
-        except RuntimeError:
-            pass
-        else:  # as in a notebook; a thread can run only one loop
-            with concurrent.futures.ThreadPoolExecutor(1) as thread:
-                return thread.submit(self.world.run, work).result()
-        return self.world.run(work)
+        """Returns the result of `work`. It runs in another thread, since this one may have a loop already, as in a
+        notebook, and since Ctrl-C must not end a component in the middle of its turn."""
+        call = _Call(work)
+        return _wait(self._thread.submit(self.world.run, call.run()), call, self._call_soon)
+
+    def _call_soon(self, callback: Callable[[], None]) -> None:
+        self.world.loop.call_soon(callback, context=Context())  # it only appends to a deque, which threads may
 
     def close(self) -> None:
+        self._thread.shutdown()
         self.world.close()

@@ -216,7 +216,7 @@ def _load(given: Scenario | str | os.PathLike[str]) -> tuple[Scenario, str]:
     """Returns the scenario, and the absolute path of its file or ""."""
     if isinstance(given, Scenario):
         return given, ""
-    if isinstance(given, str) and "\n" in given:
+    if isinstance(given, str) and ("\n" in given or given.startswith("{")):
         return files.parse(textwrap.dedent(given), "scenario", Path.cwd(), CHECKS), ""
     return files.load(os.fspath(given), CHECKS), str(files.find(os.fspath(given)).absolute())
 

@@ -22,6 +22,8 @@ from cluster.program import _cluster_command
 from cluster.rpc import Rpc
 from cluster.topology import apiservers, members
 from cluster.world.proc._platform import require_linux
+from cluster.world.proc.launch import is_running
+from cluster.world.proc.layout import Layout
 from cluster.world.proc.world import ProcWorld
 
 if TYPE_CHECKING:
@@ -75,9 +77,9 @@ def load_spec(path: Path, name: str = SPEC) -> ClusterSpec:
     except FileNotFoundError:
         if not has_run(path):
             require_linux()
-            raise UsageError(
-                f"there is no cluster {path.name!r} here", remedy=f"start one with {suggest(path, 'up')}", status=1
-            ) from None
+            others = ", ".join(sorted(found.parent.name for found in path.parent.glob(f"*/{SPEC}")))
+            remedy = f"start one with {suggest(path, 'up')}" + (f", or name one of: {others}" if others else "")
+            raise UsageError(f"there is no cluster {path.name!r} here", remedy=remedy, status=1) from None
         problem = "it is missing, and the cluster's data fits only the options that it had"
     except ValueError as error:
         problem = f"not JSON: {error}"
@@ -116,7 +118,13 @@ class Session:
         return cls(where.name, where.parent.parent, observer=observer)
 
     async def __aenter__(self) -> Session:
-        self._world = await ProcWorld.connect(self.folder)
+        try:
+            self._world = await ProcWorld.connect(self.folder)
+        except UsageError:
+            if is_running(Layout.of(self.folder)):
+                raise
+            remedy = f"start it with {suggest(self.folder, 'up')}"
+            raise UsageError("no cluster is up here", place=str(self.folder), remedy=remedy, status=1) from None
         self._stack.push_async_callback(self._world.close)
         return self
 

@@ -25,6 +25,13 @@ def seconds(duration: float | str, place: str) -> float:
     return parse_duration(duration, place=place)
 
 
+def limit(condition: object, within: float | str) -> float:
+    """Returns the seconds to wait. Raises UsageError if the condition is neither text nor a function."""
+    if not isinstance(condition, str) and not callable(condition):
+        raise UsageError(f"{condition!r:.100} is no condition", place="wait", remedy="text, or a function: lambda: ...")
+    return seconds(within, "within")
+
+
 def timed_out(function: Any, within: float, found: object) -> AssertionError:
     name = getattr(function, "__name__", function)
     return AssertionError(f"not within {within:g} s: {name}; its last result was {found!r:.200}")

@@ -73,7 +73,7 @@ def _print_result(log: RunLog) -> int:
             print(f"error: {fault.name}: {fault.error}", file=sys.stderr)
         else:
             targets = ", ".join(fault.targets)
-            print(f"{fault.name}{f' ({targets})' if targets and targets not in fault.name else ''}")
+            print(f"{fault.name}{f' ({targets})' if any(name not in fault.name for name in fault.targets) else ''}")
             if fault.effect and fault.proof != "confirmed":
                 status = 2
                 print(f"{fault.proof}: {fault.effect}", file=sys.stderr)

@@ -23,6 +23,7 @@ from cluster.experiments.targets import TargetResolver
 from cluster.scenario import reader
 from cluster.scenario.model import ClusterShape, Scenario, Step
 from cluster.scenario.target import parse
+from cluster.scenario.yaml_source import FileError
 
 Entry = str | Mapping[str, Any]
 """One entry of a timeline, as YAML text or as data: {"kill": "leader:store"}."""
@@ -37,7 +38,12 @@ def read(entry: Entry, shape: ClusterShape, place: str = "entry") -> Scenario:
         text = entry if isinstance(entry, str) else json.dumps(dict(entry), ensure_ascii=False)
     except (TypeError, ValueError) as error:
         raise UsageError(str(error), place=place, remedy="give text, numbers, lists and dicts") from None
-    scenario = reader.entry(text, shape, place)
+    try:
+        scenario = reader.entry(text, shape, place)
+    except FileError as error:  # where the place is the action, its name would stand twice
+        said = error.args[0]
+        said = said.removeprefix(place).lstrip(".: ") if said.startswith((f"{place}:", f"{place}.")) else said
+        raise UsageError(said, place=error.place, remedy=error.remedy) from None
     if len(scenario.timeline) != 1:
         raise UsageError(f"{len(scenario.timeline)} entries", place=place, remedy="one, or `parallel`, or `sequence`")
     return scenario

@@ -62,7 +62,7 @@ def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
     missing += [f"`up --{name}`" for name in shape.addons if name not in spec.addons]
     if missing:
         text = f"this scenario needs {' and '.join(missing)}, which the cluster does not have"
-        remedy = "choose another cluster with --on, or leave out --on to run it in a new one"
+        remedy = "give it a `cluster:` section that fits this cluster, or run it in a new one (without --on)"
         raise UsageError(text, place=scenario.place, remedy=remedy)
 
 

@@ -18,6 +18,7 @@ from cluster.api.meta import condition as condition_of
 from cluster.api.meta import deleting, generation_of, labels_of, name_of, parse_time, revision_of
 from cluster.api.selectors import parse_label_selector
 from cluster.errors import StatusError, UsageError
+from cluster.experiments._kinds import kind_named
 from cluster.experiments.observer import POLL_INTERVAL, PROBE_TIMEOUT, Observer, leader_of
 from cluster.experiments.targets import TargetResolver
 from cluster.history.run import ObjectEvent
@@ -228,11 +229,11 @@ class ConditionEvaluator:
 
     async def any_object(self, c: Condition) -> ConditionValue:
         word, _, rest = c.name.partition("/")
-        kind = lookup(word)
         where, _, name = rest.rpartition("/")
         client = await self.observer.context.client()
         try:
-            found = await client.get(kind.kind, name, (where or "default") if kind.namespaced else "")
+            kind = await kind_named(client, word)
+            found = await client.get(kind.key, name, (where or "default") if kind.namespaced else "")
             self.observer.saw_revision(revision_of(found))
         except StatusError as error:
             return False if error.reason == "NotFound" else None

@@ -39,6 +39,10 @@ class Cluster(blocking.Cluster):
         return self._where
 
     def __enter__(self) -> Self:
+        if self._loop is not None:
+            raise UsageError(
+                "this cluster runs already", remedy="the fixture starts and stops it, so use it without `with`"
+            )
         if self.folder.exists():
             raise UsageError("there is a cluster already", place=str(self.folder), remedy="take an empty folder")
         return self._begin(ThreadLoop(), self._start(options.from_words([*DEFAULTS, *self._options])))

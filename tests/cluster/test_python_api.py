@@ -1,8 +1,10 @@
 """`import capstan` on simulated clusters: objects, waiting, faults, changes, scenarios and mistakes."""
 
 import asyncio
+import signal
 import subprocess  # noqa: TID251
 import sys
+import threading  # noqa: TID251
 from pathlib import Path
 
 import pytest
@@ -117,6 +119,12 @@ def test_a_failed_wait_says_what_it_saw(cluster):
         (lambda c: c.wait("nodes = 2", within="soon"), "not a duration"),
         (lambda c: c.add_worker("worker-01"), "not a worker's name"),
         (lambda c: c.remove_member("store-7"), "store-7 is no member"),
+        (lambda c: c.add_member(within="soon"), "not a duration"),
+        (lambda c: c.list("pods", "app=web"), "labels='app=web'"),
+        (lambda c: c.wait(True), "True is no condition"),
+        (lambda c: c.kill("store-9"), "^kill: this cluster has no store-9"),
+        (lambda c: capstan.Cluster(masters=3), "starts nothing"),
+        (lambda c: capstan.Cluster.up(3, 2), "a name and a directory"),
         (lambda c: c.kubeconfig, "a simulated cluster has no files"),
     ],
 )
@@ -147,7 +155,7 @@ def test_names_follow_the_members_and_workers_that_there_are(cluster):
     cluster.apply(config_map("kept"))
     assert cluster.add_worker("worker-5") == "worker-5"
     cluster.remove_worker("worker-0")
-    assert cluster.replace_member("store-0") == "store-1"
+    assert cluster.replace_member("store-0", within="2m") == "store-1"
     status = cluster.status()
     assert (status.members, status.workers, status.leader) == (("store-1",), ("worker-1", "worker-5"), "store-1")
     assert cluster.isolate("zone:b").targets == ("worker-1", "worker-5")
@@ -211,6 +219,27 @@ def test_a_seed_repeats_and_works_inside_of_a_running_loop():
         return play(1)
 
     assert play(1) == asyncio.run(as_in_a_notebook()) != play(2)
+
+
+def test_conditions_and_strikes_know_custom_resources(cluster):
+    cluster.apply(Path(capstan.__file__).parents[1] / "labs" / "operators" / "definition.yaml")
+    [definition] = cluster.list("crd")
+    spec = definition["spec"]
+    kind, version = spec["names"]["kind"], f"{spec['group']}/{spec['versions'][0]['name']}"
+    cluster.apply({"apiVersion": version, "kind": kind, "metadata": {"name": "w"}})
+    assert cluster.wait(f"object {kind.lower()}/w exists", within=1)
+    cluster.strike({"patch": {"object": f"{kind}/w", "patch": {"metadata": {"labels": {"a": "b"}}}}})
+    assert len(cluster.list(kind, labels={"a": "b"})) == 1
+    cluster.strike({"delete": {"kind": kind, "name": "w"}})
+    assert cluster.get(kind, "w") is None
+
+
+def test_ctrl_c_ends_the_call_and_not_the_cluster(cluster):
+    cluster._loop.world.loop.call_later(5, signal.pthread_kill, threading.get_ident(), signal.SIGINT)
+    with pytest.raises(KeyboardInterrupt):
+        cluster.sleep("700h")
+    cluster.apply(WEB)
+    assert cluster.wait("pods app=web ready = 2")
 
 
 def test_only_the_injector_calls_actions():

@@ -300,7 +300,12 @@ def test_the_changed_cluster_comes_back_whole(rig):
     [old] = rig.cluster.status().members
     rig.shell.run("strike", f"replaceMember: {old}")
     before = rig.cluster.status()
+    killed = rig.cluster.kill("proxy-0")
     rig.shell.run("down")
+    until(rig.cluster._async._was_stopped)
+    killed.heal()
+    with pytest.raises(UsageError, match="stopped from outside"):
+        rig.cluster.list("nodes")
     with capstan.Cluster.up(directory=rig.shell.folder) as again:
         again.wait("nodes ready = 3", PATIENCE)
         assert again.get("configmap", "keep")

@@ -15,6 +15,7 @@ from typing import Any
 from cluster.api.kinds import KINDS, Kind, index_by_name, kind_for_object, lookup
 from cluster.client.client import Client
 from cluster.errors import UsageError
+from cluster.experiments._kinds import custom_kinds
 
 Object = dict[str, Any]
 DEFINITION = "CustomResourceDefinition"
@@ -138,11 +139,4 @@ async def load_kind_table(client: Client) -> KindTable:
 
 def table_of(definitions: Sequence[Object]) -> KindTable:
     """The built-in kinds, and those that these definitions define."""
-    from cluster.api.apiextensions.custom_kinds import kinds_of  # reads schemas: loaded only for custom resources
-    from cluster.api.apiextensions.validation import established
-
-    found = sorted(
-        (obj for obj in definitions if established(obj)),
-        key=lambda obj: (obj["spec"]["group"], obj["spec"]["names"]["plural"]),
-    )
-    return KindTable([kind for definition in found for kind in kinds_of(definition)])
+    return KindTable(custom_kinds(definitions))

@@ -55,7 +55,7 @@ async def backup_command(file: Path, member: str, output: str, cluster: str, fro
         return _say(output, data, f"{file} from the disk of {data['member']}: {_summary(data)}")
     session = Session(cluster)
     if not is_running(Layout.of(session.folder)):
-        remedy = "start it with `up`, or add --from-disk"
+        remedy = f"start it with {suggest(session.folder, 'up')}, or add --from-disk"
         raise UsageError("no cluster is up here", place=str(session.folder), remedy=remedy, status=1)
     async with session:
         data = await take(session, file, member)

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from cluster.api.kinds import KINDS, Kind, lookup
+from cluster.api.kinds import KINDS, Kind
 from cluster.api.meta import deleting, name_of, namespace_of, revision_of
 from cluster.client.cache import is_removed
 from cluster.client.client import Client
 from cluster.errors import StatusError, UsageError
+from cluster.experiments._kinds import kind_named
 from cluster.experiments.nemesis.action import ActionContext, ActionResult, change
 from cluster.experiments.targets import select_amount
 from cluster.scenario.model import Target
@@ -90,17 +91,17 @@ async def apply(act: ActionContext) -> ActionResult:
 
 
 async def delete(act: ActionContext) -> ActionResult:
-    kind, namespace, grace = lookup(act.arg("kind")), act.arg("namespace"), act.arg("grace")
-    client, seconds = await act.context.client(), None if grace < 0 else round(grace)
+    client, namespace, grace = await act.context.client(), act.arg("namespace"), act.arg("grace")
+    kind, seconds = await kind_named(client, act.arg("kind")), None if grace < 0 else round(grace)
     where = namespace if kind.namespaced else ""
     name, labels = act.arg("name"), act.arg("labels")
     if not name and not labels:
         raise act.usage_error("delete does not say which objects", "give a name, or labels")
-    chosen = [await client.get(kind.kind, name, where)] if name else await _choose(act, client, kind, where)
+    chosen = [await client.get(kind.key, name, where)] if name else await _choose(act, client, kind, where)
     writes = []
     for obj in chosen:
         try:
-            writes.append(Write(kind, obj, await client.delete(kind.kind, name_of(obj), where, grace=seconds)))
+            writes.append(Write(kind, obj, await client.delete(kind.key, name_of(obj), where, grace=seconds)))
         except StatusError as error:
             if error.reason != "NotFound" or name:
                 raise
@@ -114,7 +115,7 @@ async def delete(act: ActionContext) -> ActionResult:
 async def _choose(act: ActionContext, client: Client, kind: Kind, where: str) -> list[Any]:
     """As many objects with the labels as `amount` says, at random among those whose deletion has not begun."""
     labels, word = act.arg("labels"), act.arg("amount")
-    found = {name_of(obj): obj for obj in (await client.list(kind.kind, where, labels=labels))["items"]}
+    found = {name_of(obj): obj for obj in (await client.list(kind.key, where, labels=labels))["items"]}
     if word == "all" or not found:
         return list(found.values())
     names = sorted(name for name, obj in found.items() if not deleting(obj)) or sorted(found)
@@ -122,24 +123,24 @@ async def _choose(act: ActionContext, client: Client, kind: Kind, where: str) ->
     return [found[name] for name in select_amount(names, target, act.rng)]
 
 
-def _object(act: ActionContext) -> tuple[Kind, str]:
+async def _object(act: ActionContext) -> tuple[Kind, str]:
     """The kind and name in the argument `object`."""
     word, slash, name = str(act.arg("object")).partition("/")
     if not slash or not name:
         raise act.usage_error(f"{act.arg('object')!r} is not an object", "KIND/NAME, such as deployment/nginx")
-    return lookup(word), name
+    return await kind_named(await act.context.client(), word), name
 
 
 async def scale(act: ActionContext) -> ActionResult:
-    kind, name = _object(act)
+    kind, name = await _object(act)
     client, replicas = await act.context.client(), act.arg("replicas")
-    before = await client.get_scale(kind.kind, name, act.arg("namespace"))
-    after = await client.scale(kind.kind, name, act.arg("namespace"), replicas)
+    before = await client.get_scale(kind.key, name, act.arg("namespace"))
+    after = await client.scale(kind.key, name, act.arg("namespace"), replicas)
     return _result(act, f"scale {kind.singular}/{name} to {replicas}", [Write(kind, before, after)])
 
 
 async def patch(act: ActionContext) -> ActionResult:
-    kind, name = _object(act)
+    kind, name = await _object(act)
     namespace = act.arg("namespace") if kind.namespaced else ""
     client = await act.context.client()
     write = await _patch(client, kind, name, namespace, act.arg("patch"))
@@ -147,9 +148,9 @@ async def patch(act: ActionContext) -> ActionResult:
 
 
 async def set_image(act: ActionContext) -> ActionResult:
-    kind, name = _object(act)
+    kind, name = await _object(act)
     client, image = await act.context.client(), act.arg("image")
-    obj = await client.get(kind.kind, name, act.arg("namespace"))
+    obj = await client.get(kind.key, name, act.arg("namespace"))
     template = obj["spec"].get("template", obj)
     containers = [str(c["name"]) for c in template["spec"]["containers"]]
     container = act.arg("container") or containers[0]
@@ -159,5 +160,5 @@ async def set_image(act: ActionContext) -> ActionResult:
         )
     pod: dict[str, Any] = {"spec": {"containers": [{"name": container, "image": image}]}}
     body = pod if kind.kind == "Pod" else {"spec": {"template": pod}}
-    after = await client.patch(kind.kind, name, body, namespace=act.arg("namespace"), type="strategic")
+    after = await client.patch(kind.key, name, body, namespace=act.arg("namespace"), type="strategic")
     return _result(act, f"set image of {kind.singular}/{name} to {image}", [Write(kind, obj, after)])

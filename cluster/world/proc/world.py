@@ -84,6 +84,9 @@ class ProcWorld:
                 opened.close()
         return await self._client.call(op, **fields)
 
+    def _has_lost_supervisor(self) -> bool:
+        return self._client is not None and self._client._protocol.transport is None
+
     async def _open(self) -> ControlClient:
         try:
             return await ControlClient.open(self.layout.control)

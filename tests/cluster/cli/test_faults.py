@@ -31,6 +31,9 @@ class RecordingWorld:
         self.done: list[tuple[str, str]] = []
         self.rules: list[tuple[Rule, float]] = []
 
+    def _has_lost_supervisor(self) -> bool:
+        return False
+
     def time(self) -> float:
         return 100.0
 
