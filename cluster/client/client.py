@@ -375,7 +375,7 @@ def _bus_request(kind: str, verb: str, body: dict[str, Any]) -> tuple[str, dict[
 def _check_depth(sent: Any) -> None:
     """Raises BadRequest for an object that is too deep. The bus would drop its request without an answer."""
     try:
-        deep = _nests_deeper(sent, pack(sent), _MAX_OBJECT_DEPTH)
+        deep = _nests_deeper(sent, pack(sent), _MAX_OBJECT_DEPTH + 8)  # with its managed fields
     except UnicodeError:
         raise
     except ValueError:  # msgpack's own limit of depth

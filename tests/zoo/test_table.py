@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from cluster.checkers.registry import CHECKS
-from tests.test_architecture import ROOT, Module
+from tests.test_architecture import read
 from tests.zoo.bugs import ALL
 from tests.zoo.bugs.store import PROOF
 from tests.zoo.known_seeds import KNOWN_SEEDS
@@ -42,9 +42,8 @@ def test_every_scenario_has_a_bug() -> None:
 
 
 def test_nothing_that_is_installed_imports_the_tests() -> None:
-    for folder in ("cluster", "store", "nodes", "bench"):
-        for path in sorted((ROOT / folder).rglob("*.py")):
-            assert not [name for name, _ in Module(path).imports if name.partition(".")[0] == "tests"], path
+    for module in read("capstan", "cluster", "store", "nodes", "bench"):
+        assert not [name for name, _ in module.imports if name.partition(".")[0] == "tests"], module.where
 
 
 def test_the_same_seed_gives_the_same_run() -> None:

@@ -181,8 +181,10 @@ def encode(obj: Object) -> bytes:
     BadRequest for an object that is too deep for a client to send back, which admission can make of any."""
     value = pack({**obj, "metadata": stored_metadata(obj)})
     if _nests_deeper(obj, value, _MAX_OBJECT_DEPTH):
-        text = f"the object is more than {_MAX_OBJECT_DEPTH} levels deep with its managed fields and after admission"
-        raise StatusError("BadRequest", text)
+        # Managed fields repeat the object a few levels further down, for which the bus has room.
+        own = {**obj, "metadata": {**obj["metadata"], "managedFields": None}}
+        if _nests_deeper(own, value, _MAX_OBJECT_DEPTH) or _nests_deeper(obj, value, _MAX_OBJECT_DEPTH + 8):
+            raise StatusError("BadRequest", f"the object is more than {_MAX_OBJECT_DEPTH} levels deep")
     return value
 
 
