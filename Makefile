@@ -89,7 +89,7 @@ $(VENV)/.product: pyproject.toml
 
 $(VENV)/.installed: $(VENV)/.product
 	@echo "Adding what the tests need to $(VENV), about 400 MB. This happens once."
-	$(PIP) --no-build-isolation --editable ".[dev]"
+	$(PIP) --no-build-isolation --no-compile --editable ".[dev]"
 	@touch $@
 
 clean:

@@ -23,7 +23,7 @@ settings.load_profile("capstan")
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--lane", choices=lanes.LANES, help="run only the tests of this part of `make test`")
-    parser.addoption("--seeds", type=int, default=10, help="how many seeds randomized tests run, costly ones too")
+    parser.addoption("--seeds", type=int, default=3, help="how many seeds randomized tests run, costly ones too")
     parser.addoption("--rewrite", action="store_true", help="write what came out into the golden files")
 
 

@@ -3,13 +3,13 @@
 import pytest
 
 LONGEST_FIRST = """
-proc/test_twins.py kubectl/test_kubectl.py proc/test_installed.py bench/test_commands.py proc/test_store_cli.py
-proc/testing/test_controllers.py proc/test_report_browser.py proc/test_runs.py bench/test_smoke.py
-proc/test_shipped_scenarios.py kubectl/test_volumes.py kubectl/test_kills.py proc/test_campaign_dask.py
-proc/test_cli.py proc/test_etcd_cluster.py kubectl/test_images.py proc/test_ui.py proc/test_etcd.py
-clients/test_kubernetes.py clients/test_kopf.py kubectl/test_addons.py proc/maelstrom/test_lab_run.py
-proc/test_hostile_clients.py proc/test_doctor.py proc/test_upgrade.py proc/test_gym.py proc/test_nemesis.py
-proc/test_cap.py proc/test_strike.py proc/test_durability.py proc/test_etcd_linearizable.py
+kubectl/test_kubectl.py proc/test_twins.py proc/test_installed.py proc/test_report_browser.py bench/test_commands.py
+proc/test_runs.py kubectl/test_volumes.py bench/test_smoke.py proc/test_upgrade.py proc/test_store_cli.py
+proc/test_python_page.py proc/test_shipped_scenarios.py proc/test_entrances.py proc/testing/test_controllers.py
+proc/test_campaign_dask.py kubectl/test_kills.py proc/test_strike.py proc/test_doctor.py proc/test_hostile_clients.py
+clients/test_kubernetes.py proc/maelstrom/test_lab_run.py proc/test_ui.py proc/test_etcd.py proc/test_cli.py
+proc/test_traffic_scenarios.py proc/test_cap.py proc/test_etcd_cluster.py kubectl/test_images.py
+bench/peers/test_etcd.py kubectl/test_streams.py proc/test_nemesis.py proc/test_without_linux.py proc/test_gym.py
 """.split()
 
 

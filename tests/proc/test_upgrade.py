@@ -12,6 +12,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.proc.harness import Shell
+
 pytestmark = pytest.mark.proc
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -48,6 +50,10 @@ class Release:
     folder: Path
 
     def run(self, *words, status=0):
+        if self.source == ROOT:
+            done = Shell(self.folder).attempt(*words)
+            assert done.status == status, f"{words}: {done.status}\n{done.text}"
+            return done.out
         environment = {**os.environ, "PYTHONPATH": str(self.source), "PYTHONWARNINGS": "ignore"}
         command = [sys.executable, str(self.source / "launch.py"), *words]
         done = subprocess.run(command, cwd=self.folder, env=environment, capture_output=True, text=True)
@@ -57,12 +63,12 @@ class Release:
     def objects(self, cluster):
         """What a user has stored, without what controllers go on writing."""
         found = {}
-        for kind in KINDS:
-            for item in json.loads(self.run("get", kind, "-A", "-o", "json", "--name", cluster))["items"]:
-                metadata = item["metadata"]
-                key = (kind, metadata.get("namespace"), metadata["name"])
-                rest = {name: value for name, value in item.items() if name not in ("metadata", "status")}
-                found[key] = (metadata["uid"], metadata["creationTimestamp"], metadata.get("labels"), rest)
+        for item in json.loads(self.run("get", ",".join(KINDS), "-A", "-o", "json", "--name", cluster))["items"]:
+            metadata = item["metadata"]
+            key = (item["kind"].lower(), metadata.get("namespace"), metadata["name"])
+            rest = {name: value for name, value in item.items() if name not in ("metadata", "status")}
+            found[key] = (metadata["uid"], metadata["creationTimestamp"], metadata.get("labels"), rest)
+        assert {key[0] for key in found} == set(KINDS)
         return found
 
 
@@ -91,7 +97,7 @@ def assert_all_kept(before, after):
 def test_the_cluster_and_backup_of_an_earlier_release(releases):
     earlier, today = releases
     (earlier.folder / "objects.yaml").write_text(OBJECTS)
-    small = ("--masters", "1", "--workers", "1")
+    small = ("--masters", "1", "--workers", "1", "--profile", "kubernetes")
     earlier.run("up", *small, "--name", "kept")
     try:
         earlier.run("apply", "-f", "objects.yaml", "--name", "kept")
