@@ -108,7 +108,7 @@ class ProcessSession:
     async def write(self, data: bytes) -> None:
         if self._terminal >= 0:
             await self._write_terminal(data)
-        elif self._process.stdin is not None:
+        elif self._process.stdin is not None and not self._process.stdin.is_closing():  # uvloop would raise
             with suppress(ConnectionError):
                 self._process.stdin.write(data)
                 await self._process.stdin.drain()

@@ -6,6 +6,7 @@ import asyncio
 from pathlib import Path
 
 import pytest
+import uvloop
 
 from nodes.runtime.session import ProcessSession
 
@@ -31,6 +32,19 @@ def test_streams_are_kept_apart_and_the_exit_code_comes_back(tmp_path: Path) -> 
         await session.close()
 
     asyncio.run(story())
+
+
+def test_input_for_a_command_that_has_ended_is_dropped(tmp_path: Path) -> None:
+    async def story() -> None:
+        session = await ProcessSession.open(("true",), ENV, tmp_path, stdin=True, tty=False)
+        await heard(session)
+        assert await session.wait() == 0
+        await session.end_input()
+        await asyncio.sleep(0)
+        await session.write(b"late")
+        await session.close()
+
+    uvloop.run(story())
 
 
 def test_a_terminal_with_a_size(tmp_path: Path) -> None:
