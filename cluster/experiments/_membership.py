@@ -7,13 +7,15 @@ configuration. To remove one: the store's configuration first. So the file alway
 from __future__ import annotations
 
 import asyncio
+import re
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from cluster.addresses import machine_ip
 from cluster.errors import StatusError, UsageError
 from cluster.experiments.context import OBSERVER, RunContext
-from cluster.topology import masters, store_machines, store_spec, worker_hosts
+from cluster.topology import masters, members, store_machines, store_spec, worker_hosts
 
 if TYPE_CHECKING:
     from store.client.admin import AdminClient
@@ -85,7 +87,8 @@ async def discard_member(context: RunContext, member: str) -> None:
     await context._save()
     if member in await context.world.host_statuses():
         await context.world.remove(member)
-    if len(context.members) == 1:
+    founders = members(replace(context.spec, stores={}))
+    if set(founders).isdisjoint(context.members):  # else every client knows a member that is still there
         context._store = None
         await _rescue_apiservers(context)
 
@@ -93,8 +96,8 @@ async def discard_member(context: RunContext, member: str) -> None:
 async def _rescue_apiservers(context: RunContext) -> None:
     """Boots apiservers anew that no longer reach the store.
 
-    An apiserver learns of new members from those that it knows, about once a second. So if the only one that it knew
-    leaves right after the first new one has joined, there is none left to ask."""
+    An apiserver learns of new members from those that it knows, about once a second while it has requests. So if
+    all that it knew leave within a moment, or while it is idle, there is none left to ask."""
     from cluster.experiments.cluster_setup import initial_placements  # it imports the actions, and they this module
 
     hosts = await context.world.host_statuses()
@@ -103,8 +106,10 @@ async def _rescue_apiservers(context: RunContext) -> None:
             client = context.api_client(await context.connect(OBSERVER, OBSERVER), (placed.name,))
             try:
                 await client.get("Namespace", "default")
-            except StatusError:
-                await context._boot_anew(placed)
+            except StatusError as error:  # one that a fault keeps from a present member is left as it is
+                asked = set(re.findall(r"store-\d+", error.message))
+                if error.reason == "Timeout" and asked.isdisjoint(context.members):
+                    await context._boot_anew(placed)
 
 
 async def add_workers(context: RunContext, machines: Sequence[str]) -> list[str]:

@@ -167,6 +167,16 @@ def test_names_follow_the_members_and_workers_that_there_are(cluster):
     assert cluster.get("cm", "kept")
 
 
+def test_apiservers_that_missed_the_replacement_of_all_members_reach_the_store():
+    with capstan.Cluster.simulated(workers=0, profile="kubernetes") as cluster:
+        for number in range(3):
+            cluster.replace_member(f"store-{number}")
+        for others in ("apiserver-1, apiserver-2", "apiserver-0, apiserver-2", "apiserver-0, apiserver-1"):
+            with cluster.pause(others):
+                cluster._async._context._client.timeout = 20
+                assert cluster.get("namespace", "default")
+
+
 def test_a_fault_ends_with_its_block_and_keeps_its_hits(cluster):
     with cluster.isolate("worker-0") as fault:
         cluster.wait("node worker-0 is NotReady", within=120)
