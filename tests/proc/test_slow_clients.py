@@ -6,6 +6,7 @@ import asyncio
 import json
 import socket
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from typing import Any
 
 import pytest
@@ -74,14 +75,19 @@ def test_request_headers_sent_byte_by_byte_time_out(monkeypatch: pytest.MonkeyPa
     """Who goes on sending has no more time than who does not."""
 
     async def story(port: int) -> None:
-        reader, writer = await asyncio.open_connection("127.0.0.1", port)
-        writer.write(HEAD + b"X-Slow: ")
-        answering = asyncio.ensure_future(reader.read())
-        while not answering.done():
-            writer.write(b"x")
-            await asyncio.sleep(0.01)
-        writer.close()
-        assert b"did not come within" in await answering
+        # A byte that the server has not read when it closes resets the connection. A plain socket still gives the
+        # answer that came before, where asyncio's reader raises.
+        with socket.create_connection(("127.0.0.1", port)) as client:
+            client.sendall(HEAD + b"X-Slow: ")
+            client.setblocking(False)
+            answer = b""
+            while b"did not come within" not in answer:
+                with suppress(ConnectionError):
+                    client.send(b"x")
+                await asyncio.sleep(0.01)
+                with suppress(BlockingIOError):
+                    assert (more := client.recv(65536)), answer
+                    answer += more
 
     at_a_door(monkeypatch, story)
 
