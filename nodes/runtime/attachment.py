@@ -62,7 +62,7 @@ class Attachment:
         await self._send(b"e", b"")
 
     def resize(self, width: int, height: int) -> None:
-        if self._writer is not None:
+        if self._writer is not None and not self._writer.is_closing():
             self._writer.write(HEAD.pack(b"r", 4) + struct.pack(">HH", width & 0xFFFF, height & 0xFFFF))
 
     async def wait(self) -> int:
@@ -74,7 +74,7 @@ class Attachment:
             self._writer.close()
 
     async def _send(self, kind: bytes, data: bytes) -> None:
-        if self._writer is not None:
+        if self._writer is not None and not self._writer.is_closing():  # uvloop would raise RuntimeError
             with suppress(ConnectionError):
                 self._writer.write(HEAD.pack(kind, len(data)) + data)
                 await self._writer.drain()

@@ -120,6 +120,8 @@ class SocketPipe:
         return await self._reader.read(CHUNK)
 
     async def write(self, data: bytes) -> None:
+        if self._writer.is_closing():  # uvloop would raise RuntimeError
+            raise ConnectionResetError("connection reset by peer")
         self._writer.write(data)
         await self._writer.drain()
 

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import socket
 from pathlib import Path
 
 import pytest
 import uvloop
 
+from nodes.runtime.attachment import SOCKET, Attachment
 from nodes.runtime.session import ProcessSession
 
 pytestmark = pytest.mark.proc
@@ -44,6 +46,24 @@ def test_input_for_a_command_that_has_ended_is_dropped(tmp_path: Path) -> None:
         await session.write(b"late")
         await session.close()
 
+    uvloop.run(story())
+
+
+def test_input_for_an_attached_container_that_has_ended_is_dropped(tmp_path: Path, monkeypatch) -> None:
+    async def story() -> None:
+        with socket.socket(socket.AF_UNIX) as shim:
+            shim.bind(SOCKET)
+            shim.listen()
+            attachment = Attachment(tmp_path, tmp_path / "log", lambda: True)
+            await attachment.open()
+        for _ in range(5):  # the first write learns that the other side is gone
+            await attachment.write(b"late")
+            await asyncio.sleep(0.01)
+        attachment.resize(80, 24)
+        await attachment.end_input()
+        await attachment.close()
+
+    monkeypatch.chdir(tmp_path)
     uvloop.run(story())
 
 
