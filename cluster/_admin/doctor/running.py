@@ -54,8 +54,12 @@ def check_faults(where: Path, status: Status) -> Iterator[Finding]:
     if hides_faults(where):
         yield Finding("warning", "faults", "hidden during a round of the gym", suggest(where, "gym check"))
         return
+    on = {host["machine"] for host in status["hosts"].values() if host["state"] != "dead"}
+    hosts = {name: host for name, host in status["hosts"].items() if host["machine"] in on}
+    if off := sorted({host["machine"] for host in status["hosts"].values()} - on):
+        yield Finding("warning", "faults", f"powered off: {some(off)}", suggest(where, f"poweron {' '.join(off)}"))
     for state, done, verb in (("dead", "killed", "restart"), ("stopped", "paused", "resume")):
-        if names := [name for name, host in status["hosts"].items() if host["state"] == state]:
+        if names := [name for name, host in hosts.items() if host["state"] == state]:
             yield Finding("warning", "faults", f"{done}: {some(names)}", suggest(where, f"{verb} {' '.join(names)}"))
     if rules := [f"{rule['id']} ({rule['type']})" for rule in status["rules"]]:
         yield Finding("warning", "faults", f"in force: {some(rules)}", suggest(where, "heal"))
