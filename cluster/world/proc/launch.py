@@ -67,8 +67,7 @@ def take_folder(layout: Layout) -> int:
             "the path is not UTF-8", place=shown, remedy="rename it, or work in another folder", status=1
         ) from None
     if not layout.lock.exists() and root_processes(layout.root):
-        remedy = "use it, or `down` first"
-        raise UsageError("the cluster is up already", place=str(layout.root), remedy=remedy, status=1)
+        raise layout._up_already()
     return layout.take_lock()
 
 

@@ -20,6 +20,7 @@ from pathlib import Path
 
 from cluster.durable import make_folder, replace_file, sync_folder
 from cluster.errors import UsageError
+from cluster.program import _cluster_command
 
 VERSION = "capstan 1"
 """Of the layout of the folder; a folder of another version is refused."""
@@ -179,10 +180,12 @@ class Layout:
             fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             os.close(fd)
-            raise UsageError(
-                "the cluster is up already", place=str(self.root), remedy="use it, or `down` first", status=1
-            ) from None
+            raise self._up_already() from None
         return fd
+
+    def _up_already(self) -> UsageError:
+        remedy = f"use it, or `{_cluster_command(self.root, 'down')}` first"
+        return UsageError("the cluster is up already", place=str(self.root), remedy=remedy, status=1)
 
     def is_up(self) -> bool:
         """Whether the cluster's processes hold the lock."""
