@@ -60,7 +60,7 @@ class RuntimeClient:
         await self._exchange({"op": "attach", "machine": self._machine})
 
     async def _exchange(self, message: Message) -> Message:
-        if self._writer is None:
+        if self._writer is None or self._writer.is_closing():
             raise RuntimeFailure("Unreachable", "the containers' parent has gone")
         self._next += 1
         number = self._next
