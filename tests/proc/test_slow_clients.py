@@ -37,8 +37,9 @@ def at_a_door(monkeypatch: pytest.MonkeyPatch, story: Callable[[int], Awaitable[
         with socket.create_server(("127.0.0.1", 0)) as free:
             port = free.getsockname()[1]
         there = HttpsServer(HttpsConfig("127.0.0.1", port), Nobody())  # type: ignore[arg-type]
-        running = asyncio.ensure_future(there.run())
-        await asyncio.sleep(0.1)
+        listening = asyncio.Event()
+        running = asyncio.ensure_future(there.run(listening.set))
+        await listening.wait()
         await story(port)
         there.stop()
         await running
@@ -120,8 +121,9 @@ def test_a_client_that_closes_an_idle_watch_is_noticed() -> None:
         with socket.create_server(("127.0.0.1", 0)) as free:
             port = free.getsockname()[1]
         there = HttpsServer(HttpsConfig("127.0.0.1", port), Quiet())  # type: ignore[arg-type]
-        running = asyncio.ensure_future(there.run())
-        await asyncio.sleep(0.1)
+        listening = asyncio.Event()
+        running = asyncio.ensure_future(there.run(listening.set))
+        await listening.wait()
         _, writer = await asyncio.open_connection("127.0.0.1", port)
         writer.write(b"GET /watch HTTP/1.1\r\nHost: x\r\n\r\n")
         await began.wait()
