@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
 from cluster._admin import waiting
-from cluster._admin.certificates import KUBECONFIG
 from cluster._admin.handle import TIMEOUT, AsyncCluster, AsyncFault, PathLike
 from cluster._admin.loops import ThreadLoop, VirtualLoop
 from cluster.config import ClusterSpec
@@ -161,11 +160,11 @@ class Cluster:
     @property
     def directory(self) -> Path:
         """The folder in which commands find this cluster."""
-        return self.folder.parent.parent
+        return self._async.directory
 
     @property
     def kubeconfig(self) -> str:
-        return str(self.folder / KUBECONFIG)
+        return self._async.kubeconfig
 
     def time(self) -> float:
         """Returns the cluster's time in seconds, which is virtual in a simulated one."""
