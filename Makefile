@@ -9,7 +9,7 @@ JOBS ?= $(shell n=$$(nproc); echo $$((n < 8 ? n : 8)))
 CORES = $(if $(shell $(BIN)/python -m cluster.compiled.build --list),compiled,plain)
 PIP := $(BIN)/python -m pip install --disable-pip-version-check
 PYTEST := $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 10
-SHARED = nice $(PYTEST) -n $(JOBS) --dist worksteal $(MORE)
+SHARED = $(PYTEST) -n $(JOBS) --dist worksteal $(MORE)
 SIDE_BY_SIDE := --no-print-directory --keep-going --output-sync=recurse
 # Tests start hundreds of commands, and each would compile its modules anew.
 unexport PYTHONDONTWRITEBYTECODE
@@ -24,8 +24,8 @@ quick: $(VENV)/.installed
 	$(BIN)/ruff format --check .
 	@$(BIN)/python -m tests.quick $(JOBS)
 
-# Checks and coverage run while the cores compile. Tests on real processes often wait, so plain and pure run beside them, at a
-# lower priority. A lane that fails does not stop the others.
+# Checks and coverage run while the cores compile. Tests on real processes often wait, so plain and pure run beside them.
+# A lane that fails does not stop the others.
 test: $(VENV)/.installed bytecode
 	+@$(MAKE) $(SIDE_BY_SIDE) --jobs 3 timed-cores timed-check timed-coverage; first=$$?; \
 		$(MAKE) $(SIDE_BY_SIDE) --jobs 2 timed-proc timed-plain timed-pure && exit $$first
