@@ -15,7 +15,7 @@ import errno
 import os
 import selectors
 import socket
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass
 from functools import partial
@@ -39,13 +39,14 @@ _PROTOCOLS = {socket.IPPROTO_TCP: "TCP", socket.IPPROTO_UDP: "UDP", 262: "TCP"}
 @dataclass(frozen=True, slots=True)
 class Origin:
     """Where a program is. `pod`: "namespace/name", or "" for a program of the machine itself. `unreached`: why its
-    calls are not intercepted."""
+    calls are not intercepted. `contained`: it runs in the namespaces of a container, without any privilege here."""
 
     ip: str
     machine: str
     pod: str = ""
     nameserver: str = ""
     unreached: str = ""
+    contained: bool = False
 
 
 def join_network(env: Mapping[str, str]) -> None:
@@ -77,13 +78,16 @@ class Interceptor:
         self._pods: dict[str, Origin] = {}
         self._connection: socket.socket | None = None
 
-    def add(self, origin: Origin, listener: int | None) -> None:
+    def add(
+        self, origin: Origin, listener: int | None, other: Callable[[seccomp.SystemCall], None] | None = None
+    ) -> None:
+        """`other` gets, and answers, the further calls for which the listener's filter was installed."""
         if origin.pod and self._pods.get(origin.ip) != origin:
             self._pods[origin.ip] = origin
             self._ask({"op": "pods", "pods": [asdict(origin)]})
         if listener is not None:
             self._listeners.add(listener)
-            self._selector.register(listener, selectors.EVENT_READ, partial(self._serve, listener, origin))
+            self._selector.register(listener, selectors.EVENT_READ, partial(self._serve, listener, origin, other))
 
     def announce_pods(self) -> None:
         """To a data path that has just started."""
@@ -121,7 +125,9 @@ class Interceptor:
         self._disconnect()
         return {}
 
-    def _serve(self, listener: int, origin: Origin, events: int) -> None:
+    def _serve(
+        self, listener: int, origin: Origin, other: Callable[[seccomp.SystemCall], None] | None, events: int
+    ) -> None:
         try:
             call = seccomp.receive(listener)
         except EOFError:
@@ -129,7 +135,9 @@ class Interceptor:
             self._listeners.remove(listener)
             os.close(listener)
             return
-        if call is not None:
+        if call is not None and other is not None and not call.name:
+            other(call)
+        elif call is not None:
             call.answer(self._carry_out(call, origin))
 
     def _carry_out(self, call: seccomp.SystemCall, origin: Origin) -> int | None:
@@ -207,7 +215,7 @@ def _bind(sock: socket.socket, address: SocketAddress, origin: Origin) -> int | 
         sock.bind(("::1", 0))  # pods have no IPv6 address, and must not take the port from each other
         return 0
     real = (origin.ip if ip in ANY else ip, local_port(port))
-    if real == address:
+    if real == address and not origin.contained:
         return None
     sock.bind(_in_family(sock, real))
     return 0

@@ -15,6 +15,7 @@ import select
 import socket
 import struct
 import sys
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
@@ -65,13 +66,15 @@ def unavailable() -> str:
     return ""
 
 
-def install() -> int:
-    """From now on this process and its descendants wait for answers on the descriptor that is returned. OSError."""
+def install(more: Sequence[int] = ()) -> int:
+    """From now on this process and its descendants wait for answers on the descriptor that is returned. `more` has the
+    numbers of further system calls that wait. Raises OSError."""
     load, equal, at_least, jump, result = 0x20, 0x15, 0x35, 0x05, 0x06
     program = (
         (load, 0, 0, 4),
-        (equal, 0, 9, _NUMBERS.architecture),
+        (equal, 0, 9 + len(more), _NUMBERS.architecture),
         (load, 0, 0, 0),
+        *((equal, 6 + len(more) - i, 0, number) for i, number in enumerate(more)),
         (equal, 4, 0, _NUMBERS.bind),
         (equal, 3, 0, _NUMBERS.connect),
         (equal, 0, 5, _NUMBERS.sendto),
@@ -104,13 +107,14 @@ def _copy_descriptor(pid: int, fd: int) -> int:
 
 @dataclass(frozen=True, slots=True)
 class SystemCall:
-    """One call that waits for its answer."""
+    """One call that waits for its answer. `name` is empty for those that `install` was given in `more`."""
 
     listener: int
     id: int
     thread: int
     name: str
     arguments: tuple[int, ...]
+    number: int = 0
 
     def read(self, pointer: int, size: int) -> bytes:
         memory = os.open(f"/proc/{self.thread}/mem", os.O_RDONLY)
@@ -154,4 +158,4 @@ def receive(listener: int) -> SystemCall | None:
     except (FileNotFoundError, InterruptedError):
         return None
     id, thread, _, number, _, _, *arguments = _NOTIFICATION.unpack(buffer)
-    return SystemCall(listener, id, thread, _NAMES[number], tuple(arguments))
+    return SystemCall(listener, id, thread, _NAMES.get(number, ""), tuple(arguments), number)
