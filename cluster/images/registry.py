@@ -37,6 +37,10 @@ class ImageConfig:
     labels: Mapping[str, str] = field(default_factory=dict)
     start_seconds: float = 0.0
     size: int = 0
+    layers: tuple[str, ...] = ()
+    """Names of the unpacked layers of a real image, the lowest first. An image on a built-in base has none."""
+    user: str = ""
+    stop_signal: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +55,11 @@ class StoredImage:
     @property
     def files(self) -> Path:
         return self.folder / "files"
+
+    @property
+    def layers(self) -> tuple[Path, ...]:
+        """The folders that an overlay stacks to a real image's root file system, the lowest first."""
+        return tuple(self.folder.parent.parent / "layers" / name for name in self.config.layers)
 
 
 class Registry:
