@@ -19,13 +19,18 @@ LAST_PART = 99
 
 @dataclass(frozen=True, slots=True)
 class BuiltinImage:
-    """`program`: a module of nodes/runtime/programs; "": the machine's shell. `oldest`, `newest`: its versions."""
+    """An image that needs no download, because a small program of Capstan or the machine's shell stands for it.
+
+    `program`: a module of nodes/runtime/programs; "": the machine's shell. `oldest`, `newest`: its versions.
+    `owns`: the paths of its configuration and data. A container must not see what the machine has there.
+    """
 
     program: str
     port: int
     oldest: str
     newest: str
     about: str
+    owns: tuple[str, ...] = ()
 
     def has_tag(self, tag: str) -> bool:
         match = _TAG.fullmatch(tag)
@@ -36,17 +41,22 @@ class BuiltinImage:
 
 
 _SHELL = "the shell and commands of this machine"
+_INIT_SCRIPTS = "/docker-entrypoint-initdb.d"
+_NGINX = ("/etc/nginx", "/usr/share/nginx", "/docker-entrypoint.d")
+_REDIS = ("/data",)
+_MYSQL = ("/var/lib/mysql", "/etc/mysql", "/etc/my.cnf", "/etc/my.cnf.d", _INIT_SCRIPTS)
+_POSTGRES = ("/var/lib/postgresql", _INIT_SCRIPTS)
 CATALOGUE: Mapping[str, BuiltinImage] = {
-    "nginx": BuiltinImage("nginx", 80, "1.7", "1.31", "serves /usr/share/nginx/html"),
-    "httpd": BuiltinImage("httpd", 80, "2.2", "2.4", "serves /usr/local/apache2/htdocs"),
+    "nginx": BuiltinImage("nginx", 80, "1.7", "1.31", "serves /usr/share/nginx/html", _NGINX),
+    "httpd": BuiltinImage("httpd", 80, "2.2", "2.4", "serves /usr/local/apache2/htdocs", ("/usr/local/apache2",)),
     "whoami": BuiltinImage("webapp", 80, "1", "3", "shows which pod answers; /burn?ms=N, /metrics"),
     "hpa-example": BuiltinImage("webapp", 80, "1", "3", "whoami, with 50 ms of CPU for each page"),
-    "redis": BuiltinImage("redis", 6379, "3", "8", "strings, counters and expiry, in memory"),
-    "valkey": BuiltinImage("redis", 6379, "7", "9", "as redis"),
-    "mysql": BuiltinImage("mysql", 3306, "5.5", "9", "MySQL's protocol, SQLite's SQL; /var/lib/mysql"),
-    "mariadb": BuiltinImage("mysql", 3306, "10", "12", "as mysql"),
+    "redis": BuiltinImage("redis", 6379, "3", "8", "strings, counters and expiry, in memory", _REDIS),
+    "valkey": BuiltinImage("redis", 6379, "7", "9", "as redis", _REDIS),
+    "mysql": BuiltinImage("mysql", 3306, "5.5", "9", "MySQL's protocol, SQLite's SQL; /var/lib/mysql", _MYSQL),
+    "mariadb": BuiltinImage("mysql", 3306, "10", "12", "as mysql", _MYSQL),
     "postgres": BuiltinImage(
-        "postgres", 5432, "9", "18", "PostgreSQL's protocol, SQLite's SQL; /var/lib/postgresql/data"
+        "postgres", 5432, "9", "18", "PostgreSQL's protocol, SQLite's SQL; /var/lib/postgresql/data", _POSTGRES
     ),
     "kube-dns": BuiltinImage("kube_dns", 53, "1", "1", "the name server of the cluster"),
     "kube-ingress": BuiltinImage("kube_ingress", 80, "1", "1", "the controller for Ingresses and Gateways"),
