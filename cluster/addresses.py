@@ -8,6 +8,11 @@ Second octet `subnet` (ClusterSpec.subnet) keeps clusters on one machine apart:
     127.S.1.(1+i)            worker-i; from i = 250 on the third octet goes up by one every 250
     127.S.(16+i).0/24        pods of worker-i; from i = 224 on the second octet goes up by one every 224
     127.S.240.0/20           Services
+
+No cluster has the subnet 255:
+
+    127.255.0.0/23           what pods call the machine's own 127.0.0.0/23
+    127.255.2.0 and above    the addresses that stand for the localhost of each pod
 """
 
 from __future__ import annotations
@@ -30,6 +35,13 @@ CLOUD, CLOUD_HOST = "cloud", "cloud-0"
 """The machine of the pretend cloud, and its one host."""
 POD_RANGES = 224
 """Third octets 16 to 239 of one second octet."""
+_MACHINE_LOCALHOST = "127.255.0.1"
+"""Where a pod reaches the 127.0.0.1 of the machine, since its own 127.0.0.1 is another."""
+
+
+def _as_pods_reach(ip: str) -> str:
+    """Returns the address at which a pod reaches what the machine's own programs reach at `ip`."""
+    return f"127.255.{ip.removeprefix('127.0.')}" if ip.startswith(("127.0.0.", "127.0.1.")) else ip
 
 
 def real_port(port: int, unprivileged_start: int, euid: int) -> int:
