@@ -90,7 +90,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster.api",
     ),
     "cluster.quantiles": (),
-    "cluster.images": ("cluster.config", "cluster.errors", "cluster.units"),
+    "cluster.images": ("cluster.config", "cluster.errors", "cluster.units", "cluster.world.proc._remove_tree"),
     "cluster.history": (
         "cluster.documents",
         "cluster.api",
@@ -240,6 +240,7 @@ REAL_BY_NATURE = (
     "cluster/maelstrom/",
     "cluster/testing/",
     *(f"cluster/ui/{name}.py" for name in ("clients", "guards", "live", "runs", "server")),
+    "cluster/images/_",
     "cluster/images/build.py",
     "cluster/images/registry.py",
     "cluster/labs/handout.py",

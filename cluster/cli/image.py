@@ -1,7 +1,8 @@
-"""image ls, build, tag, inspect, rm: the registry that the clusters of this folder pull from."""
+"""image ls, load, build, tag, inspect, rm, prune: the registry that the clusters of this folder pull from."""
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterable
 from dataclasses import asdict
 from pathlib import Path
@@ -12,6 +13,7 @@ import click
 from cluster._admin.session import STATE
 from cluster.cli import output as out
 from cluster.errors import UsageError
+from cluster.images._load import load, new_name
 from cluster.images.build import build
 from cluster.images.catalogue import CATALOGUE, why_missing
 from cluster.images.reference import Reference
@@ -35,13 +37,13 @@ def parse_pairs(words: Iterable[str], option: str) -> dict[str, str]:
 
 @click.group("image")
 def image_command() -> None:
-    """List the built-in images, and build your own. All clusters of this folder pull them; none has to be up."""
+    """Load, build and list images. All clusters of this folder use them; none has to be up."""
 
 
 @image_command.command("ls")
 @out.as_json
 def ls_command(output: str) -> None:
-    """List the images that were built, then the built-in ones."""
+    """List the images that were loaded, pulled or built, then the built-in ones."""
     registry = local_registry()
     built = {reference: image for reference in registry.references() if (image := registry.find(reference))}
     if output == "json":
@@ -49,13 +51,28 @@ def ls_command(output: str) -> None:
         return
     rows = []
     for reference, image in built.items():
-        about = f"{format_size(image.config.size)} on {image.config.base}"
+        layers = len(image.config.layers)
+        made_of = f"in {layers} layer{'s' * (layers > 1)}" if layers else f"on {image.config.base}"
+        about = f"{format_size(image.config.size)} {made_of}"
         ports = ",".join(map(str, image.config.ports))
-        rows.append([reference.repository, reference.tag, image.folder.name[:12], ports, about])
+        rows.append(
+            [reference.repository, reference.digest[:19] or reference.tag, image.folder.name[:12], ports, about]
+        )
     for name, each in CATALOGUE.items():
         tags = "latest" if each.oldest == each.newest else f"{each.oldest} to {each.newest}"
         rows.append([name, tags, "built-in", str(each.port or ""), each.about])
     print(out.render_table(["REPOSITORY", "TAG", "IMAGE ID", "PORTS", "ABOUT"], rows))
+
+
+@image_command.command("load")
+@click.argument("file", type=click.Path(allow_dash=True))
+@click.option("-t", "--tag", "tags", multiple=True, help="NAME or NAME:TAG, instead of the name in the archive.")
+def _load_command(file: str, tags: tuple[str, ...]) -> None:
+    """Load what `docker save`, podman or skopeo has written, or an OCI layout. `-` reads standard input."""
+    if file == "-" and sys.stdin.isatty():
+        raise UsageError("standard input is a terminal", place="-", remedy="pipe `docker save IMAGE` into it")
+    for reference, image in load(local_registry(), sys.stdin.buffer if file == "-" else Path(file), tags).items():
+        _report("loaded", reference, image)
 
 
 @image_command.command("build")
@@ -65,22 +82,22 @@ def ls_command(output: str) -> None:
 @click.option("--build-arg", "args", multiple=True, help="NAME=VALUE for an ARG.")
 def build_command(folder: Path, tag: str, file: Path | None, args: tuple[str, ...]) -> None:
     """Build an image from a Dockerfile without RUN."""
-    registry, reference = local_registry(), _new_name(tag)
+    registry, reference = local_registry(), new_name(tag)
     image = build(registry, reference, folder, file or folder / "Dockerfile", parse_pairs(args, "--build-arg"))
     registry.prune()
-    print(f"built {reference} ({image.folder.name[:12]}, {format_size(image.config.size)})")
+    _report("built", reference, image)
 
 
 @image_command.command("tag")
 @click.argument("source")
 @click.argument("target")
 def tag_command(source: str, target: str) -> None:
-    """Give an image that was built another name."""
+    """Give an image another name, unless it is built in."""
     registry, reference = local_registry(), Reference.parse(source)
     image = registry.find(reference)
     if image is None:
         raise _not_built(reference)
-    registry.add(_new_name(target), image.config, image.files)
+    registry._name(new_name(target), image)
     registry.prune()
 
 
@@ -98,9 +115,10 @@ def inspect_command(image: str) -> None:
 @image_command.command("rm")
 @click.argument("images", nargs=-1, required=True)
 def rm_command(images: tuple[str, ...]) -> None:
-    """Remove images that were built. Nodes keep their copies."""
+    """Remove images that are not built in. Nodes that have used one keep it."""
     registry, references = local_registry(), [Reference.parse(image) for image in images]
-    if missing := sorted(set(references) - set(registry.references())):
+    known = {reference._familiar() for reference in registry.references()}
+    if missing := sorted(reference for reference in references if reference._familiar() not in known):
         raise _not_built(missing[0])
     for reference in references:
         registry.untag(reference)
@@ -108,11 +126,14 @@ def rm_command(images: tuple[str, ...]) -> None:
     registry.prune()
 
 
-def _new_name(text: str) -> Reference:
-    reference = Reference.parse(text)
-    if reference.digest:
-        raise UsageError("a digest cannot be chosen", place=text, remedy="NAME or NAME:TAG")
-    return reference
+@image_command.command("prune")
+def _prune_command() -> None:
+    """Free the disk space of removed images that only deleted clusters had kept."""
+    local_registry().prune()
+
+
+def _report(verb: str, reference: Reference, image: StoredImage) -> None:
+    print(f"{verb} {reference} ({image.folder.name[:12]}, {format_size(image.config.size)})")
 
 
 def _not_built(reference: Reference) -> UsageError:

@@ -52,7 +52,7 @@ SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
         "rollout": ("kubectl.workloads", "Manage rollouts: status, history, undo, pause, resume, restart."),
     },
     "Images and containers, as with docker": {
-        "image": ("image", "List, build and remove images."),
+        "image": ("image", "Load, pull, build and list images."),
         "container": ("container", "run, ps, logs, exec, port, stats, rm: each container is a pod."),
     },
     "Faults": {

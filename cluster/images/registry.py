@@ -3,25 +3,36 @@
     ids/ID/image.json   ids/ID/files/...   tags/REPOSITORY:TAG -> ../ids/ID       (a / of the repository is a +)
 
 An ID is the hash of the contents. A tag is set last, so an image is there whole or not at all.
+
+A real image has no `files`. Its `image.json` names folders of the user's registry, which all nodes share:
+
+    layers/NAME/...     digests/DIGEST -> ../ids/ID     holders/NODE -> the registry of a node
+
+A node's `ids/ID` is then a link to the user's, and that image is not pruned until the node's folder is gone. `digests`
+has those of manifests; the tag of an image that was pulled points there.
 """
 
 from __future__ import annotations
 
+import errno
 import fcntl
 import hashlib
 import json
+import os
 import shutil
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from cluster.config import parse
 from cluster.errors import UsageError
 from cluster.images.reference import Reference
+from cluster.world.proc._remove_tree import remove_tree
 
 REGISTRY = ".images"
 """Its folder, beside those of the clusters."""
+_OF_REAL_IMAGES = ("layers", "user", "stop_signal")
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,23 +78,17 @@ class Registry:
         self.root = Path(root)
 
     def references(self) -> list[Reference]:
-        return sorted(Reference(*link.name.replace("+", "/").rsplit(":", 1)) for link in self.root.glob("tags/*:*"))
+        return sorted(map(_reference_of, self.root.glob("tags/*:*")))
 
     def find(self, reference: Reference) -> StoredImage | None:
         """UsageError if the image is damaged."""
-        by_digest = self.root / "ids" / reference.digest.partition(":")[2]
-        folder = by_digest if reference.digest else self._link(reference).resolve()
-        file = folder / "image.json"
-        try:
-            return StoredImage(folder, parse(ImageConfig, json.loads(file.read_bytes()), str(file)))
-        except FileNotFoundError:
-            return None
-        except ValueError as error:
-            raise UsageError(f"not JSON: {error}", place=str(file), remedy="build the image again", status=1) from None
+        hash = reference.digest.partition(":")[2]
+        places = [self.root / "ids" / hash, self.root / "digests" / hash] if hash else self._links(reference)
+        return next((image for place in places if (image := _read(place.resolve())) is not None), None)
 
     def add(self, reference: Reference, config: ImageConfig, files: Path) -> StoredImage:
         """Copies `files`. An image whose last tag is taken by this one stays until `prune`."""
-        text = json.dumps(asdict(config), indent=1, sort_keys=True)
+        text = _text(config)
         folder = self.root / "ids" / _digest(text, files)
         with self._changing() as work:
             if not folder.exists():
@@ -92,23 +97,113 @@ class Registry:
             (work / "image.json").write_text(text)
             (work / "image.json").replace(folder / "image.json")
             if not reference.digest:
-                (work / "tag").symlink_to(f"../ids/{folder.name}")
-                (work / "tag").replace(self._link(reference))
+                self._tag(reference, f"ids/{folder.name}", work)
         return StoredImage(folder, config)
 
     def untag(self, reference: Reference) -> None:
-        self._link(reference).unlink(missing_ok=True)
+        for link in self._links(reference):
+            link.unlink(missing_ok=True)
 
     def prune(self) -> None:
-        """Remove the images without a tag."""
+        """Remove the images that have no tag and that no node has, and the layers of no image."""
         with self._changing() as work:
-            tagged = {link.resolve().name for link in self.root.glob("tags/*")}
+            kept = {link.resolve().name for link in self.root.glob("tags/*")} | self._held()
             for folder in list(self.root.glob("ids/*")):
-                if folder.name not in tagged:
+                if folder.name not in kept:
                     folder.rename(work / folder.name)
+            for link in (*self.root.glob("digests/*"), *self.root.glob("holders/*")):
+                if not link.exists():
+                    link.unlink()
+            # Whoever loads or builds right now may count on any layer. A damaged image may have any, too.
+            with suppress(BlockingIOError, UsageError), self._locked("layers.lock", fcntl.LOCK_EX | fcntl.LOCK_NB):
+                images = [_read(folder) for folder in self.root.glob("ids/*")]
+                used = {name for image in images if image for name in image.config.layers}
+                for folder in (*self.root.glob("layers/*"), *self.root.glob("staging/*")):
+                    if folder.name not in used:
+                        folder.rename(work / folder.name)
+
+    def _add_real(
+        self,
+        id: str,
+        config: ImageConfig,
+        layers: Sequence[Path],
+        names: Sequence[Reference],
+        digests: Sequence[str],
+        pulled: bool,
+    ) -> StoredImage:
+        """Adds a real image, and moves those of its `layers` in that are not there yet."""
+        image = StoredImage(self.root.resolve() / "ids" / id.partition(":")[2], config)
+        with self._changing() as work:
+            for folder in (image.folder, self.root / "layers", self.root / "digests"):
+                folder.mkdir(exist_ok=True)
+            for source, target in zip(layers, image.layers, strict=True):
+                if not target.exists():
+                    source.rename(target)
+            (work / "image.json").write_text(_text(config))
+            (work / "image.json").replace(image.folder / "image.json")
+            own, aliases = f"ids/{image.folder.name}", [f"digests/{each.partition(':')[2]}" for each in digests]
+            for alias in aliases:
+                _point(self.root / alias, f"../{own}", work)
+            for name in names:
+                self._tag(name, aliases[0] if pulled else own, work)
+        return image
+
+    def _name(self, reference: Reference, image: StoredImage) -> None:
+        """Gives an image of this registry one more name."""
+        with self._changing() as work:
+            self._tag(reference, f"ids/{image.folder.name}", work)
+
+    def _was_pulled(self, reference: Reference) -> bool:
+        """Returns whether a remote registry has given the tag its image, and neither a load nor a build."""
+        links = [link for link in self._links(reference) if link.is_symlink()]
+        return bool(links) and links[0].readlink().parent.name == "digests"
+
+    def _borrow(self, reference: Reference, image: StoredImage) -> None:
+        """Links to a real image of another registry, which keeps it for as long as this registry exists."""
+        owner = Registry(image.folder.parent.parent)
+        with self._changing() as work, owner._changing() as owners_work:
+            if not image.folder.exists():
+                raise FileNotFoundError(errno.ENOENT, "the image has just been removed", str(image.folder))
+            here, holders = self.root.resolve(), owner.root / "holders"
+            holders.mkdir(exist_ok=True)
+            way = os.path.relpath(here, holders)
+            _point(holders / hashlib.sha256(os.fsencode(way)).hexdigest()[:32], way, owners_work)
+            _point(here / "ids" / image.folder.name, os.path.relpath(image.folder, here / "ids"), work)
+            if reference.digest:
+                (here / "digests").mkdir(exist_ok=True)
+                _point(here / "digests" / reference.digest.partition(":")[2], f"../ids/{image.folder.name}", work)
+            else:
+                self._tag(reference, f"ids/{image.folder.name}", work)
+
+    def _held(self) -> set[str]:
+        """Returns the IDs of the images that nodes have borrowed."""
+        holders = self.root.glob("holders/*")
+        return {link.name for holder in holders for link in holder.glob("ids/*") if link.is_symlink()}
+
+    def _tag(self, reference: Reference, target: str, work: Path) -> None:
+        link = self._link(reference._familiar())
+        _point(link, f"../{target}", work)
+        for other in self._links(reference):
+            if other != link:
+                other.unlink(missing_ok=True)
 
     def _link(self, reference: Reference) -> Path:
         return self.root / "tags" / str(reference).replace("/", "+")
+
+    def _links(self, reference: Reference) -> list[Path]:
+        """Tags are stored by their shortest spelling. Those of earlier releases are as they were typed."""
+        links = map(self._link, dict.fromkeys((reference, *reference._spellings())))
+        return [link for link in links if len(link.name) <= 255]
+
+    def _using_layers(self) -> AbstractContextManager[None]:
+        return self._locked("layers.lock", fcntl.LOCK_SH)
+
+    @contextmanager
+    def _locked(self, name: str, how: int = fcntl.LOCK_EX) -> Iterator[None]:
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        with (self.root / name).open("w") as lock:
+            fcntl.flock(lock, how)
+            yield
 
     @contextmanager
     def _changing(self) -> Iterator[Path]:
@@ -116,14 +211,42 @@ class Registry:
         for name in ("ids", "tags"):
             (self.root / name).mkdir(parents=True, exist_ok=True)
         work = self.root / "work"
-        with (self.root / "lock").open("w") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
-            shutil.rmtree(work, ignore_errors=True)
+        with self._locked("lock"):
+            remove_tree(work)
             work.mkdir()
             try:
                 yield work
             finally:
-                shutil.rmtree(work, ignore_errors=True)
+                remove_tree(work)
+
+
+def _reference_of(link: Path) -> Reference:
+    name = link.name.replace("+", "/")
+    repository, at, digest = name.partition("@")
+    return Reference(repository, digest=digest) if at else Reference(*name.rsplit(":", 1))
+
+
+def _read(folder: Path) -> StoredImage | None:
+    file = folder / "image.json"
+    try:
+        return StoredImage(folder, parse(ImageConfig, json.loads(file.read_bytes()), str(file)))
+    except FileNotFoundError:
+        return None
+    except ValueError as error:
+        remedy = "load or build the image again"
+        raise UsageError(f"not JSON: {error}", place=str(file), remedy=remedy, status=1) from None
+
+
+def _point(link: Path, target: str, work: Path) -> None:
+    """Makes or replaces a symbolic link in one step."""
+    (work / "link").symlink_to(target)
+    (work / "link").replace(link)
+
+
+def _text(config: ImageConfig) -> str:
+    """The fields of real images are left out where they are empty, so that the ID of any other does not change."""
+    fields = {name: value for name, value in asdict(config).items() if value or name not in _OF_REAL_IMAGES}
+    return json.dumps(fields, indent=1, sort_keys=True)
 
 
 def _digest(config: str, files: Path) -> str:

@@ -30,6 +30,8 @@ class ImageSource:
                     "InvalidImageName", f'couldn\'t parse image name "{image}": invalid reference format'
                 )
             return None
+        if real := self._real(reference):  # as after `kind load`, it counts as present on every node
+            return real
         if self.strict and policy == "Never":
             text = f'Container image "{image}" is not present with pull policy of Never'
             raise RuntimeFailure("ErrImageNeverPull", text)
@@ -39,18 +41,28 @@ class ImageSource:
             try:
                 if found := registry.find(reference):
                     return found
-                tags = [each.tag for each in registry.references() if each.repository == reference.repository]
+                names = {each.repository for each in reference._spellings()}
+                tags = [each.digest or each.tag for each in registry.references() if each.repository in names]
             except (UsageError, OSError) as error:
                 raise pull_failure(image, str(error)) from error
-            if tags and reference.name not in CATALOGUE:
+            if tags and (reference.digest or reference.name not in CATALOGUE):
                 why = f"{reference}: not found (its tags are {', '.join(tags[:20])})"
         if why:
             raise pull_failure(image, why)
         return None
 
+    def _real(self, reference: Reference) -> StoredImage | None:
+        """Returns the registry's image of that name if it is a real one, and whole."""
+        try:
+            found = Registry(self.registry).find(reference) if self.registry else None
+        except (UsageError, OSError):
+            return None
+        return found if found is not None and found.config.layers else None
+
 
 class NodeImages:
-    """The copies outlive the kubelet, and the image's removal from the registry."""
+    """A node's images: copies of those on a built-in base, and links to real ones. Both outlive the kubelet, and the
+    image's removal from the registry."""
 
     def __init__(self, source: ImageSource, folder: Path) -> None:
         self._source = source
@@ -63,13 +75,23 @@ class NodeImages:
         except (UsageError, OSError):  # a damaged copy is pulled again
             return None
 
+    def _is_outdated(self, image: str) -> bool:
+        """Returns whether a real image of that name has been loaded that this node does not use yet."""
+        reference = reference_of(image)
+        real, copy = reference and self._source._real(reference), self.find(image)
+        return real is not None and (copy is None or copy.id != real.id)
+
     def pull(self, image: str, policy: str) -> StoredImage | None:
         """As `ImageSource.resolve`, but the node's copy."""
         copy, found = self.find(image), self._source.resolve(image, policy)
         try:
             if found is not None:
-                same = copy is not None and copy.id == found.id
-                return copy if same else self._copies.add(Reference.parse(image), found.config, found.files)
+                if copy is not None and copy.id == found.id:
+                    return copy
+                if found.config.layers:
+                    self._copies._borrow(Reference.parse(image), found)
+                    return found
+                return self._copies.add(Reference.parse(image), found.config, found.files)
             if copy is not None:
                 reference = Reference.parse(image)
                 if why := why_missing(reference):

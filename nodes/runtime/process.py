@@ -106,6 +106,7 @@ class ProcessRuntime:
         built = self._built.find(image)
         stands_in = built is None and short_name(image) not in CATALOGUE  # it may have been built since
         present = policy != "Always" and (built is not None or image in self._images)
+        present = present and not self._built._is_outdated(image)
         if not present or stands_in:
             built = await asyncio.to_thread(self._built.pull, image, policy)
             present = present and built is None
