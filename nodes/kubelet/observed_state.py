@@ -194,7 +194,10 @@ def recover_facts(pod: Mapping[str, Any], found: Sequence[Container], now: Insta
     containers: dict[str, ContainerFacts] = {}
     for name in container_names(pod):
         mine = sorted((c for c in found if c.key.name == name), key=lambda c: c.key.attempt)
-        facts = _from_runtime(mine, now) if mine else _from_status(written.get(name) or {}, now)
+        entry = written.get(name) or {}
+        # After a power-off the runtime may know how an earlier incarnation ended, and nothing of the one that ran.
+        current = bool(mine) and (mine[-1].state == "running" or mine[-1].key.attempt >= entry.get("restartCount", 0))
+        facts = _from_runtime(mine, now) if current else _from_status(entry, now)
         if facts is not None:
             containers[name] = facts
     ip = next((c.ip for c in found if c.ip), "") or str(status.get("podIP") or "")

@@ -1,13 +1,15 @@
 """A runtime that only simulates containers, by the table of `stages.py`.
 
 The state of a container and its log follow from the times at which it was started and stopped. These are kept on the
-host's disk, so containers survive their kubelet, but not their machine's power-off.
+host's disk, so containers survive their kubelet, but not their machine's power-off. The record of a container that has
+ended by itself survives both, or a Job that has succeeded would run again.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
@@ -47,6 +49,8 @@ AGENT_CPU, AGENT_MEMORY = 0.01, 50_000_000
 """Cores and bytes that a simulated kubelet uses."""
 LONGEST_ANSWER = 3600.0
 """Most seconds for an interactive command."""
+_EXITS = "exits/"
+"""The prefix of the records that survive a power-off."""
 
 
 @dataclass(slots=True)
@@ -66,6 +70,12 @@ class _Record:
     awaits_session: bool = False
     """It was started for one session, which has not attached yet."""
     waiters: list[asyncio.Future[None]] = field(default_factory=list)
+    lasting: bool = False
+    """It is on the disk under `_EXITS` too."""
+
+    @property
+    def signalled(self) -> bool:
+        return self.termed_at is not None or self.killed_at is not None
 
     @property
     def run(self) -> ContainerRun:
@@ -90,22 +100,28 @@ class SimulatedRuntime:
         self._records: dict[ContainerKey, _Record] = {}
         self._images: dict[str, int] = {}
         self._on_exit: OnExit | None = None
+        self._writing: set[asyncio.Task[None]] = set()
 
     async def open(self, on_exit: OnExit) -> list[Container]:
         self._on_exit = on_exit
-        for name in self._host.disk.names(VOLATILE):
+        for name in (*self._host.disk.names(_EXITS), *self._host.disk.names(VOLATILE)):
             try:
                 id, image, argv, ip, started, termed, killed = unpack(self._host.disk.read(name))
             except WireError:  # torn by a real loss of power, which no container outlives
                 await self._host.disk.remove(name)
+                continue
+            if ContainerKey.parse(id) in self._records:
                 continue
             behaviour = find_behaviour(self._stages, image, argv)
             record = _Record(ContainerKey.parse(id), image, tuple(argv), ip, behaviour, started, termed, killed)
             self._records[record.key] = record
             self._images[image] = behaviour.size
             end = record.life().ends_at
-            if end is not None and end <= self._host.clock.now():
+            record.lasting = name.startswith(_EXITS)
+            if record.lasting or (end is not None and end <= self._host.clock.now()):
                 record.ended = self._container(record, over=True)
+                if not record.lasting and not record.signalled:
+                    await self._save_exit(record)
             else:
                 self._schedule_end(record)
         return [self._container(record) for record in self._records.values()]
@@ -231,6 +247,8 @@ class SimulatedRuntime:
             self._cancel_end(record)
             self._wake(record)
             await self._host.disk.remove(VOLATILE + key.id)
+            if record.lasting:
+                await self._host.disk.remove(_EXITS + key.id)
 
     async def remove_pod(self, pod: str) -> None:
         for key in [key for key in self._records if key.pod == pod]:
@@ -258,6 +276,13 @@ class SimulatedRuntime:
         if record.key not in self._records:  # removed meanwhile
             await self._host.disk.remove(VOLATILE + record.key.id)
 
+    async def _save_exit(self, record: _Record) -> None:
+        with suppress(OSError):  # the kubelet has to learn of the exit on a full disk too
+            await self._host.disk.replace(_EXITS + record.key.id, record.data())
+            record.lasting = True
+            if record.key not in self._records:  # removed meanwhile
+                await self._host.disk.remove(_EXITS + record.key.id)
+
     def _schedule_end(self, record: _Record) -> None:
         """Schedule its end as it is known now."""
         self._cancel_end(record)
@@ -277,8 +302,20 @@ class SimulatedRuntime:
             return
         record.ended = self._container(record, over=True)
         self._wake(record)
+        if record.signalled:  # its pod is ending, or it would be started again anyway
+            self._report(record.ended)
+            return
+        task = asyncio.get_running_loop().create_task(self._save_and_report(record, record.ended))
+        self._writing.add(task)
+        task.add_done_callback(self._writing.discard)
+
+    async def _save_and_report(self, record: _Record, ended: Container) -> None:
+        await self._save_exit(record)
+        self._report(ended)
+
+    def _report(self, ended: Container) -> None:
         if self._on_exit is not None:
-            self._on_exit(record.ended)
+            self._on_exit(ended)
 
     def _container(self, record: _Record, over: bool = False) -> Container:
         if record.ended is not None:

@@ -382,6 +382,39 @@ def test_a_stop_of_the_machine_is_no_crash() -> None:
     play(scenario)
 
 
+@pytest.mark.parametrize(
+    ("policy", "code", "phase"), [("OnFailure", 0, "Succeeded"), ("Never", 0, "Succeeded"), ("Never", 3, "Failed")]
+)
+def test_an_exit_that_the_apiserver_has_not_heard_of_survives_a_power_off(policy: str, code: int, phase: str) -> None:
+    async def scenario(bench: Bench) -> None:
+        await bench.boot(stages={"once": {"runs": [{"seconds": 2, "exit_code": code}]}})
+        bench.pod("p", {"name": "a", "image": "once"}, restartPolicy=policy)
+        await eventually(lambda: bench.ready("p"), within=2)
+        rule = await bench.world.fault(Partition(src=("worker-0",), dst=("master-0",)))
+        await asyncio.sleep(3)
+        await bench.world.poweroff("worker-0")
+        assert bench.status("p")["phase"] == "Running"
+        await bench.world.heal(rule)
+        await bench.world.poweron("worker-0")
+        await eventually(lambda: bench.status("p")["phase"] == phase, within=10)
+        assert (bench.state("p")["restartCount"], bench.state("p")["state"]["terminated"]["exitCode"]) == (0, code)
+
+    play(scenario)
+
+
+def test_an_earlier_exit_does_not_hide_the_container_that_a_power_off_has_ended() -> None:
+    async def scenario(bench: Bench) -> None:
+        await bench.boot(stages={"twice": {"runs": [{"seconds": 1, "exit_code": 3}, {}]}})
+        bench.pod("p", {"name": "a", "image": "twice"})
+        await eventually(lambda: bench.ready("p") and bench.state("p")["restartCount"] == 1, within=5)
+        await bench.world.poweroff("worker-0")
+        await bench.world.poweron("worker-0")
+        await eventually(lambda: bench.state("p")["restartCount"] == 2, within=5)
+        assert bench.state("p")["lastState"]["terminated"]["exitCode"] == 137
+
+    play(scenario)
+
+
 def test_a_long_post_start_hook_holds_up_the_pod() -> None:
     async def scenario(bench: Bench) -> None:
         await bench.boot()
