@@ -1,9 +1,13 @@
-"""The columns and rows that `kubectl get` prints for objects of any kind. The client aligns them."""
+"""The columns and rows that `capstan get` prints for objects of any kind. The client aligns them.
+
+They are those of `kubectl get`, except that a pod's STATUS shows a placeholder.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
+from cluster.api._placeholders import marked_status
 from cluster.api.core.printers import pod_status
 from cluster.api.kinds import KINDS, Kind
 from cluster.api.meta import Object
@@ -17,4 +21,9 @@ def table(
 ) -> tuple[list[str], list[list[str]]]:
     """(columns, rows), one row for each object. `now`: seconds since 1970, for ages. KeyError for an unknown kind."""
     entry = kind if isinstance(kind, Kind) else KINDS[kind]
-    return entry.printer.table(objects, now, wide)
+    columns, rows = entry.printer.table(objects, now, wide)
+    if entry.key == "Pod":
+        at = columns.index("STATUS")
+        for row, pod in zip(rows, objects, strict=True):
+            row[at] = marked_status(row[at], pod)
+    return columns, rows

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from cluster.api._placeholders import marked_status, placeholder_images
 from cluster.api.core.printers import pod_status
 from cluster.api.meta import condition, controller_of, deep_copy, deleting, name_of, namespace_of, owners_of
 
@@ -56,7 +57,7 @@ def _pod(pod: Object, spec: Object, status: Object) -> dict[str, Any]:
     if deleting(pod) or status.get("phase") == "Succeeded":
         tone = "down"
     elif _holds(pod, "Ready"):
-        tone = "ok"
+        tone = "unknown" if placeholder_images(pod) else "ok"
     else:
         tone = "fail" if status.get("phase") == "Failed" or "Err" in text or "BackOff" in text else "unknown"
         text = "Running, not ready" if text == "Running" else text
@@ -66,6 +67,7 @@ def _pod(pod: Object, spec: Object, status: Object) -> dict[str, Any]:
         now = states.get(container["name"], {})
         state = next(iter(now.get("state") or ()), "waiting")
         containers.append([container["name"], container.get("image", ""), state, now.get("restartCount", 0)])
+    text = marked_status(text, pod)
     return {"status": text, "tone": tone, "node": spec.get("nodeName") or "", "containers": containers}
 
 
