@@ -9,6 +9,7 @@ from functools import partial
 
 from cluster.api import meta
 from cluster.errors import StatusError
+from nodes.kubelet._pod_fields import EVENT_REASON, event_message, not_applied
 from nodes.kubelet.container_lifecycle import KILL_RETRY, ContainerStopper, run_hook, start_container
 from nodes.kubelet.context import KubeletContext
 from nodes.kubelet.observed_state import NEVER, Object, PodFacts, key_of, recover_facts
@@ -67,6 +68,8 @@ class PodWorker:
         self._resizer = PodResizer(context, self)
         self.pod = self._resizer.observe(pod)
         self._admit(bool(found))
+        self._not_applied = not_applied(pod, context.config.runtime) if self.facts.containers else {}
+        """The fields that an Event has named. An earlier boot has reported those of a pod that it started."""
         if self._has_live_containers() or not is_ending(pod, self.facts, context.instant()):
             self._volumes.start()
 
@@ -230,6 +233,7 @@ class PodWorker:
     async def _start(self, name: str, attempt: int) -> None:
         container = self.container(name)
         assert container is not None  # podstate.py takes the names from the manifest
+        self._warn_of_fields()
         try:
             started = await start_container(
                 self._context, self.pod, container, attempt, self.facts.ip, self._volumes.mounted
@@ -250,6 +254,14 @@ class PodWorker:
             self._hooks[name] = self._context.spawn(self._post_start(started.key, container))
         if attempt >= 2:  # keep the log of the incarnation before
             await self._context.runtime.remove(key_of(self.pod, name, attempt - 2))
+
+    def _warn_of_fields(self) -> None:
+        """Emits one Event for the pod, and another only for fields that came later, as with an ephemeral container."""
+        runtime = self._context.config.runtime
+        new = {path: why for path, why in not_applied(self.pod, runtime).items() if path not in self._not_applied}
+        if new:
+            self._not_applied |= new
+            self._context.emit(self.pod, "Warning", EVENT_REASON, event_message(new, runtime))
 
     async def _post_start(self, key: ContainerKey, container: Object) -> None:
         name, hook = key.name, container["lifecycle"]["postStart"]

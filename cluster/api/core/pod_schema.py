@@ -24,10 +24,8 @@ PodSpec
                                                        they are killed.
   activeDeadlineSeconds          int(1..2147483647)    Seconds after its start at which the pod is stopped and fails.
   dnsPolicy?                     ClusterFirst|ClusterFirstWithHostNet|Default|None = ClusterFirst
-                                                       How the containers resolve names. Has no effect in this cluster,
-                                                       which serves no DNS.
-  dnsConfig                      PodDNSConfig          Name servers and search domains. Has no effect in this cluster,
-                                                       which serves no DNS.
+                                                       How the containers resolve names.
+  dnsConfig                      PodDNSConfig          Name servers and search domains.
   nodeSelector                   {string}              Labels that the node must have.
   serviceAccountName             dns-subdomain         The ServiceAccount with which the containers use the API.
   serviceAccount                 string                The old name of serviceAccountName.
@@ -35,29 +33,32 @@ PodSpec
   nodeName                       string                The node of the pod. Set by the scheduler.
   hostNetwork                    bool                  Use the address and the ports of the node instead of an own
                                                        address.
-  hostPID                        bool                  See the processes of the node. Has no effect in this cluster.
-  hostIPC                        bool                  Use the inter-process communication of the node. Has no effect in
-                                                       this cluster.
-  hostUsers                      bool                  False: run in an own user namespace. Has no effect in this
-                                                       cluster.
-  shareProcessNamespace          bool                  The containers see each other's processes. Has no effect in this
-                                                       cluster.
+  hostPID                        bool                  See the processes of the node. Has no effect with the runtime
+                                                       `container`.
+  hostIPC                        bool                  Use the inter-process communication of the node. Has no effect
+                                                       with the runtime `container`.
+  hostUsers                      bool                  False: run in an own user namespace. Has no effect with the
+                                                       runtime `process` if false.
+  shareProcessNamespace          bool                  The containers see each other's processes. Has no effect with the
+                                                       runtime `process`.
   securityContext                PodSecurityContext = {}
-                                                       User, groups and other security settings for all containers. Pod
-                                                       Security checks them, but this cluster does not apply them:
-                                                       containers run as the user that started it.
+                                                       User, groups and other security settings for all containers.
   imagePullSecrets               [LocalObjectReference] by name repeats
                                                        Secrets with credentials for the image registries. Has no effect
-                                                       in this cluster, which pulls no images.
-  hostname                       dns-label             Its HOSTNAME, and its name in the Endpoints of `subdomain`.
+                                                       in this cluster.
+  hostname                       dns-label             Its host name, and its name in the Endpoints of `subdomain`. Has
+                                                       no effect with the runtime `process` except on the variable
+                                                       HOSTNAME and on DNS.
   subdomain                      dns-label             The headless Service that lists the pod by its host name.
-  setHostnameAsFQDN              bool                  Use the full DNS name as the containers' HOSTNAME.
+  setHostnameAsFQDN              bool                  Use the full DNS name as the host name. Has no effect with the
+                                                       runtime `process` except on the variable HOSTNAME and on DNS.
   affinity                       Affinity              Rules for choosing a node by its labels and by the pods that run
                                                        there.
   schedulerName?                 string = default-scheduler  The scheduler that chooses the node.
   tolerations                    [Toleration]          Allow the pod to run on nodes with matching taints.
   hostAliases                    [HostAlias] by ip repeats
-                                                       Additional lines for /etc/hosts. Has no effect in this cluster.
+                                                       Additional lines for /etc/hosts. Has no effect with the runtime
+                                                       `process`.
   priorityClassName              dns-subdomain         The PriorityClass of the pod. Pods with a higher priority are
                                                        scheduled first.
   priority                       int                   The value of the PriorityClass. Set by the server.
@@ -75,14 +76,15 @@ PodSpec
                                                        How evenly matching pods must be spread over zones, nodes or
                                                        other groups of nodes.
   os                             PodOS                 The operating system that the pod needs. Has no effect in this
-                                                       cluster.
+                                                       cluster for windows.
   schedulingGates                [PodSchedulingGate] by name  The pod is not scheduled before all gates are removed.
   resourceClaims                 [PodResourceClaim] by name
                                                        Claims for devices that the containers can use. Has no effect in
                                                        this cluster.
   resources                      ResourceRequirements  Requests and limits of the pod as a whole, instead of the sums of
-                                                       its containers.
-  hostnameOverride               dns-subdomain         The containers' HOSTNAME. Names in DNS stay as they are.
+                                                       its containers. Has no effect in this cluster for limits.
+  hostnameOverride               dns-subdomain         The host name. Names in DNS stay as they are. Has no effect with
+                                                       the runtime `process` except on the variable HOSTNAME and on DNS.
   schedulingGroup                PodSchedulingGroup    The pods with which this one is scheduled together. Has no effect
                                                        in this cluster.
   evictionResponders             [EvictionResponder] by name
@@ -109,7 +111,8 @@ HostAlias
   ip!                            ip                    The address.
   hostnames                      [dns-subdomain]       Names for the address.
 PodDNSConfig
-  nameservers                    [ip]                  Addresses of name servers.
+  nameservers                    [ip]                  Addresses of name servers. Has no effect with the runtime
+                                                       `process` except for the first one with dnsPolicy None.
   searches                       [string]              Domains in which short names are looked up.
   options                        [PodDNSConfigOption]  Options of the resolver.
 PodDNSConfigOption
@@ -118,15 +121,17 @@ PodDNSConfigOption
 
 Container
   name!                          dns-label             Unique in the pod. Cannot be changed.
-  image                          string                The image, as NAME or NAME:TAG. This cluster pulls no images: it
-                                                       runs a built-in program for some of them, otherwise `command`.
+  image                          string                The image, as NAME or NAME:TAG: one that was loaded, pulled or
+                                                       built, or a built-in one. For any other, `command` runs with the
+                                                       machine's programs, or a placeholder does.
   imagePullPolicy?               Always|IfNotPresent|Never
                                                        When the image is pulled. Defaults to Always for the tag `latest`
                                                        and for images without a tag, otherwise to IfNotPresent.
   command                        [string]              Replaces the entry point of the image. No shell is involved;
                                                        $(NAME) is replaced by an environment variable.
   args                           [string]              Arguments of the command.
-  workingDir                     string                The directory in which the command starts.
+  workingDir                     string                The directory in which the command starts. Has no effect with the
+                                                       runtime `process` for absolute paths.
   ports                          [ContainerPort] by containerPort,protocol repeats
                                                        Ports that the container listens on. Probes and Services can
                                                        refer to them by name.
@@ -141,9 +146,11 @@ Container
   restartPolicy                  Always|OnFailure|Never
                                                        Always makes an init container a sidecar, which keeps running
                                                        beside the containers. Otherwise it replaces the pod's policy.
-  volumeMounts                   [VolumeMount] by mountPath  Where the container sees which of the pod's volumes.
+  volumeMounts                   [VolumeMount] by mountPath
+                                                       Where the container sees which of the pod's volumes. Has no
+                                                       effect with the runtime `process` for absolute paths.
   volumeDevices                  [VolumeDevice] by devicePath
-                                                       Block devices for the container. Not supported by this cluster.
+                                                       Block devices for the container. Has no effect in this cluster.
   livenessProbe                  Probe                 The container is restarted when this probe fails.
   readinessProbe                 Probe                 While this probe fails, the pod is not ready and Services send it
                                                        no requests.
@@ -151,19 +158,18 @@ Container
                                                        container is restarted if it fails.
   lifecycle                      Lifecycle             Actions after the start and before the stop of the container.
   securityContext                SecurityContext       Security settings of the container. They take precedence over
-                                                       those of the pod. Pod Security checks them, but this cluster does
-                                                       not apply them.
+                                                       those of the pod.
   terminationMessagePath?        string = /dev/termination-log
                                                        A file in the container with its last message, for the
-                                                       container's status. Has no effect in this cluster.
+                                                       container's status. Has no effect with the runtime `process`.
   terminationMessagePolicy?      File|FallbackToLogsOnError = File
                                                        FallbackToLogsOnError uses the end of the log after a failure
-                                                       without a message. Has no effect in this cluster.
+                                                       without a message. Has no effect with the runtime `process`.
   stdin                          bool                  Keep a standard input open, to which `kubectl attach` can write.
   stdinOnce                      bool                  Close the standard input when the first client detaches.
   tty                            bool                  Run the command in a terminal. Needs `stdin`.
   targetContainerName            string                Only for ephemeral containers: the container whose processes it
-                                                       sees.
+                                                       sees. Has no effect with the runtime `process`.
   restartPolicyRules             [ContainerRestartRule]
                                                        Exceptions to `restartPolicy` by exit status; the first that
                                                        matches counts.
@@ -177,10 +183,11 @@ ContainerPort
   containerPort!                 port                  The port number.
   name                           port-name             Unique in the pod. Probes and Services can use it instead of the
                                                        number.
-  protocol?                      SCTP|TCP|UDP = TCP    The transport protocol.
+  protocol?                      SCTP|TCP|UDP = TCP    The transport protocol. Has no effect in this cluster for SCTP.
   hostPort?                      port                  A port of the node. Two pods with the same one cannot share a
-                                                       node. This cluster does not open the port.
-  hostIP                         ip                    The address of the node to use with hostPort.
+                                                       node. Has no effect in this cluster without hostNetwork.
+  hostIP                         ip                    The address of the node to use with hostPort. Has no effect in
+                                                       this cluster without hostNetwork.
 ContainerResizePolicy
   resourceName!                  string                Either cpu or memory.
   restartPolicy!                 NotRequired|RestartContainer
@@ -188,9 +195,11 @@ ContainerResizePolicy
 ResourceRequirements
   requests                       resources             What is reserved for the container. The scheduler chooses a node
                                                        with enough left.
-  limits                         resources             The most that the container may use. This cluster enforces memory
-                                                       limits only.
-  claims                         [ContainerResourceClaim] by name  Claims of the pod that the container uses.
+  limits                         resources             The most that the container may use. Has no effect in this
+                                                       cluster for anything but memory.
+  claims                         [ContainerResourceClaim] by name
+                                                       Claims of the pod that the container uses. Has no effect in this
+                                                       cluster.
 ContainerResourceClaim
   name!                          string                An entry of the pod's resourceClaims.
   request                        string                One request of the claim; all if it is missing.
@@ -255,7 +264,8 @@ HTTPGetAction
   host                           string                The host to connect to; the pod if it is missing.
   scheme?                        HTTP|HTTPS = HTTP     HTTP or HTTPS. Certificates are not verified.
   httpHeaders                    [HTTPHeader]          Headers of the request.
-  protocol                       string                The version of HTTP. Has no effect in this cluster.
+  protocol                       string                The version of HTTP. Has no effect in this cluster unless it is
+                                                       HTTP1.
 HTTPHeader
   name!                          http-header           The name of the header.
   value                          string                The value of the header.
@@ -265,14 +275,15 @@ TCPSocketAction
 GRPCAction
   port!                          port                  The port of the gRPC service.
   service                        string                The name of the service in the health request.
-  mode                           string                Whether the call uses TLS. Has no effect in this cluster.
+  mode                           string                Whether the call uses TLS. Has no effect in this cluster unless
+                                                       it is Plaintext.
 Lifecycle
   postStart                      LifecycleHandler      Runs right after the container has started. If it fails, the
                                                        container is stopped.
   preStop                        LifecycleHandler      Runs before the container gets the stop signal. Its time counts
                                                        towards the grace period.
-  stopSignal                     string                The signal that stops the container. Has no effect in this
-                                                       cluster.
+  stopSignal                     string                The signal that stops the container. Has no effect with the
+                                                       runtime `process`.
 LifecycleHandler
   exec                           ExecAction            Runs a command in the container.
   httpGet                        HTTPGetAction         Sends an HTTP GET request.
@@ -282,42 +293,65 @@ SleepAction
   seconds!                       int(0..)              How long to wait.
 
 SecurityContext
-  capabilities                   Capabilities          Capabilities to add or to remove.
-  privileged                     bool                  Run with all rights of the node's root user.
-  seLinuxOptions                 object                The SELinux context.
-  windowsOptions                 object                Settings for Windows.
-  runAsUser                      int(0..)              The user id of the process.
-  runAsGroup                     int(0..)              The group id of the process.
-  runAsNonRoot                   bool                  Refuse to start as root.
-  readOnlyRootFilesystem         bool                  Allow writing to volumes only.
-  allowPrivilegeEscalation       bool                  Whether a process can gain more rights than its parent has.
+  capabilities                   Capabilities          Capabilities to add or to remove. Has no effect with the runtime
+                                                       `process`.
+  privileged                     bool                  Run with all rights of the node's root user. Has no effect in
+                                                       this cluster.
+  seLinuxOptions                 object                The SELinux context. Has no effect in this cluster.
+  windowsOptions                 object                Settings for Windows. Has no effect in this cluster.
+  runAsUser                      int(0..)              The user id of the process. Has no effect with the runtime
+                                                       `process`.
+  runAsGroup                     int(0..)              The group id of the process. Has no effect with the runtime
+                                                       `process`.
+  runAsNonRoot                   bool                  Refuse to start as root. Has no effect with the runtime
+                                                       `process`.
+  readOnlyRootFilesystem         bool                  Allow writing to volumes only. Has no effect with the runtime
+                                                       `process`.
+  allowPrivilegeEscalation       bool                  Whether a process can gain more rights than its parent has. Has
+                                                       no effect with the runtime `container` if true. Has no effect
+                                                       with the runtime `process` if false.
   procMount                      Default|Unmasked      How /proc is mounted.
-  seccompProfile                 Profile               Restricts the system calls.
-  appArmorProfile                Profile               The AppArmor profile.
+  seccompProfile                 Profile               Restricts the system calls. Has no effect in this cluster unless
+                                                       it is Unconfined.
+  appArmorProfile                Profile               The AppArmor profile. Has no effect in this cluster unless it is
+                                                       Unconfined.
 Capabilities
-  add                            [string]              Linux capabilities to add, such as NET_ADMIN.
-  drop                           [string]              Linux capabilities to remove; ALL removes all.
+  add                            [string]              Linux capabilities to add, such as NET_ADMIN. Has no effect with
+                                                       the runtime `container` for NET_RAW and beyond containerd's
+                                                       default set.
+  drop                           [string]              Linux capabilities to remove; ALL removes all. Has no effect with
+                                                       the runtime `container` for NET_BIND_SERVICE.
 Profile
   type!                          Localhost|RuntimeDefault|Unconfined
                                                        RuntimeDefault is the profile of the container runtime, Localhost
                                                        one on the node, Unconfined none.
   localhostProfile               string                The name of the profile on the node, for the type Localhost.
 PodSecurityContext
-  seLinuxOptions                 object                The SELinux context.
-  windowsOptions                 object                Settings for Windows.
-  runAsUser                      int(0..)              The user id of the processes.
-  runAsGroup                     int(0..)              The group id of the processes.
-  runAsNonRoot                   bool                  Refuse to start containers as root.
-  supplementalGroups             [int(0..)]            Additional group ids of the processes.
-  supplementalGroupsPolicy       Merge|Strict          Whether groups from the image's /etc/group are added.
-  fsGroup                        int(0..)              The group that owns the pod's volumes.
+  seLinuxOptions                 object                The SELinux context. Has no effect in this cluster.
+  windowsOptions                 object                Settings for Windows. Has no effect in this cluster.
+  runAsUser                      int(0..)              The user id of the processes. Has no effect with the runtime
+                                                       `process`.
+  runAsGroup                     int(0..)              The group id of the processes. Has no effect with the runtime
+                                                       `process`.
+  runAsNonRoot                   bool                  Refuse to start containers as root. Has no effect with the
+                                                       runtime `process`.
+  supplementalGroups             [int(0..)]            Additional group ids of the processes. Has no effect in this
+                                                       cluster.
+  supplementalGroupsPolicy       Merge|Strict          Whether groups from the image's /etc/group are added. Has no
+                                                       effect in this cluster for Merge.
+  fsGroup                        int(0..)              The group that owns the pod's volumes. Has no effect with the
+                                                       runtime `process`.
   fsGroupChangePolicy            Always|OnRootMismatch
                                                        Whether the owner of all files is changed at every start, or only
-                                                       if the volume's root differs.
-  seLinuxChangePolicy            string                How volumes get their SELinux label.
-  sysctls                        [Sysctl]              Kernel parameters for the pod.
-  seccompProfile                 Profile               Restricts the system calls.
-  appArmorProfile                Profile               The AppArmor profile.
+                                                       if the volume's root differs. Has no effect with the runtime
+                                                       `process`.
+  seLinuxChangePolicy            string                How volumes get their SELinux label. Has no effect in this
+                                                       cluster.
+  sysctls                        [Sysctl]              Kernel parameters for the pod. Has no effect in this cluster.
+  seccompProfile                 Profile               Restricts the system calls. Has no effect in this cluster unless
+                                                       it is Unconfined.
+  appArmorProfile                Profile               The AppArmor profile. Has no effect in this cluster unless it is
+                                                       Unconfined.
 Sysctl
   name!                          string                The name of the parameter.
   value!                         string                The value of the parameter.
@@ -393,15 +427,15 @@ TopologySpreadConstraint
 VolumeMount
   name!                          string                The volume, by its name in the pod.
   mountPath!                     string                The path in the container.
-  readOnly                       bool                  The container cannot write to the volume. Has no effect in this
-                                                       cluster.
+  readOnly                       bool                  The container cannot write to the volume.
   recursiveReadOnly              string                Whether mounts inside the volume are read-only too. Has no effect
-                                                       in this cluster.
+                                                       in this cluster for Enabled.
   subPath                        string                Mount only this path of the volume.
   subPathExpr                    string                The same, with $(NAME) for environment variables.
   mountPropagation               Bidirectional|HostToContainer|None
                                                        Whether mounts that are made later are shared between the
-                                                       container and the node. Has no effect in this cluster.
+                                                       container and the node. Has no effect in this cluster unless it
+                                                       is None.
   bindMountOptions               [string]              Such as noexec. Has no effect in this cluster.
 VolumeDevice
   name!                          string                The volume, by its name in the pod.
@@ -468,7 +502,8 @@ KeyToPath
   key!                           string                The key.
   path!                          string                The name of the file, relative to the volume.
   mode                           int(0..511)           Permissions of the file, instead of defaultMode.
-  user                           int(0..)              The owner of the file, instead of defaultUser.
+  user                           int(0..)              The owner of the file, instead of defaultUser. Has no effect in
+                                                       this cluster.
 DownwardAPIVolumeSource
   defaultMode                    int(0..511) = 420     Permissions of the files, as a number; YAML also accepts octal
                                                        ones such as 0644.
@@ -479,12 +514,14 @@ DownwardAPIVolumeFile
   fieldRef                       ObjectFieldSelector   The field of the pod to write into it.
   resourceFieldRef               ResourceFieldSelector  The request or limit of a container to write into it.
   mode                           int(0..511)           Permissions of the file, instead of defaultMode.
-  user                           int(0..)              The owner of the file, instead of defaultUser.
+  user                           int(0..)              The owner of the file, instead of defaultUser. Has no effect in
+                                                       this cluster.
 ProjectedVolumeSource
   defaultMode                    int(0..511) = 420     Permissions of the files, as a number; YAML also accepts octal
                                                        ones such as 0644.
   sources                        [object]              Each has a configMap, a secret, a downwardAPI or a
-                                                       serviceAccountToken.
+                                                       serviceAccountToken. Has no effect in this cluster for
+                                                       podCertificate and clusterTrustBundle.
   defaultUser                    int(0..)              The owner of the files. Has no effect in this cluster.
 CSIVolumeSource
   driver!                        string                The name of the CSI driver.
