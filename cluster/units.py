@@ -15,6 +15,7 @@ _PLAIN = re.compile(rf"[+]?{_NUMBER}", re.ASCII)
 _PART = re.compile(rf"\s*({_NUMBER})\s*(us|ms|s|min|m|h)", re.ASCII)
 _PARTS = re.compile(rf"(?:{_PART.pattern})+", re.ASCII)
 _BYTES = {"": 1, "B": 1, "KB": 1000, "MB": 1000**2, "GB": 1000**3, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
+_BYTES |= {"Ki": 1 << 10, "Mi": 1 << 20, "Gi": 1 << 30}  # as Kubernetes writes them
 _BITS = {"bit": 1, "kbit": 1000, "mbit": 1000**2, "gbit": 1000**3}
 _SIZE = re.compile(rf"({_NUMBER})\s*([A-Za-z]*?)(?:/s|ps)?", re.ASCII)
 DURATION_PATTERN = r"^[+-]?(\d+(\.\d+)?|(\s*\d+(\.\d+)?\s*(us|ms|s|min|m|h))+)$"

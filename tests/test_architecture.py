@@ -27,6 +27,7 @@ GROUND = (
     "cluster.framing",
     "cluster.wire",
     "cluster.world.host",
+    "cluster.world._container_rules",
     "cluster.world.api_faults",
     "cluster.world.disk_faults",
     "cluster.world.faults",

@@ -249,8 +249,7 @@ class AsyncCluster:
         await context._shape()
         leader = leader_of(await self._injector.observer.member_statuses())
         if isinstance(context, LiveContext):
-            rules = (await context.session.world.status())["rules"]
-            rules = [{key: value for key, value in rule.items() if key not in ("hit", "passed")} for rule in rules]
+            rules = await context.session.world.call("rules")
         else:
             world: Any = context.world
             rules = [to_data(rule) for rule in world.network.rules.rules]
@@ -359,11 +358,11 @@ class AsyncCluster:
         if errors:
             raise errors[0]
 
-    async def kill(self, target: str) -> AsyncFault:
-        return await self.fault("kill", target)
+    async def kill(self, target: str, **fields: Any) -> AsyncFault:
+        return await self.fault("kill", target, **fields)
 
-    async def pause(self, target: str) -> AsyncFault:
-        return await self.fault("pause", target)
+    async def pause(self, target: str, **fields: Any) -> AsyncFault:
+        return await self.fault("pause", target, **fields)
 
     async def poweroff(self, machine: str) -> AsyncFault:
         return await self.fault("poweroff", machine)

@@ -12,6 +12,7 @@ from typing import Any
 from cluster.history.run import InjectedFault, Run
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import Scenario, Step, Target, TargetTerm
+from cluster.world.faults import POD
 
 KEPT = ("objects", "control")
 """Groups of actions that are no faults: they stay as they are written, with what waits for them."""
@@ -93,5 +94,7 @@ def _resolved(strike: InjectedFault, name: str, args: dict[str, Any]) -> tuple[T
 
 
 def target_by_name(name: str) -> Target:
-    """A host or machine by its name."""
+    """A host, machine or pod by its name."""
+    if name.startswith(POD):
+        return Target(f"pod:{name.removeprefix(POD)}", (TargetTerm("pod", name.removeprefix(POD)),))
     return Target(name, (TargetTerm("name", name),))

@@ -1,5 +1,5 @@
 """kill, pause, resume, restart, poweroff, poweron, partition, isolate, delay, loss: each carries out one entry of a
-timeline on the running cluster, and leaves it in force; `faults` lists network faults, `heal` removes them."""
+timeline on the running cluster, and leaves it in force; `faults` lists the rules in force, `heal` removes them."""
 
 from __future__ import annotations
 
@@ -20,12 +20,14 @@ from cluster.cli import output as out
 from cluster.cli.session import command
 from cluster.cli.traffic import warn_of_unreached
 from cluster.errors import UsageError
-from cluster.experiments._injector import read
+from cluster.experiments._injector import read, undo
+from cluster.experiments.evidence import _rule_links, describe_changes
 from cluster.experiments.targets import TargetResolver, select_amount
 from cluster.scenario.actions import DISTRIBUTIONS
 from cluster.scenario.model import ClusterShape, Target
-from cluster.scenario.target import parse, parse_groups
+from cluster.scenario.target import _names_pods, parse, parse_groups
 from cluster.units import parse_duration, parse_share
+from cluster.world._container_rules import CONTAINER_RULES
 from cluster.world.faults import POD, Partition, to_data
 from cluster.world.ruleset import Count, is_traffic
 
@@ -35,7 +37,7 @@ A TARGET is one of these, as in scenario files (docs/scenarios.md has all roles)
 \b
 store-1, worker-2              a host, which is one process; a machine with all its hosts
 leader:store                   a role: also leader:scheduler, follower:store, node-of:POD, kind:proxy
-pod:web-0, pods:app=web        in network faults: the connections of pods
+pod:web-0, pods:app=web        pods: their containers, or in network faults their connections
 "one of workers"               a random choice: also "2 of members", "50% of workers"
 "members except leader:store"  a set without some of it
 """
@@ -74,13 +76,19 @@ class HostCommand:
     states: tuple[str, ...] = ()
     power: bool = False
 
-    async def run(self, cluster: str, words: Sequence[str]) -> None:
+    async def run(self, cluster: str, words: Sequence[str], containers: Sequence[str] = ()) -> None:
         """All targets are resolved and checked before the first is hit."""
+        targets = [parse(_tidy(word)) for word in words]
+        of_pods = [target for target in targets if _names_pods((target,))]
+        if containers and not of_pods:
+            raise UsageError("it is for pods", place="--container", remedy="a target such as pod:web-0")
         async with _opened(cluster) as live:
             session = live._session
             hosts = await session.world.call("hosts")
-            found = [await self._resolve(live._injector.resolver, parse(_tidy(word)), hosts) for word in words]
+            found = [await self._resolve(live._injector.resolver, t, hosts) for t in targets if t not in of_pods]
             failures, shape = [], await live._context._shape()
+            if of_pods:
+                await self._act_on_pods(live, of_pods, containers)
             for names, text in found:
                 for name in names:
                     await self._act(live, name, hosts, shape)
@@ -95,6 +103,18 @@ class HostCommand:
                     print(f"{name} {self.done}{f' ({note})' if note else ''}", flush=True)
             if failures:
                 raise UsageError("; ".join(failures), status=1)
+
+    async def _act_on_pods(self, live: AsyncCluster, targets: Sequence[Target], containers: Sequence[str]) -> None:
+        fields = {"targets": [target.text for target in targets], **({"containers": containers} if containers else {})}
+        result = await live._inject({self.action: fields}, self.action)
+        links = _rule_links(result, await live._session.world.fault_counts())
+        hit = [link for link in links if link.hit]
+        if not hit:
+            await undo(result)
+            raise UsageError(describe_changes(links) or "no container was running", place=self.action, status=1)
+        until = {"kill": "; it stays down until `restart` or `heal`", "pause": " until `resume` or `heal`"}
+        for link in hit:
+            print(f"{link.src} {link.dst}{until.get(self.action, '') if link.dst == self.done else ''}", flush=True)
 
     async def _resolve(
         self, resolver: TargetResolver, target: Target, hosts: Mapping[str, Any]
@@ -138,10 +158,15 @@ def _host_command(does: HostCommand, doc: str) -> click.Command:
     @click.command(does.action, help=f"{doc}\n{TARGETS}")
     @click.argument("words", nargs=-1, required=True, metavar="TARGET...")
     @command
-    async def body(words: tuple[str, ...], cluster: str) -> None:
-        await does.run(cluster, words)
+    async def body(words: tuple[str, ...], cluster: str, containers: tuple[str, ...] = ()) -> None:
+        await does.run(cluster, words, containers)
 
     made: click.Command = body
+    if not does.power:
+        text = "Of pods: only the container with this name."
+        made.params.insert(
+            1, click.Option(["-c", "--container", "containers"], multiple=True, metavar="NAME", help=text)
+        )
     return made
 
 
@@ -149,17 +174,19 @@ LIVE, DOWN = ("running", "starting", "stopped"), ("dead", "exited")
 UNDONE = '`strike "{}: TARGET" --for 5s` undoes it after a while.'
 kill_command = _host_command(
     HostCommand("kill", "killed", LIVE),
-    f"Kill processes with SIGKILL. They stay dead until `restart`. {UNDONE.format('kill')}",
+    f"Kill processes or containers with SIGKILL. They stay dead until `restart`. {UNDONE.format('kill')}",
 )
 pause_command = _host_command(
     HostCommand("pause", "paused", ("running",)),
-    f"Stop processes with SIGSTOP: they stand still until `resume`. {UNDONE.format('pause')}",
+    f"Stop processes or containers with SIGSTOP: they stand still until `resume`. {UNDONE.format('pause')}",
 )
 resume_command = _host_command(
-    HostCommand("resume", "resumed", ("stopped",)), "Let paused processes go on, with SIGCONT."
+    HostCommand("resume", "resumed", ("stopped",)), "Let paused processes or containers go on, with SIGCONT."
 )
 restart_command = _host_command(
-    HostCommand("restart", "restarted"), "Kill processes if they run, and start them again with the same disk."
+    HostCommand("restart", "restarted"),
+    "Kill processes if they run, and start them again with the same disk. Of a pod, kill the containers that run; its "
+    "kubelet then follows the restartPolicy.",
 )
 poweroff_command = _host_command(
     HostCommand("poweroff", "is off", LIVE, power=True),
@@ -215,6 +242,8 @@ async def _inject(
 
 def _links(rule: Mapping[str, Any], arrow: str = "") -> str:
     """Describes the ends of a rule. A side that the entry left open has all machines, and is called `anyone`."""
+    if rule["type"] in CONTAINER_RULES:
+        return ",".join(rule["src"])
     is_open = () if rule["type"] == Partition.TYPE else rule.get("outside", ())
     src, dst = ("anyone" if side in is_open or not rule[side] else ",".join(rule[side]) for side in ("src", "dst"))
     return f"{src} {arrow or ('<->' if rule['both'] else '->')} {dst}"
@@ -314,8 +343,9 @@ async def loss_command(share: str, **flags: Any) -> None:
 @out.as_json
 @command
 async def faults_command(output: str, cluster: str) -> None:
-    """List the network faults in force, with the number of messages and connections that each hit and let through.
+    """List the faults in force, with the number of messages, connections or calls that each hit and let through.
 
+    KINDS: of messages, or the names of containers.
     CONNECTIONS: of the TCP and UDP connections that it met, how many it hit."""
     async with Session(cluster) as session:
         if hides_faults(session.folder):
@@ -339,6 +369,9 @@ async def faults_command(output: str, cluster: str) -> None:
             totals = [str(r["hit"]), str(r["passed"]), f"{r['connections']['hit']}/{sum(r['connections'].values())}"]
             rows.append([r["id"], r["type"], _links(r), ",".join(r["kinds"]) or "any", left, *totals])
         print(out.render_table(["ID", "FAULT", "LINKS", "KINDS", "LASTS", "HIT", "PASSED", "CONNECTIONS"], rows))
+        for r in rules:
+            for line in r.get("outOfReach", ()):
+                print(f"{r['id']}: {line}")
 
 
 def _totals(counts: Sequence[Count]) -> dict[str, int]:
@@ -349,9 +382,9 @@ def _totals(counts: Sequence[Count]) -> dict[str, int]:
 @click.argument("rule_id", required=False, metavar="[ID]")
 @command
 async def heal_command(rule_id: str | None, cluster: str) -> None:
-    """Remove the network fault with this ID (see `faults`), or all of them.
+    """Remove the fault with this ID (see `faults`), or all of them.
 
-    Processes that were killed or paused come back with `restart` and `resume`."""
+    Hosts that were killed or paused come back with `restart` and `resume`."""
     async with Session(cluster) as session:
         before = [r["id"] for r in (await session.world.status())["rules"]]
         if rule_id and rule_id not in before:

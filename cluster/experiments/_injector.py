@@ -16,14 +16,17 @@ from cluster.errors import UsageError
 from cluster.experiments.cluster_setup import check_supported
 from cluster.experiments.context import RunContext
 from cluster.experiments.evidence import _rule_links
+from cluster.experiments.nemesis._containers import ON_PODS
 from cluster.experiments.nemesis.action import ActionContext, ActionResult
 from cluster.experiments.nemesis.registry import ACTION_FUNCTIONS
 from cluster.experiments.observer import Observer
 from cluster.experiments.targets import TargetResolver
 from cluster.scenario import reader
+from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import ClusterShape, Scenario, Step
-from cluster.scenario.target import parse
+from cluster.scenario.target import _names_machines_by_pods, _names_pods, parse
 from cluster.scenario.yaml_source import FileError
+from cluster.world._container_rules import OUT_OF_REACH
 
 Entry = str | Mapping[str, Any]
 """One entry of a timeline, as YAML text or as data: {"kill": "leader:store"}."""
@@ -50,8 +53,12 @@ def read(entry: Entry, shape: ClusterShape, place: str = "entry") -> Scenario:
 
 
 async def act(action: ActionContext) -> ActionResult:
-    result = await ACTION_FUNCTIONS[action.step.action](action)
+    name, targets = action.step.action, action.step.args.get("targets") or ()
+    result = await (ON_PODS[name] if name in ON_PODS and _names_pods(targets) else ACTION_FUNCTIONS[name])(action)
     result._installed = action._installed
+    if ACTIONS[name].group in ("clock", "disk") and _names_machines_by_pods(targets):
+        why = f"its containers have a {ACTIONS[name].group} of their own; name them with pod: or pods:"
+        result.hits.append((", ".join(target.text for target in targets), OUT_OF_REACH + why, 0, 1))
     return result
 
 
@@ -90,7 +97,7 @@ class Injector:
     async def hits(self, result: ActionResult) -> int:
         """Counts the messages, requests, processes or objects that an action has changed so far."""
         links = _rule_links(result, await self.context.world.fault_counts() if result.rules else {})
-        return sum(link.hit for link in links) + sum(hit for _, _, hit, _ in result.hits)
+        return sum(link.hit for link in links)
 
     async def find(self, target: str) -> tuple[str, ...]:
         """Returns the hosts, machines or pods that a target means now. Raises UsageError if it means none."""

@@ -14,6 +14,8 @@ from cluster.checkers.numbers import counted
 from cluster.experiments.context import OBSERVER
 from cluster.experiments.nemesis.action import ActionResult
 from cluster.history.run import InjectedFault, LinkCount, Proof, TimelineEvent
+from cluster.scenario.actions import ACTIONS
+from cluster.world._container_rules import OUT_OF_REACH
 from cluster.world.faults import POD
 from cluster.world.journal import DELIVER, DROP, Record
 from cluster.world.ruleset import Count, is_traffic
@@ -34,19 +36,33 @@ COUNTED = {
     "halfOpen": "connection",
 }
 """What the rules of an action count, if not messages."""
+_NO_CONTAINER_HIT = {
+    "clock": "no container read a wrong time while it lasted",
+    "disk": "no container made a call that it applies to while it lasted",
+}
+"""By group of an action on pods: why it had nothing to hit."""
 MAX_NAMED = 6
 """Things that an effect names; the links have all."""
 
 
 def proof_of(links: Iterable[LinkCount]) -> Proof:
     links = list(links)
+    if _out_of_reach(links):
+        return "out of reach"
     if any(link.hit for link in links):
         return "confirmed"
     return "not confirmed" if any(link.passed for link in links) else "nothing to hit"
 
 
+def _out_of_reach(links: Iterable[LinkCount]) -> list[LinkCount]:
+    return [link for link in links if link.dst.startswith(OUT_OF_REACH)]
+
+
 def describe_changes(links: Sequence[LinkCount]) -> str:
     """Of links that are (thing, what happened to it): "store-0 ended". Without a hit: why there was none."""
+    if missed := _out_of_reach(links):
+        others = f" (and {len(missed) - 1} more)" if len(missed) > 1 else ""
+        return f"{missed[0].src}{others}: {missed[0].dst.removeprefix(OUT_OF_REACH)}"
     shown = [link for link in links if link.hit] or links
     words = [f"{link.src} {link.dst}" + (f" ({link.hit} times)" if link.hit > 1 else "") for link in shown]
     more = f" and {len(words) - MAX_NAMED} more" if len(words) > MAX_NAMED else ""
@@ -126,16 +142,19 @@ def unexpected_ends(faults: Sequence[InjectedFault], records: Iterable[Record]) 
 
 
 def _rule_links(result: ActionResult, evidence: Mapping[str, Sequence[Count]]) -> list[LinkCount]:
-    """The counts of all rules of one fault, added up for each link. What the run itself asked for is no evidence."""
+    """The counts of all rules of one fault and its own `hits`, added up for each link. What the run itself asked for is
+    no evidence."""
     counts: dict[tuple[str, str], list[int]] = {}
-    for rule in result.rules:
-        for src, dst, hit, passed in evidence.get(rule, ()):
+    for rows in (*(evidence.get(rule, ()) for rule in result.rules), result.hits):
+        for src, dst, hit, passed in rows:
             pair = counts.setdefault((src, dst), [0, 0])
             pair[0], pair[1] = pair[0] + hit, pair[1] + passed
     return [LinkCount(src, dst, *pair) for (src, dst), pair in counts.items() if src.partition("-")[0] != OBSERVER]
 
 
 def _describe_counts(fault: InjectedFault, links: Sequence[LinkCount]) -> str:
+    if _out_of_reach(links) or (_names_pods(fault) and ACTIONS[fault.action].group != "network"):
+        return describe_changes(links) or _NO_CONTAINER_HIT.get(ACTIONS[fault.action].group, "no container was running")
     what = "watch event" if fault.args.get("way") == "missed" else COUNTED.get(fault.action, "message")
     hit, passed = sum(link.hit for link in links), sum(link.passed for link in links)
     if all(is_traffic(link.dst) for link in links) and (links or _names_pods(fault)):

@@ -22,7 +22,7 @@ from cluster.world.host import Address
 from cluster.world.interface import HostStatus
 
 TargetKind = Literal["hosts", "machines", "any", "ends"]
-"""`ends`: of links, which may be pods too."""
+"""`ends`: of links, and so hosts, machines and pods as they are named."""
 Lookup = Callable[["TargetResolver", str], Awaitable[Sequence[str]]]
 """Finds the hosts or machines that have a role. The text is what follows the colon, as in `zone:a`."""
 
@@ -43,8 +43,8 @@ class TargetResolver:
             names = await self._target(target, rng)
             self._reject_external_etcd(target, names)
             if want != "ends" and any(name.startswith(POD) for name in names):
-                remedy = "`delete` it, or name its machine: node-of:POD"
-                raise UsageError("a pod is a target of network faults only", place=target.text, remedy=remedy)
+                remedy = "name its machine: node-of:POD"
+                raise UsageError("this action is not for pods", place=target.text, remedy=remedy)
             found.update(dict.fromkeys(self._convert(names, want)))
         return tuple(found)
 
@@ -209,6 +209,13 @@ class TargetResolver:
         found = [p for p in self.observer.objects("Pod") if wanted.items() <= labels_of(p).items()]
         return [self._pod_name(pod) for pod in found if where in ("", namespace_of(pod))]
 
+    async def _pods_on(self, text: str) -> Sequence[str]:
+        await self.observer.load("Pod")
+        where, wanted = selector(text)
+        nodes = await self.label(text) if "=" in text else wanted
+        found = [pod for pod in self.observer.objects("Pod") if pod.get("spec", {}).get("nodeName") in nodes]
+        return [self._pod_name(pod) for pod in found if where in ("", namespace_of(pod))]
+
     def _pod_name(self, pod: Mapping[str, Any]) -> str:
         """What rules call it; "" if it is on no node."""
         if not (node := pod.get("spec", {}).get("nodeName")):
@@ -242,6 +249,7 @@ NONE_FOUND: Mapping[str, str] = {
     "store-of": "{} has sent no request to the store yet",
     "pod": "no pod {} is on a node now",
     "pods": "no pod with these labels is on a node now",
+    "pods-on": "no pod is on such a node now",
     "node-of": "no pod {} is on a node now",
     "nodes-of": "no pod with these labels is on a node now",
 }
@@ -305,6 +313,7 @@ LOOKUPS: Mapping[str, Lookup] = {
     "store-of": lambda resolver, host: resolver.server_of(host, "store-*"),
     "pod": TargetResolver.pod,
     "pods": TargetResolver.pods,
+    "pods-on": TargetResolver._pods_on,
     "node-of": TargetResolver.node_of,
     "nodes-of": TargetResolver.nodes_of,
     "minority-with-leader": TargetResolver.minority_with_leader,

@@ -22,7 +22,7 @@ FAMILIES: Mapping[str, tuple[str, ...]] = {
         "reset",
         "halfOpen",
     ),
-    "process": ("kill", "pause", "resume", "restart", "crashLoop", "killAfter"),
+    "process": ("kill", "pause", "resume", "restart", "crashLoop", "killAfter", "stress"),
     "machine": ("poweroff", "poweron", "join", "leave", "cordon", "drain"),
     "clock": ("clockJump", "clockDrift", "clockStrobe"),
     "disk": ("disk", "loseUnsynced"),

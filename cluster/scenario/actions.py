@@ -91,6 +91,10 @@ _CLOCK_DIFFERENCE = FieldSpec("duration", "difference; may be negative", require
 PARTITION_SHAPES = ("isolate", "halves", "majorities-ring", "bridge", "minority-with-leader", "minority", "random")
 DISTRIBUTIONS = ("constant", "uniform", "normal", "exponential")
 DISK_FAULTS = ("full", "write-error", "sync-error", "slow", "lie", "flip", "tear")
+_VOLUME_FAULTS = ("full", "write-error", "sync-error", "slow", "error")
+"""The ways in which the volume of a pod can fail."""
+_VOLUME_CALLS = ("open", "read", "write", "sync", "stat", "list", "mkdir", "remove", "rename")
+_CONTAINERS = FieldSpec("words", "of pods: only the containers with these names", ())
 API_FAULTS = ("slow", "overloaded", "stale", "error", "missed")
 
 ACTIONS: Mapping[str, ActionSpec] = {
@@ -215,24 +219,31 @@ ACTIONS: Mapping[str, ActionSpec] = {
     ),
     # ── processes ──
     "kill": ActionSpec(
-        "SIGKILL. The host stays dead until it is restarted, or until the end of `for`.",
+        "SIGKILL. The host or container stays dead until it is restarted, or until the end of `for`.",
         "process",
         {
-            "targets": _targets_field("hosts, or machines with all their hosts"),
+            "targets": _targets_field("hosts, machines with all their hosts, or pods"),
             "disk": FieldSpec("word", "disk at the next boot", "keep", choices=("keep", "wipe")),
+            "containers": _CONTAINERS,
         },
         reversible=True,
     ),
     "pause": ActionSpec(
-        "SIGSTOP; SIGCONT at the end.", "process", {"targets": _targets_field("hosts")}, reversible=True
+        "SIGSTOP; SIGCONT at the end.",
+        "process",
+        {"targets": _targets_field("hosts or pods"), "containers": _CONTAINERS},
+        reversible=True,
     ),
-    "resume": ActionSpec("SIGCONT.", "process", {"targets": _targets_field("hosts")}),
+    "resume": ActionSpec(
+        "SIGCONT.", "process", {"targets": _targets_field("hosts or pods"), "containers": _CONTAINERS}
+    ),
     "restart": ActionSpec(
-        "Kill hosts and boot them again.",
+        "Kill hosts and boot them again, or kill containers and leave the rest to their pod's restartPolicy.",
         "process",
         {
-            "targets": _targets_field("hosts"),
+            "targets": _targets_field("hosts or pods"),
             "disk": FieldSpec("word", "disk at the next boot", "keep", choices=("keep", "wipe")),
+            "containers": _CONTAINERS,
         },
     ),
     "crashLoop": ActionSpec(
@@ -249,6 +260,17 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "kinds": FieldSpec("words", "kinds of messages that count", required=True),
             "n": FieldSpec("integer", "number of the message, from 1", 1, most=10**9),
             "restart": FieldSpec("duration", "time until it boots again; 0: it stays dead", 1.0),
+        },
+        reversible=True,
+    ),
+    "stress": ActionSpec(
+        "Use CPU and memory in a container. Above its memory limit the container is OOMKilled.",
+        "container",
+        {
+            "targets": _targets_field("pods"),
+            "cpu": FieldSpec("number", "cores, such as 0.5", 0.0, least=0, most=64),
+            "memory": FieldSpec("bytes", "such as 256Mi", 0.0, most=1e12),
+            "containers": FieldSpec("words", "names of the containers; default: each pod's first", ()),
         },
         reversible=True,
     ),
@@ -272,11 +294,12 @@ ACTIONS: Mapping[str, ActionSpec] = {
     ),
     # ── clocks ──
     "clockJump": ActionSpec(
-        "Set the wall clock of machines wrong.",
+        "Set the wall clock of machines or of pods wrong. Containers do not follow their machine's clock.",
         "clock",
         {
-            "targets": _targets_field("machines"),
+            "targets": _targets_field("machines or pods"),
             "by": _CLOCK_DIFFERENCE,
+            "containers": _CONTAINERS,
         },
         reversible=True,
     ),
@@ -293,22 +316,28 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "Let the wall clock jump forth and back.",
         "clock",
         {
-            "targets": _targets_field("machines"),
+            "targets": _targets_field("machines or pods"),
             "by": _CLOCK_DIFFERENCE,
             "period": FieldSpec("duration", "time for one jump forth and back", 0.2, least=0.01),
+            "containers": _CONTAINERS,
         },
         reversible=True,
     ),
     # ── disks ──
     "disk": ActionSpec(
-        "Let disks fail or misbehave.",
+        "Let the disks of hosts, or the volumes of pods, fail or misbehave. `lie`, `flip` and `tear` are for hosts. "
+        "`error`, which fails every call, is for pods.",
         "disk",
         {
-            "targets": _targets_field("hosts, or machines with all their hosts"),
-            "way": FieldSpec("word", "kind of failure", required=True, choices=DISK_FAULTS),
-            "probability": FieldSpec("share", "probability for each sync", 1.0),
-            "by": FieldSpec("duration", "slow: delay of each sync", 0.05),
+            "targets": _targets_field("hosts, machines with all their hosts, or pods"),
+            "way": FieldSpec("word", "kind of failure", required=True, choices=(*DISK_FAULTS, "error")),
+            "probability": FieldSpec("share", "probability for each sync of a host, or each call of a pod", 1.0),
+            "by": FieldSpec("duration", "slow: delay of each of them", 0.05),
             "files": FieldSpec("words", "only these files (patterns such as wal/*)", ()),
+            "containers": _CONTAINERS,
+            "volume": FieldSpec("text", "of pods: only the volume at this mountPath", ""),
+            "calls": FieldSpec("words", "of pods: these calls instead of the way's own", (), choices=_VOLUME_CALLS),
+            "errno": FieldSpec("integer", "of pods: this error instead of the way's own", 0, least=0, most=133),
         },
         reversible=True,
     ),

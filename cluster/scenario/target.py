@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import difflib
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Literal
 
@@ -81,8 +81,17 @@ ROLES: Mapping[str, Role] = {
         gives="machines",
         needs="pods",
     ),
-    "pod": Role("in network faults: the connections of a pod", "pod:web-0", "POD", gives="pods", needs="pods"),
+    "pod": Role(
+        "a pod: its containers, or in network faults its connections", "pod:web-0", "POD", gives="pods", needs="pods"
+    ),
     "pods": Role("the same for pods with labels", "pods:app=nginx", "KEY=VALUE", gives="pods", needs="pods"),
+    "pods-on": Role(
+        "the same for the pods on a node, or on nodes with labels ([NAMESPACE/]NODE, [NAMESPACE/]KEY=VALUE)",
+        "pods-on:worker-1",
+        "NODE",
+        gives="pods",
+        needs="pods",
+    ),
     "minority-with-leader": Role(
         "the store's leader and as many followers as still make a minority", "minority-with-leader", needs="store"
     ),
@@ -225,6 +234,8 @@ def _argument(role: str, spec: Role, arg: str) -> str:
     fits = {"nodes-of": _PODS, "pods": _PODS, "label": _LABEL, "node-of": _POD, "pod": _POD, "holder": _POD}.get(
         role, _NAME
     )
+    if role == "pods-on":
+        fits = _PODS if "=" in arg else _POD
     if role == "zone":
         fits = re.compile(r"[-a-zA-Z0-9_.]+", re.ASCII)
     if not fits.fullmatch(arg):
@@ -246,6 +257,19 @@ def describe(atom: TargetTerm) -> str:
     """The term as a user writes it."""
     word = atom.arg if atom.role == "name" else f"{atom.role}:{atom.arg}" if atom.arg else atom.role
     return f"machine of {word}" if atom.machine else word
+
+
+def _is_pod(term: TargetTerm) -> bool:
+    return ROLES[term.role].gives == "pods" and not term.machine
+
+
+def _names_pods(targets: Iterable[Target]) -> bool:
+    return any(_is_pod(term) for target in targets for term in target.included)
+
+
+def _names_machines_by_pods(targets: Iterable[Target]) -> bool:
+    """Returns whether a target is the machine of a pod, as `nodes-of:app=web` is."""
+    return any(ROLES[term.role].needs == "pods" and not _is_pod(term) for each in targets for term in each.included)
 
 
 def is_target(word: str) -> bool:

@@ -13,8 +13,9 @@ from dataclasses import dataclass
 from functools import lru_cache
 
 from cluster.errors import UsageError
+from cluster.scenario.actions import _VOLUME_FAULTS, ACTIONS
 from cluster.scenario.model import ClusterShape, Condition, Step, Target, TargetTerm
-from cluster.scenario.target import COMPONENTS, ROLES, describe, parse_amount
+from cluster.scenario.target import COMPONENTS, ROLES, _is_pod, describe, parse_amount
 
 Problem = tuple[str, str]
 NEEDS_CLUSTER = ("leases", "pods", "nodes", "links")
@@ -102,7 +103,7 @@ def _check_term(atom: TargetTerm, extent: ClusterExtent) -> Problem | None:
         return f"{describe(atom)} in a cluster of the store alone", alone
     if atom.role == "zone":
         return _zone(atom.arg, extent)
-    if atom.role in ("workers", "label", "node-of", "nodes-of", "pod", "pods") and not extent.workers:
+    if atom.role in ("workers", "label", "node-of", "nodes-of", "pod", "pods", "pods-on") and not extent.workers:
         return f"{describe(atom)} in a cluster without workers", "cluster.workers: 3"
     if shape.engine in LEADERLESS and role.needs == "store" and atom.arg in ("store", ""):
         return f"{describe(atom)}: engine {shape.engine} has no leader", "engine: raft, or `one of members`"
@@ -226,6 +227,7 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
     """What an action's fields cannot say in this cluster, or cannot say together."""
     if step.action == "partition":
         yield from _partition(step, extent)
+    yield from _containers(step)
     if step.action in ON_WORKERS:
         yield from _only("worker", step.args.get("targets", ()), extent)
     if step.action in ON_MEMBERS:
@@ -248,6 +250,35 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
     named = step.args.get("object")
     if isinstance(named, str) and named.count("/") != 1:
         yield f"{named!r} is not an object", "KIND/NAME, as deployment/nginx"
+
+
+def _containers(step: Step) -> Iterator[Problem]:
+    """Checks that what is for pods is said of pods, and what is for hosts of hosts."""
+    args = step.args
+    pods = [_is_pod(term) for target in args.get("targets") or () for term in target.included]
+    if not pods or ACTIONS[step.action].group == "network":
+        return
+    if not any(pods):
+        given = [name for name in ("containers", "volume", "calls", "errno") if args.get(name)]
+        given += ["way: error"] if step.action == "disk" and args.get("way") == "error" else []
+        for what in ["this action"] if step.action == "stress" else given:
+            yield f"{what} is for pods", "targets such as pod:web-0 or pods:app=web"
+    elif "containers" not in ACTIONS[step.action].fields:
+        possible = ", ".join(name for name, action in ACTIONS.items() if "containers" in action.fields)
+        yield "this action is not for pods", f"name a machine (node-of:POD), or use a network fault, {possible}"
+    elif not all(pods):
+        yield "pods and hosts in one entry", "two entries"
+    elif args.get("disk") == "wipe":
+        yield "the volumes of a pod are not wiped", "`delete` its PersistentVolumeClaim"
+    elif step.action == "stress" and not args.get("cpu") and not args.get("memory"):
+        yield "neither cpu nor memory", "such as cpu: 0.5, or memory: 256Mi"
+    elif step.action == "disk":
+        if args.get("way") not in (*_VOLUME_FAULTS, None):
+            yield f"the volume of a pod cannot {args['way']}", f"one of {', '.join(_VOLUME_FAULTS)}"
+        if args.get("way") == "slow" and args.get("errno"):
+            yield "a slow call does not fail", "leave out errno, or write way: error"
+        if args.get("volume") and not args["volume"].startswith("/"):
+            yield f"{args['volume']!r} is no mountPath", "such as /data"
 
 
 def _amount(word: str) -> Iterator[Problem]:

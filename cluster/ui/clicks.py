@@ -11,14 +11,14 @@ from typing import Any
 import yaml
 
 from cluster._admin.session import folder
-from cluster.api.meta import controller_of, labels_of
+from cluster.api.meta import controller_of, labels_of, namespace_of
 from cluster.documents.reader import parse_manifest, value_of
 from cluster.errors import UsageError
 from cluster.experiments import _injector
 from cluster.program import _cluster_command
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import ClusterShape, Step
-from cluster.scenario.target import LEASES
+from cluster.scenario.target import LEASES, _names_pods
 from cluster.scenario.writer import step_to_dict
 from cluster.ui.objects import Object
 from cluster.ui.picture import Picture
@@ -26,7 +26,7 @@ from cluster.units import format_duration
 
 OFFERED = (
     *("partition", "isolate", "delay", "loss", "kill", "pause", "resume", "restart", "poweroff", "poweron"),
-    *("disk", "moveLeader", "drain", "scale", "delete", "apply", "heal"),
+    *("stress", "clockJump", "disk", "moveLeader", "drain", "scale", "delete", "apply", "heal"),
 )
 MAX_SECONDS = 3600.0
 
@@ -82,6 +82,9 @@ def portable(step: Step, picture: Picture, pod: Object | None = None) -> dict[st
     if step.action == "delete" and labels and owner and owner["kind"] != "StatefulSet":
         fields = {key: value for key, value in entry["delete"].items() if key != "name"}
         return {"delete": fields | {"labels": ",".join(labels), "amount": "one"}}
+    if _names_pods(step.args.get("targets") or ()) and labels and owner and owner["kind"] != "StatefulSet":
+        alike = f"one of pods:{namespace_of(pod or {})}/{'+'.join(labels)}"
+        return {step.action: _renamed(entry[step.action], {step.args["targets"][0].text: alike})}
     if step.action == "drain" and labels:
         return {"drain": f"one of nodes-of:{labels[0]}"}
     if ACTIONS[step.action].group == "objects":

@@ -122,7 +122,7 @@ class Live:
         click.text = result.name
         connection.rpc.host.note("click", {"command": command})
         # Starting a process again ends the fault that stopped it, which the scenario has as that entry's `for`.
-        mends = step.action in ("resume", "poweron", "restart")
+        mends = step.action in ("resume", "poweron", "restart") and (bool(result.hits) or not result.rules)
         if not mends and (not result.hits or any(row[2] for row in result.hits)):
             if not self.draft.clicks:
                 self.draft.shape = replace(connection.shape(), objects=tuple(objects.manifests(before)))
@@ -139,6 +139,9 @@ class Live:
         cache, args = self.connection.watches.cache, step.args
         if step.action == "delete" and args["kind"].lower() == "pod":
             return cache.get("Pod", args.get("namespace", "default"), args.get("name", ""))
+        if (targets := args.get("targets")) and (term := targets[0].included[0]).role == "pod":
+            namespace, _, name = term.arg.rpartition("/")
+            return cache.get("Pod", namespace or "default", name)
         if step.action == "drain":
             pods = (pod for pod in cache.list("Pod") if pod["spec"].get("nodeName") == args["targets"][0].text)
             return next((p for p in pods if "DaemonSet/" not in objects.summary("Pod", p).get("owner", "")), None)

@@ -17,7 +17,8 @@ from cluster.experiments.nemesis.action import ActionResult, abridged
 from cluster.scenario.model import Step
 from cluster.ui.draft import Click
 from cluster.ui.network import EFFECTS, Fault
-from cluster.world.faults import Rule, from_data
+from cluster.world._container_rules import CONTAINER_RULES, any_rule_from_data
+from cluster.world.faults import Rule
 from cluster.world.proc.world import STATES, ProcWorld
 
 OWN = "this page"
@@ -69,7 +70,7 @@ class Strikes:
             if strike.action == "drain":
                 patch = "patch: {object: node/%s, patch: {spec: {unschedulable: false}}}"
                 return [("strike", patch % node) for node in strike.result.targets]
-            if strike.action in MENDED_BY:
+            if strike.action in MENDED_BY and not strike.result.rules:
                 targets = strike.result.targets
                 return [(MENDED_BY[strike.action], *(targets[:1] if strike.action == "poweroff" else targets))]
             return [("heal", rule) for rule in strike.result.rules]
@@ -111,6 +112,7 @@ class Strikes:
         rules = {rule["id"]: rule for rule in status["rules"]}
         states = {name: STATES.get(host["state"], "down") for name, host in status["hosts"].items()}
         stopped = {name: state for name, state in states.items() if state != "running"}
+        skews = {machine: offset for machine, (offset, rate, _) in status["skews"].items() if (offset, rate) != (0, 1)}
         faults = []
         for id, strike in list(self.active.items()):
             own = [rules.pop(rule) for rule in strike.result.rules if rule in rules]
@@ -118,6 +120,10 @@ class Strikes:
             hosts = [name for name in strike.result.targets if stopped.get(name) == state and stopped.pop(name)]
             if strike.action == "drain":
                 hit = f"pods evicted: {sum(row[2] for row in strike.result.hits)}"
+            elif skewed := [
+                machine for machine in strike.result.targets if strike.action == "clockJump" and machine in skews
+            ]:
+                hit = ", ".join(f"{machine} is off by {skews.pop(machine):g} s" for machine in skewed)
             elif own or hosts:
                 hit = _hits(own) if own else f"{state}: {', '.join(abridged(hosts))}"
             else:
@@ -133,16 +139,19 @@ class Strikes:
             faults.append(Fault(f"rule:{id}", text, effect, (rule,), _hits([data]), rule.expires, "a command"))
         for name, state in stopped.items():
             faults.append(Fault(f"{state}:{name}", f"{name} is {state}", hit=status["hosts"][name]["reason"]))
-        for machine, (offset, rate, _) in status["skews"].items():
-            if (offset, rate) != (0, 1):
-                faults.append(Fault(f"clock:{machine}", f"the clock of {machine} is wrong", hit=f"by {offset:g} s"))
+        for machine, offset in skews.items():
+            faults.append(Fault(f"clock:{machine}", f"the clock of {machine} is wrong", hit=f"by {offset:g} s"))
         return faults
 
 
 def _rule(data: Mapping[str, Any]) -> Rule:
-    return from_data({key: value for key, value in data.items() if key not in ("hit", "passed")})
+    return any_rule_from_data({key: value for key, value in data.items() if key not in ("hit", "passed", "outOfReach")})
 
 
 def _hits(rules: Sequence[Mapping[str, Any]]) -> str:
+    if why := next((rule["outOfReach"] for rule in rules if "outOfReach" in rule), ""):
+        return str(why[0])
+    if rules[0]["type"] in CONTAINER_RULES:
+        return f"hits in containers: {sum(r['hit'] for r in rules):,}"
     what = "messages" if rules[0]["type"] in EFFECTS else "operations"
     return f"{sum(r['hit'] for r in rules):,} {what} hit, {sum(r['passed'] for r in rules):,} let through"

@@ -15,6 +15,7 @@ from typing import Any, Literal
 from cluster.api import meta, views
 from cluster.backoff import Backoff
 from cluster.config import Timing
+from cluster.world._container_rules import KEPT_DOWN
 from nodes.kubelet.observed_state import NEVER, RESTARTING_REASON, ContainerFacts, Instant, Object, PodFacts, PodFailure
 
 TERMINAL = ("Succeeded", "Failed")
@@ -296,7 +297,8 @@ class _Computation:
             streak = self.rules.restarts_in_a_row(facts.streak, facts.ended.ran)
             at = facts.ended.at + self.rules.crash.delay(streak)
         if facts.start_failure is not None:
-            rule = self.rules.settle if facts.start_failure.reason == "CreateContainerConfigError" else self.rules.crash
+            passing = facts.start_failure.reason in ("CreateContainerConfigError", KEPT_DOWN)
+            rule = self.rules.settle if passing else self.rules.crash
             at = max(at, facts.start_failure.at + rule.delay(facts.start_failure.count))
         return streak, at
 

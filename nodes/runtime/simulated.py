@@ -29,6 +29,7 @@ from nodes.kubelet.runtime import (
     RuntimeFailure,
     Session,
 )
+from nodes.runtime._simulated_faults import FaultState, SimulatedFaults
 from nodes.runtime.image_pull import ImageSource
 from nodes.runtime.logtimes import add_timestamp
 from nodes.runtime.simulated_io import AttachedLog, CannedSession, EchoPipe
@@ -69,25 +70,34 @@ class _Record:
     due: asyncio.TimerHandle | None = None
     awaits_session: bool = False
     """It was started for one session, which has not attached yet."""
+    faults: FaultState = field(default_factory=FaultState)
     waiters: list[asyncio.Future[None]] = field(default_factory=list)
     lasting: bool = False
     """It is on the disk under `_EXITS` too."""
 
     @property
     def signalled(self) -> bool:
-        return self.termed_at is not None or self.killed_at is not None
+        """Whether its kubelet has told it to end."""
+        return self.termed_at is not None or (self.killed_at is not None and not self.faults.killed)
 
     @property
     def run(self) -> ContainerRun:
         return self.behaviour.run(self.key.attempt)
 
     def life(self) -> ContainerEnd:
-        return container_end(self.run, self.started_at, self.termed_at, self.killed_at)
+        faults = self.faults
+        if self.killed_at is not None and faults.memory and self.is_over_limit():
+            return ContainerEnd(self.killed_at, 137, 9, "OOMKilled")
+        if faults.paused:  # only SIGKILL ends it
+            return ContainerEnd(self.killed_at, 137, 9, "Error")
+        return container_end(self.run, self.started_at + faults.stood_still, self.termed_at, self.killed_at)
+
+    def is_over_limit(self) -> bool:
+        return 0 < self.faults.limit < self.run.memory + self.faults.memory
 
     def data(self) -> bytes:
-        return pack(
-            [self.key.id, self.image, list(self.argv), self.ip, self.started_at, self.termed_at, self.killed_at]
-        )
+        times = (self.started_at, self.termed_at, self.killed_at)
+        return pack([self.key.id, self.image, list(self.argv), self.ip, *times, self.faults.to_data()])
 
 
 class SimulatedRuntime:
@@ -101,12 +111,13 @@ class SimulatedRuntime:
         self._images: dict[str, int] = {}
         self._on_exit: OnExit | None = None
         self._writing: set[asyncio.Task[None]] = set()
+        self._faults = SimulatedFaults(host)
 
     async def open(self, on_exit: OnExit) -> list[Container]:
         self._on_exit = on_exit
         for name in (*self._host.disk.names(_EXITS), *self._host.disk.names(VOLATILE)):
             try:
-                id, image, argv, ip, started, termed, killed = unpack(self._host.disk.read(name))
+                id, image, argv, ip, started, termed, killed, *more = unpack(self._host.disk.read(name))
             except WireError:  # torn by a real loss of power, which no container outlives
                 await self._host.disk.remove(name)
                 continue
@@ -114,6 +125,7 @@ class SimulatedRuntime:
                 continue
             behaviour = find_behaviour(self._stages, image, argv)
             record = _Record(ContainerKey.parse(id), image, tuple(argv), ip, behaviour, started, termed, killed)
+            record.faults = FaultState.from_data(more[0] if more else {})
             self._records[record.key] = record
             self._images[image] = behaviour.size
             end = record.life().ends_at
@@ -124,6 +136,8 @@ class SimulatedRuntime:
                     await self._save_exit(record)
             else:
                 self._schedule_end(record)
+        self._host.links.on_change(self._apply_faults)
+        self._apply_faults()
         return [self._container(record) for record in self._records.values()]
 
     async def pull(self, image: str, policy: str = "IfNotPresent") -> Image:
@@ -147,15 +161,20 @@ class SimulatedRuntime:
             await asyncio.sleep(behaviour.start)
             known = self._records.get(spec.key)
             if known is None:
+                pod = f"{spec.namespace}/{spec.pod_name}"
+                self._faults.check_start(pod, spec.key.name)
                 known = _Record(spec.key, spec.image, argv, spec.ip, behaviour, self._host.clock.now())
                 known.awaits_session = spec.stdin and spec.stdin_once
+                known.faults = FaultState(pod, spec.limits.get("memory", 0))
                 self._records[spec.key] = known
                 await self._save(known)
                 self._schedule_end(known)
         return self._container(known)
 
     async def update(self, key: ContainerKey, limits: Mapping[str, int]) -> None:
-        """Simulated containers have no limits."""
+        """The memory limit of a simulated container matters only under stress."""
+        if record := self._records.get(key):
+            record.faults.limit = limits.get("memory", 0)
 
     async def signal(self, key: ContainerKey, name: Literal["TERM", "KILL"]) -> None:
         record = self._records.get(key)
@@ -170,6 +189,8 @@ class SimulatedRuntime:
 
     async def execute(self, key: ContainerKey, argv: tuple[str, ...], timeout: float) -> ExecResult:
         record = self._running(key)
+        if record.faults.paused:
+            raise RuntimeFailure("NotRunning", f"container {key.name} is paused")
         answer = record.behaviour.execs.get(" ".join(argv))
         if answer is None:
             answer = _plain_exec(argv)
@@ -202,6 +223,9 @@ class SimulatedRuntime:
             except RuntimeFailure as failure:
                 return ProbeResult(False, failure.message)
             return ProbeResult(done.exit_code == 0, (done.stdout + done.stderr).decode(errors="replace"))
+        if record.faults.paused:
+            await asyncio.sleep(timeout)
+            return ProbeResult(False, f"no answer within {timeout:g} s")
         if serving(record.run, record.started_at, self._host.clock.now()):
             return ProbeResult(True)
         ((kind, detail),) = action.items()
@@ -238,7 +262,11 @@ class SimulatedRuntime:
     async def usage(self) -> NodeUsage:
         now = self._host.clock.now()
         live = [record for record in self._records.values() if record.ended is None]
-        used = {r.key: ResourceUsage(r.run.cpu * max(now - r.started_at, 0.0), r.run.memory) for r in live}
+        used = {}
+        for record in live:
+            stress, ran = record.faults.stress(now), now - record.started_at - record.faults.pause_length(now)
+            cpu = record.run.cpu * max(ran, 0.0) + stress.cpu
+            used[record.key] = ResourceUsage(cpu, record.run.memory + stress.memory)
         return NodeUsage(used, ResourceUsage(AGENT_CPU * self._host.clock.monotonic(), AGENT_MEMORY))
 
     async def remove(self, key: ContainerKey) -> None:
@@ -270,6 +298,24 @@ class SimulatedRuntime:
         if record.ended is not None:
             raise RuntimeFailure("NotRunning", f"container {key.id} does not run")
         return record
+
+    def _apply_faults(self) -> None:
+        new, now = self._faults.new_rules(), self._host.clock.now()
+        for record in self._records.values():
+            before, was_paused = record.faults.rules, record.faults.paused
+            if record.ended is not None or not (new or before):
+                continue
+            killed = self._faults.apply(record.faults, record.key.name, new, now)
+            if record.faults.rules == before:
+                continue
+            if killed or (record.faults.memory and record.is_over_limit()):
+                record.killed_at, record.faults.killed = now, True
+            if record.termed_at is not None and was_paused:  # a SIGTERM has waited for the end of the pause
+                record.termed_at = now
+            self._schedule_end(record)
+            saving = asyncio.get_running_loop().create_task(self._save(record))
+            self._writing.add(saving)
+            saving.add_done_callback(self._writing.discard)
 
     async def _save(self, record: _Record) -> None:
         await self._host.disk.replace(VOLATILE + record.key.id, record.data())

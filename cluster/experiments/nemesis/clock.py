@@ -108,7 +108,7 @@ async def strobe(act: ActionContext) -> ActionResult:
         task.cancel()
         await asyncio.gather(task, return_exceptions=True)
         await _reset_clocks(context, machines)
-        result.hits = [(m, effect, hit * jumps[m], 0) for m, effect, hit, _ in result.hits]
+        result.hits = [(m, effect, hit and jumps[m], passed) for m, effect, hit, passed in result.hits]
 
     result.undo = undo
     return result

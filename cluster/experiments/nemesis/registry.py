@@ -4,7 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from cluster.experiments.nemesis import api, clock, cloud, disk, machine, membership, network, objects, process
+from cluster.experiments.nemesis import (
+    _containers,
+    api,
+    clock,
+    cloud,
+    disk,
+    machine,
+    membership,
+    network,
+    objects,
+    process,
+)
 from cluster.experiments.nemesis.action import ActionFunction
 
 ACTION_FUNCTIONS: Mapping[str, ActionFunction] = {
@@ -25,6 +36,7 @@ ACTION_FUNCTIONS: Mapping[str, ActionFunction] = {
     "restart": process.restart,
     "crashLoop": process.crash_loop,
     "killAfter": process.kill_after,
+    "stress": _containers.stress,
     "poweroff": machine.poweroff,
     "poweron": machine.poweron,
     "join": machine.join,

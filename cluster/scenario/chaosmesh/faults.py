@@ -1,9 +1,7 @@
-"""Chaos Mesh's kinds of chaos as entries of our timeline: NetworkChaos, PodChaos, TimeChaos, IOChaos.
+"""Chaos Mesh's kinds of chaos as entries of our timeline: NetworkChaos, PodChaos, StressChaos, TimeChaos, IOChaos.
 
 Must not drop a field: what has no counterpart is a problem with its place; what has one only in part is a note that the
 scenario carries in words.
-
-Chaos Mesh's IOChaos as our disk faults.
 """
 
 from __future__ import annotations
@@ -12,9 +10,9 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from cluster.scenario.actions import ACTIONS
-from cluster.scenario.chaosmesh.selectors import FieldReader, SelectedTargets, parse_target
-from cluster.scenario.fields import with_defaults
+from cluster.scenario.actions import _VOLUME_CALLS, ACTIONS
+from cluster.scenario.chaosmesh.selectors import FieldReader, SelectedTargets, _words, parse_target
+from cluster.scenario.fields import INVALID, parse_field, with_defaults
 from cluster.scenario.model import Step, Target
 from cluster.scenario.parse_context import ParseContext
 from cluster.scenario.yaml_source import YamlPart
@@ -209,19 +207,63 @@ def pod_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
         if containers is not None:
             mesh.problem(containers, "containerNames is for container-kill", "remove it")
         return _delete_pods(spec, mesh, target, chosen, grace)
-    if not chosen.hosts:
-        remedy = "poweroff or isolate the machine (node-of:POD), or delete the pod: pod-kill"
-        mesh.problem(
-            where, f"{action} of pods that are no component: no fault of ours ends a container by itself", remedy
-        )
-        return []
     if action == "pod-failure":
+        if containers is not None:
+            mesh.problem(containers, "containerNames is for container-kill", "remove it")
         if not lasting:
             mesh.problem(duration or spec, "pod-failure needs a duration", "duration: 30s")
         return [mesh.entry(spec, "kill", {"targets": (target,)}, lasting)]
-    if containers is not None:
+    if containers is None and not chosen.hosts:
+        mesh.problem(spec, "container-kill needs containerNames", "containerNames: [NAME]")
+    return [mesh.entry(spec, "restart", {"targets": (target,), **_containers(containers, chosen, mesh)})]
+
+
+def _containers(names: YamlPart | None, chosen: SelectedTargets, mesh: MeshConverter) -> dict[str, Any]:
+    """Returns `containerNames` as a field of an action."""
+    if names is not None and chosen.hosts:
         mesh.notes.append("a component is one process: containerNames names all of it")
-    return [mesh.entry(spec, "restart", {"targets": (target,)})]
+    return {} if chosen.hosts else {"containers": tuple(_words(names, mesh.reading))}
+
+
+_EVERY_CONTAINER = "without containerNames the fault is on every container of a pod, not on its first alone"
+
+
+def _stress_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
+    given = FieldReader(spec, mesh.reading, {"selector", "mode", "value"})
+    found = parse_target(spec, mesh.namespace, mesh.reading)
+    lasting, names = mesh.duration(given.optional("duration")), given.optional("containerNames")
+    stressors = given.required("stressors", "such as {cpu: {workers: 1, load: 50}}")
+    given.reject_unread({"stressngStressors": "are options of stress-ng; use stressors", **_CLUSTERS})
+    if found is None or stressors is None:
+        return []
+    if found[1].hosts:
+        mesh.problem(spec, "components are no containers, and cannot be put under stress", "select other pods")
+        return []
+    kinds = FieldReader(stressors, mesh.reading)
+    args: dict[str, Any] = {"targets": (found[0],), **_containers(names, found[1], mesh)}
+    for kind in ("cpu", "memory"):
+        if (part := kinds.optional(kind)) is None:
+            continue
+        fields = FieldReader(part, mesh.reading)
+        workers = _number(fields.required("workers", "such as 1"), 64, mesh)
+        if kind == "cpu":
+            args["cpu"] = workers * mesh.percent(fields.optional("load"), 1.0)
+        elif (size := fields.required("size", "such as 256MB")) is not None:
+            read = parse_field(ACTIONS["stress"].fields["memory"], size, mesh.reading)
+            args["memory"] = 1.0 if read is INVALID else read
+        fields.reject_unread({"options": "are those of stress-ng, which does not run here"})
+    kinds.reject_unread()
+    return [mesh.entry(spec, "stress", args, lasting)]
+
+
+def _number(part: YamlPart | None, most: int, mesh: MeshConverter) -> int:
+    """Returns a whole number from 1 to `most`, and 1 after a problem."""
+    if part is None:
+        return 1
+    if not re.fullmatch(r"\d{1,4}", part.text or "", re.ASCII) or not 1 <= int(part.text or "") <= most:
+        mesh.problem(part, f"{part.text!r} is not possible here", f"a number from 1 to {most}")
+        return 1
+    return int(part.text or "")
 
 
 def _delete_pods(
@@ -265,19 +307,29 @@ def time_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     offset = given.required("timeOffset", "such as -10m")
     by = mesh.duration(offset, signed=True)
     lasting = mesh.duration(given.optional("duration"))
-    clocks = given.optional("clockIds")
-    given.reject_unread({"containerNames": "cannot be said here; a machine has one clock", **_CLUSTERS})
+    clocks, names = given.optional("clockIds"), given.optional("containerNames")
+    given.reject_unread(_CLUSTERS)
     for item in clocks.items() if clocks is not None else ():
         if item.text != "CLOCK_REALTIME":
             mesh.problem(item, f"{item.text} cannot be moved here", "CLOCK_REALTIME; for what is measured: clockDrift")
     if found is None:
         return []
-    mesh.notes.append("the clock of the whole machine jumps, not of a container alone")
-    return [mesh.entry(spec, "clockJump", {"targets": (found[0],), "by": by}, lasting)]
+    if found[1].hosts:
+        mesh.notes.append("the clock of the whole machine jumps, not of a component alone")
+    elif names is None:
+        mesh.notes.append(_EVERY_CONTAINER)
+    args = {"targets": (found[0],), "by": by, **_containers(names, found[1], mesh)}
+    return [mesh.entry(spec, "clockJump", args, lasting)]
 
 
 ERRORS = {"28": "full", "5": "write-error"}
 METHODS = ("write", "fsync", "flush")
+_CALLS = {
+    **{name: name for name in ("open", "read", "write", "mkdir", "rename")},
+    **{"create": "open", "opendir": "open", "fsync": "sync", "fsyncdir": "sync", "lookup": "stat", "getattr": "stat"},
+    **{"readdir": "list", "unlink": "remove", "rmdir": "remove"},
+}
+"""Chaos Mesh's methods, which are those of FUSE, as the calls of a pod."""
 
 
 def io_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
@@ -287,14 +339,19 @@ def io_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     lasting = mesh.duration(given.optional("duration"))
     args: dict[str, Any] = {"probability": mesh.percent(given.optional("percent"), 1.0)}
     args["files"] = _files(given)
-    methods = _methods(given.optional("methods"), mesh)
+    on_pods, named = found is not None and not found[1].hosts, given.optional("methods")
+    methods = _methods(named, mesh, tuple(_CALLS) if on_pods else METHODS)
     delay, errno, mistake = given.optional("delay"), given.optional("errno"), given.optional("mistake")
     containers = given.optional("containerNames")
     given.reject_unread(
         {"attr": "cannot be said here; files of ours have no attributes", "remoteCluster": "is another cluster"}
     )
-    if containers is not None:
-        mesh.notes.append("a disk is its host's: containerNames names all of it")
+    if found is not None:
+        args |= _containers(containers, found[1], mesh)
+    if on_pods:
+        args["calls"] = tuple(dict.fromkeys(_CALLS[method] for method in methods)) or _VOLUME_CALLS
+        args["volume"] = given.text("volumePath").rstrip("/")
+        mesh.notes += [_EVERY_CONTAINER] if containers is None else []
     where = spec.fields().get("action", spec)
     only = {"latency": delay, "fault": errno, "mistake": mistake}
     for name, part in only.items():
@@ -304,6 +361,12 @@ def io_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
         args |= {"way": "slow", "by": mesh.duration(delay)}
         if delay is None:
             mesh.problem(spec, "'delay' is missing", "such as 100ms")
+    elif action == "fault" and on_pods:
+        args |= {"way": "error", "errno": _number(errno, 133, mesh)}
+        if errno is None:
+            mesh.problem(spec, "'errno' is missing", "such as 5 (EIO)")
+    elif action == "mistake" and on_pods:
+        mesh.problem(where, "the data in a pod's volume cannot be changed", "latency or fault")
     elif action == "fault":
         args["way"] = _fault(errno, methods, spec, mesh)
     elif action == "mistake":
@@ -328,11 +391,11 @@ def _files(given: FieldReader) -> tuple[str, ...]:
     return () if inside in ("", "*") else (inside,)
 
 
-def _methods(part: YamlPart | None, mesh: MeshConverter) -> list[str]:
+def _methods(part: YamlPart | None, mesh: MeshConverter, known: tuple[str, ...]) -> list[str]:
     found = []
     for item in part.items() if part is not None else ():
-        if (item.text or "").lower() not in METHODS:
-            mesh.problem(item, f"method {item.text!r} cannot fail here", f"one of {', '.join(METHODS)}")
+        if (item.text or "").lower() not in known:
+            mesh.problem(item, f"method {item.text!r} cannot fail here", f"one of {', '.join(known)}")
         else:
             found.append((item.text or "").lower())
     return found

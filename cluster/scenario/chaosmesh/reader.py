@@ -1,8 +1,8 @@
 """Reads Chaos Mesh's resources: a file of them becomes a scenario whose timeline does the same to our cluster.
 
-Kinds: NetworkChaos, PodChaos, TimeChaos, IOChaos, Schedule, Workflow (Serial, Parallel, Suspend and these kinds). All
-resources of a file begin at the same time. Chaos Mesh knows no checks: what is read is checked by `faults-hit` and by
-the steady state (all nodes Ready, the store writable).
+Kinds: NetworkChaos, PodChaos, StressChaos, TimeChaos, IOChaos, Schedule, Workflow (Serial, Parallel, Suspend and these
+kinds). All resources of a file begin at the same time. Chaos Mesh knows no checks: what is read is checked by
+`faults-hit` and by the steady state (all nodes Ready, the store writable).
 
 A Schedule's first strike comes one period after the start. A cron expression is read if it is a plain period (hourly,
 every five minutes): a scenario has no wall clock. In a Workflow a chaos lasts as long as its `deadline`, and the next
@@ -19,7 +19,15 @@ from pathlib import PurePath
 from cluster.errors import UsageError
 from cluster.scenario import semantics, yaml_source
 from cluster.scenario.actions import ACTIONS
-from cluster.scenario.chaosmesh.faults import MeshConverter, go_duration, io_chaos, network_chaos, pod_chaos, time_chaos
+from cluster.scenario.chaosmesh.faults import (
+    MeshConverter,
+    _stress_chaos,
+    go_duration,
+    io_chaos,
+    network_chaos,
+    pod_chaos,
+    time_chaos,
+)
 from cluster.scenario.chaosmesh.selectors import FieldReader
 from cluster.scenario.condition import parse as condition
 from cluster.scenario.model import CheckSpec, ClusterShape, Scenario, SteadyState, Step
@@ -30,11 +38,24 @@ GROUP = "chaos-mesh.org/v1alpha1"
 KINDS: Mapping[str, Callable[[YamlPart, MeshConverter], list[Step]]] = {
     "NetworkChaos": network_chaos,
     "PodChaos": pod_chaos,
+    "StressChaos": _stress_chaos,
     "TimeChaos": time_chaos,
     "IOChaos": io_chaos,
 }
 FIELDS = {kind: kind[0].lower() + kind[1:] if kind != "IOChaos" else "ioChaos" for kind in KINDS}
 """Where a Schedule or a Workflow's template has the spec of each kind."""
+_NOT_READ = (
+    *(f"{kind}Chaos" for kind in ("AWS", "Azure", "Block", "DNS", "GCP", "HTTP", "JVM", "Kernel", "PhysicalMachine")),
+    *(
+        "PhysicalMachine",
+        "PodHttpChaos",
+        "PodIOChaos",
+        "PodNetworkChaos",
+        "RemoteCluster",
+        "StatusCheck",
+        "WorkflowNode",
+    ),
+)
 STRIKES = 3
 """Of a Schedule, which itself has no end."""
 _CRON = {
@@ -90,7 +111,8 @@ def _combine_steps(steps: list[Step]) -> Step:
 
 def _shape(reading: ParseContext) -> ClusterShape:
     """As large as the machines that are named need it, and at least 3 + 3."""
-    names = [a.arg for t, _ in reading.targets for a in (*t.included, *t.excluded) if a.role == "name"]
+    terms = (term for target, _ in reading.targets for term in (*target.included, *target.excluded))
+    names = [term.arg.rpartition("/")[2] for term in terms if term.role in ("name", "pods-on")]
     numbered = [m for name in names if (m := re.fullmatch(r"([a-z-]+)-(\d{1,4})", name, re.ASCII))]
     worker = ("worker", "kubelet", "proxy")
     workers = max([3, *(int(m[2]) + 1 for m in numbered if m[1] in worker)])
@@ -120,11 +142,16 @@ def _resource(part: YamlPart, mesh: MeshConverter) -> list[Step]:
     readers = {**KINDS, "Schedule": schedule, "Workflow": workflow}
     if kind not in readers:
         where = part.fields().get("kind", part)
-        mesh.problem(where, f"kind {kind!r} cannot be done here", yaml_source.suggest(kind, readers))
+        mesh.problem(where, f"kind {kind!r} cannot be done here", _other_kinds(kind, list(readers)))
         return []
     if spec is None or not spec.is_mapping:
         return []
     return readers[kind](spec, mesh)
+
+
+def _other_kinds(kind: str, known: list[str]) -> str:
+    """Returns the remedy for a kind that is not read. One that Chaos Mesh has is no typing error."""
+    return f"one of {', '.join(known)}" if kind in _NOT_READ else yaml_source.suggest(kind, known)
 
 
 def _not_paused(metadata: YamlPart, mesh: MeshConverter) -> None:
@@ -253,7 +280,7 @@ def _template(ref: YamlPart, named: Mapping[str, YamlPart], mesh: MeshConverter,
         remedy = (
             "tasks run containers: an `await` in our format"
             if kind == "Task"
-            else yaml_source.suggest(kind, [*KINDS, "Serial"])
+            else _other_kinds(kind, [*KINDS, "Serial", "Parallel", "Suspend"])
         )
         mesh.problem(where, f"templateType {kind!r} cannot be done here", remedy)
         return []

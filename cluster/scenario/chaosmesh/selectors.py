@@ -1,11 +1,10 @@
 """The targets that a Chaos Mesh selector means.
 
-Chaos Mesh strikes pods; our faults strike processes, machines and the links between them. So
+Chaos Mesh strikes pods, and our control plane does not run in pods. So
 - pods of the control plane, by the labels that kubeadm gives them (component: etcd, k8s-app: kube-proxy, ...), are our
   hosts: kind:store, kind:apiserver, kind:controller-manager, kind:scheduler, kind:proxy; with `nodes` those on them;
-- any other pods are the machines that they run on when the fault strikes: nodes-of:app=nginx, node-of:default/web-0;
-  for NetworkChaos they are the pods themselves: pods:app=nginx;
-- `nodes` and `nodeSelectors` alone are these machines.
+- any other pods are those that there are when the fault strikes: pods:default/app=nginx, pod:default/web-0;
+- `nodes` and `nodeSelectors` alone are the pods on these nodes, and for NetworkChaos the machines.
 Must not drop a field: what cannot be said is a problem with its place.
 """
 
@@ -72,7 +71,7 @@ class FieldReader:
 
 @dataclass(frozen=True, slots=True)
 class SelectedTargets:
-    """`words`: targets, a union. `hosts`: they are hosts, else machines. `pods`: what the pods are called, as namespace
+    """`words`: targets, a union. `hosts`: they are hosts, else pods. `pods`: what the pods are called, as namespace
     and name or labels: (namespace, "web-0", "") or (namespace, "", "app=nginx")."""
 
     words: tuple[str, ...]
@@ -94,7 +93,8 @@ def parse_target(
         return None
     words = ", ".join(chosen.words)
     if network:
-        words = words.replace("nodes-of:", "pods:").replace("node-of:", "pod:")
+        machines = (re.sub(r"^pods-on:[^/]*/(?=.*=)", "label:", word) for word in chosen.words)
+        words = ", ".join(dict.fromkeys(re.sub(r"^pods-on:[^/]*/", "", word) for word in machines))
     try:
         found = target.parse(words if amount == "all" else f"{amount} of {words}")
     except UsageError as error:
@@ -186,7 +186,7 @@ def _chosen(
             return "pods by labels on certain nodes cannot be said here; labels alone, or nodes alone"
         said = [(ns, "+".join(f"{k}={v}" for k, v in labels.items())) for ns in namespaces for labels in labelled]
         return SelectedTargets(
-            tuple(f"nodes-of:{ns}/{text}" for ns, text in said), False, tuple((ns, "", t) for ns, t in said)
+            tuple(f"pods:{ns}/{text}" for ns, text in said), False, tuple((ns, "", t) for ns, t in said)
         )
     if nodes or node_labels:
         if nodes and node_labels:
@@ -195,10 +195,8 @@ def _chosen(
         if wrong:
             return f"there is no node {wrong[0]!r}; machines are called master-0, worker-0, ..."
         label = "+".join(f"{k}={v}" for k, v in node_labels.items())
-        return SelectedTargets(tuple(nodes) or (f"label:{label}",), False)
-    return SelectedTargets(
-        tuple(f"nodes-of:{ns}/" for ns in namespaces), False, tuple((ns, "", "") for ns in namespaces)
-    )
+        return SelectedTargets(tuple(f"pods-on:{ns}/{node}" for ns in namespaces for node in nodes or [label]), False)
+    return SelectedTargets(tuple(f"pods:{ns}/" for ns in namespaces), False, tuple((ns, "", "") for ns in namespaces))
 
 
 def _component(labels: Mapping[str, str]) -> str:
@@ -229,7 +227,7 @@ def _named(part: YamlPart, reading: ParseContext) -> SelectedTargets | str:
             if match:
                 words.append(f"{KUBEADM[('component', match[1])]}-{match[2]}")
             else:
-                words.append(f"node-of:{namespace}/{name}")
+                words.append(f"pod:{namespace}/{name}")
                 pods.append((namespace, name, ""))
             hosts.append(match is not None)
     if not words:

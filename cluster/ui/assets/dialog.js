@@ -52,12 +52,30 @@ function MachineActions({ machine: id }) {
     </details>`;
 }
 
+function PodActions({ pod }) {
+  const targets = `pod:${pod.namespace}/${pod.name}`;
+  return html`<${Lasting} />
+    <div class="choices">
+      <${Choice} id="crash" title="Crash" entry=${{ restart: targets }}>Its containers are killed once.<//>
+      <${Choice} id="keep-down" title="Keep down" fault=${{ kill: targets }}>They are killed, and cannot start.<//>
+      <${Choice} id="pause-pod" title="Pause" fault=${{ pause: targets }}>All their processes stand still.<//>
+      <${Choice} title="Cut off" fault=${{ isolate: targets }}>No connection gets in or out.<//>
+      <${Choice} title="Use CPU" fault=${{ stress: { targets, cpu: 1 } }}>It uses one more core.<//>
+      <${Choice} title="Wrong clock" fault=${{ clockJump: { targets, by: "1h" } }}>Its clock is an hour ahead.<//>
+      <${Choice} title="Slow volumes" fault=${{ disk: { targets, way: "slow", by: "200ms" } }}>Each read, write and sync takes 200 ms.<//>
+      <${Choice} title="Full volumes" fault=${{ disk: { targets, way: "full" } }}>Writes fail with ENOSPC.<//>
+    </div>
+    <${Form} label="Use memory" make=${(form) => lasting({ stress: { targets, memory: `${form.get("memory")}Mi` } })}>
+      <label><input name="memory" type="number" min="1" max="65536" defaultValue="256" required /> MiB; above its limit it is OOMKilled</label><//>`;
+}
+
 function ObjectActions({ object: id }) {
   const object = shown()[`object/${id}`];
   if (!object) return empty("It does not exist any more.");
   return html`<div class="row"><p>${sign(object.tone)} ${object.status}</p>
       <${Strike} id="delete" entry=${{ delete: { kind: object.kind, name: object.name, namespace: object.namespace } }}>Delete<//>
       ${object.containers && !model.past?.run && html`<button onClick=${showLog(id)}>Log</button>`}</div>
+    ${object.kind === "Pod" && object.node && html`<${PodActions} pod=${object} />`}
     ${"replicas" in object && html`<${Form} label="Scale" make=${(form) => ({ entry: scaling(object, Number(form.get("replicas"))) })}>
       <label><input name="replicas" type="number" min="0" defaultValue=${object.replicas} required /> replicas</label><//>`}
     ${!model.past && html`<${Asked} key=${id} operation="manifest" body=${{ id }} show=${({ text }) => html`<${Text} label="YAML" text=${text} />`} />`}`;

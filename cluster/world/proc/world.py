@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any, Literal
 
 from cluster.errors import UsageError
+from cluster.world._container_rules import any_rule_from_data
 from cluster.world.faults import Rule, to_data
 from cluster.world.host import Address, Host
 from cluster.world.interface import HostStatus, Spec
@@ -146,6 +147,9 @@ class ProcWorld:
 
     async def heal(self, rule_id: str | None = None) -> None:
         await self.call("heal", id=rule_id)
+
+    async def _rules_in_force(self) -> Sequence[Rule]:
+        return [any_rule_from_data(data) for data in await self.call("rules")]
 
     async def join(self, name: Address, machine: str) -> Host:
         sock = socket.socket(socket.AF_UNIX)

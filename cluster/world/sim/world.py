@@ -236,6 +236,9 @@ class SimWorld:
         if self.network.rules.heal(rule_id):
             self.network.rules_changed()
 
+    async def _rules_in_force(self) -> Sequence[Rule]:
+        return self.network.rules.rules
+
     def _expire(self) -> None:
         if self.network.rules.expire(self.time()):
             self.network.rules_changed()

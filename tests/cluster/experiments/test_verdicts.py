@@ -69,8 +69,8 @@ MISSES = {
     "setImage": ("{object: deployment/nginx, image: 'nginx:latest'}", "deployment/nginx was like that already"),
 }
 """By action: arguments with which it changes nothing while worker-2 is off and empty, and what the run says."""
-CANNOT_MISS = ("restart", "crashLoop", "join", "leave", "grow", "shrink", "replaceMember")
-"""They change something or fail."""
+CANNOT_MISS = ("restart", "crashLoop", "join", "leave", "grow", "shrink", "replaceMember", "stress")
+"""They change something or fail; test_container_faults.py has a `stress` that finds no container running."""
 
 
 @pytest.fixture(scope="module")

@@ -47,6 +47,8 @@ def _targets(action: str, name: str) -> st.SearchStrategy[Any]:
         words: tuple[str, ...] = ("worker-1", "workers", "zone:a", "one of workers", "node-of:web-0")
     elif action in ON_MEMBERS:
         words = ("store-1", "members", "leader:store", "one of members")
+    elif action == "stress":
+        words = ("pod:web-0", "one of pods:app=web", "pods-on:worker-1")
     elif action == "api":
         words = ("apiserver-0", "kind:apiserver", "apiserver-of:kubelet-1")
     else:
@@ -78,7 +80,9 @@ def _value(action: str, name: str, spec: FieldSpec) -> st.SearchStrategy[Any]:
         "integer": st.integers(1, 9),
         "flag": st.booleans(),
         "word": st.sampled_from(spec.choices) if spec.choices else WORDS,
-        "words": st.lists(st.sampled_from(["raft.*", "lease.renew", "pod.bind"]), min_size=1, unique=True).map(tuple),
+        "words": st.lists(
+            st.sampled_from(spec.choices or ["raft.*", "lease.renew", "pod.bind"]), min_size=1, unique=True
+        ).map(tuple),
         "text": TEXTS,
         "condition": st.sampled_from(CONDITIONS).map(condition),
         "object": st.just(
@@ -104,6 +108,14 @@ def _args(draw: st.DrawFn, action: str) -> dict[str, Any]:
         args["oneWay"] = args["oneWay"] and shape not in OVERLAPPING
     if action == "delete":
         args |= {"name": "web-0", "labels": ""} if draw(st.booleans()) else {"name": "", "labels": "app=web"}
+    if action == "stress":
+        args["cpu"] = args["cpu"] or 1.0
+    elif "containers" in table and draw(st.booleans()):
+        args |= {"targets": (target("pods:app=web"),)} | ({"disk": "keep"} if "disk" in table else {})
+        args |= {"way": "error", "volume": "/data"} if action == "disk" else {}
+    elif "containers" in table:
+        args |= {name: table[name].default for name in ("containers", "volume", "calls", "errno") if name in table}
+        args |= {"way": "full"} if args.get("way") == "error" else {}
     if action == "heal":
         args["name"] = ""
     args |= {name: max(args[name], spec.least) for name, spec in ACTIONS[action].fields.items() if spec.least}

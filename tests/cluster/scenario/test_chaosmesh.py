@@ -45,31 +45,31 @@ SELECTED = [
         "apiserver-0, apiserver-2",
     ),
     ({"mode": "all", "selector": {"pods": {"kube-system": ["etcd-master-1"]}}}, "store-1"),
-    (PODS, "nodes-of:default/app=web"),
+    (PODS, "pods:default/app=web"),
     (
         {"mode": "all", "selector": {"namespaces": ["a", "b"], "labelSelectors": {"app": "web", "tier": "x"}}},
-        "nodes-of:a/app=web+tier=x, nodes-of:b/app=web+tier=x",
+        "pods:a/app=web+tier=x, pods:b/app=web+tier=x",
     ),
     (
         {
             "mode": "all",
             "selector": {"expressionSelectors": [{"key": "app", "operator": "In", "values": ["web", "api"]}]},
         },
-        "nodes-of:default/app=web, nodes-of:default/app=api",
+        "pods:default/app=web, pods:default/app=api",
     ),
-    ({"mode": "all", "selector": {"namespaces": ["shop"]}}, "nodes-of:shop/"),
-    ({"mode": "all", "selector": {"pods": {"shop": ["web-0"]}}}, "node-of:shop/web-0"),
+    ({"mode": "all", "selector": {"namespaces": ["shop"]}}, "pods:shop/"),
+    ({"mode": "all", "selector": {"pods": {"shop": ["web-0"]}}}, "pod:shop/web-0"),
     (
         {"mode": "fixed", "value": "2", "selector": {"nodes": ["worker-1", "worker-7", "worker-2"]}},
-        "2 of worker-1, worker-7, worker-2",
+        "2 of pods-on:default/worker-1, pods-on:default/worker-7, pods-on:default/worker-2",
     ),
     (
         {"mode": "fixed-percent", "value": "50", "selector": {"nodeSelectors": {"disk": "ssd"}}},
-        "50% rounded up of label:disk=ssd",
+        "50% rounded up of pods-on:default/disk=ssd",
     ),
     (
         {"mode": "random-max-percent", "value": "40", **{"selector": PODS["selector"]}},
-        "up to 40% rounded up of nodes-of:default/app=web",
+        "up to 40% rounded up of pods:default/app=web",
     ),
 ]
 
@@ -84,7 +84,7 @@ def test_which_targets_a_selector_means(whom: dict[str, Any], target: str) -> No
 def test_the_namespace_of_the_resource_is_the_selectors() -> None:
     spec = {**PODS, "timeOffset": "1s"}
     assert timeline("TimeChaos", spec, namespace="shop") == [
-        {"clockJump": {"targets": "nodes-of:shop/app=web", "by": "1s"}}
+        {"clockJump": {"targets": "pods:shop/app=web", "by": "1s"}}
     ]
 
 
@@ -176,6 +176,50 @@ def test_pod_chaos(spec: dict[str, Any], entries: list[Any]) -> None:
     assert timeline("PodChaos", spec) == entries
 
 
+WEB = "pods:default/app=web"
+ON_CONTAINERS: list[tuple[str, dict[str, Any], dict[str, Any]]] = [
+    ("PodChaos", {"action": "pod-failure", "duration": "9s"}, {"kill": WEB, "for": "9s"}),
+    (
+        "PodChaos",
+        {"action": "container-kill", "containerNames": ["a"]},
+        {"restart": {"targets": WEB, "containers": ["a"]}},
+    ),
+    (
+        "StressChaos",
+        {"stressors": {"cpu": {"workers": 3, "load": 50}, "memory": {"workers": 4, "size": "256MB"}}},
+        {"stress": {"targets": WEB, "cpu": 1.5, "memory": "256MB"}},
+    ),
+    (
+        "IOChaos",
+        {"action": "fault", "errno": 2, "volumePath": "/data", "path": "/data/wal/*", "methods": ["open", "fsync"]},
+        {
+            "disk": {
+                "targets": WEB,
+                "way": "error",
+                "files": ["wal/*"],
+                "volume": "/data",
+                "calls": ["open", "sync"],
+                "errno": 2,
+            }
+        },
+    ),
+]
+
+
+@pytest.mark.parametrize(("kind", "spec", "entry"), ON_CONTAINERS)
+def test_chaos_in_containers(kind: str, spec: dict[str, Any], entry: dict[str, Any]) -> None:
+    assert timeline(kind, {**PODS, **spec}) == [entry]
+
+
+@pytest.mark.parametrize(
+    ("selector", "target"),
+    [({"nodes": ["worker-1"]}, "worker-1"), ({"nodeSelectors": {"a.b/c": "d"}}, "label:a.b/c=d")],
+)
+def test_network_chaos_on_nodes_is_on_the_machines(selector: dict[str, Any], target: str) -> None:
+    spec = {"action": "partition", "direction": "both", "mode": "all", "selector": selector}
+    assert timeline("NetworkChaos", spec) == [{"isolate": target}]
+
+
 DISK: list[tuple[dict[str, Any], dict[str, Any]]] = [
     ({"action": "latency", "delay": "50ms", "percent": 30}, {"way": "slow", "probability": "30%"}),
     ({"action": "latency", "delay": "1s"}, {"way": "slow", "by": "1s"}),
@@ -218,7 +262,7 @@ def test_schedules(when: str, every: str) -> None:
 
 
 CLOCK = {"templateType": "TimeChaos", "deadline": "20s", "timeChaos": {**PODS, "timeOffset": "5s"}}
-JUMP = {"clockJump": {"targets": "nodes-of:default/app=web", "by": "5s"}, "for": "20s"}
+JUMP = {"clockJump": {"targets": "pods:default/app=web", "by": "5s"}, "for": "20s"}
 
 
 def workflow(*templates: dict[str, Any]) -> dict[str, Any]:
@@ -267,7 +311,7 @@ def test_what_comes_with_it_is_checked_and_as_large_as_it_must_be() -> None:
     assert (scenario.shape.masters, scenario.shape.workers) == (5, 8)
     assert [check.check for check in scenario.checks] == ["faults-hit", "steady-state"]
     assert [c.text for c in scenario.steady.conditions] == ["all nodes are Ready", "store is writable"]
-    assert "whole machine" in scenario.teaches
+    assert "every container of a pod" in scenario.teaches
 
 
 def problems(text: str) -> list[str]:
@@ -316,8 +360,8 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("NetworkChaos", {**STORE, "action": "partition", "duration": "soon"}, "'soon' is not a duration; such as 300ms"),
     (
         "PodChaos",
-        {**PODS, "action": "pod-failure", "duration": "3s"},
-        "pod-failure of pods that are no component: no fault of ours ends a container by itself",
+        {**PODS, "action": "container-kill"},
+        "container-kill needs containerNames",
     ),
     ("PodChaos", {**STORE, "action": "pod-failure"}, "pod-failure needs a duration; duration: 30s"),
     (
@@ -325,7 +369,9 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
         {**PODS, "timeOffset": "1s", "clockIds": ["CLOCK_MONOTONIC"]},
         "CLOCK_MONOTONIC cannot be moved here",
     ),
-    ("TimeChaos", {**PODS, "timeOffset": "1s", "containerNames": ["a"]}, "'containerNames' cannot be said here"),
+    ("IOChaos", {**PODS, "action": "mistake", "mistake": {}}, "the data in a pod's volume cannot be changed"),
+    ("StressChaos", {**STORE, "stressors": {"cpu": {"workers": 1}}}, "components are no containers"),
+    ("StressChaos", {**PODS, "stressors": {"memory": {"workers": 1, "size": "25%"}}}, "'25%' is not a size"),
     (
         "IOChaos",
         {**STORE, "action": "attrOverride", "attr": {"perm": 72}},
@@ -359,7 +405,7 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
         workflow({"name": "a", **CLOCK, "deadline": None}),
         "a chaos in a Workflow needs a deadline; deadline: 30s",
     ),
-    ("StressChaos", {**STORE}, "kind 'StressChaos' cannot be done here; did you mean"),
+    ("DNSChaos", {**STORE}, "kind 'DNSChaos' cannot be done here; one of NetworkChaos"),
     (
         "TimeChaos",
         {"mode": "all", "timeOffset": "1s", "selector": {"labelSelectors": {"a": "b"}, "nodes": ["worker-1"]}},

@@ -11,7 +11,8 @@ from dataclasses import replace
 from typing import Any
 
 from cluster.errors import UsageError
-from cluster.world.faults import from_data, to_data
+from cluster.world._container_rules import OUT_OF_REACH, any_rule_from_data
+from cluster.world.faults import to_data
 from cluster.world.proc.supervisor.control_protocol import Message
 from cluster.world.proc.supervisor.event_log import EventLog
 from cluster.world.proc.supervisor.os_process import is_stopped
@@ -72,9 +73,11 @@ class Broadcaster:
         channel.acknowledge(message["version"])
 
     def rule_totals(self, rule_id: str) -> Message:
-        """{hit, passed} over all boots of all hosts, as last reported."""
+        """{hit, passed} over all boots of all hosts, as last reported; `outOfReach` names what it cannot act on."""
         rows = self.counts().get(rule_id, [])
-        return {"hit": sum(row[2] for row in rows), "passed": sum(row[3] for row in rows)}
+        missed = [f"{src} {dst}" for src, dst, _, _ in rows if dst.startswith(OUT_OF_REACH)]
+        totals = {"hit": sum(row[2] for row in rows), "passed": sum(row[3] for row in rows)}
+        return {**totals, "outOfReach": missed} if missed else totals
 
     def counts(self) -> dict[str, list[Count]]:
         """By rule, over all boots of all hosts."""
@@ -108,7 +111,7 @@ class FaultRegistry:
         acknowledged it. `duration`: seconds (0: no end), for rules that do not have their own end."""
         built = []
         for data in rules:
-            rule = from_data(data)
+            rule = any_rule_from_data(data)
             if not rule.id:
                 self._number += 1
                 rule = replace(rule, id=f"f{self._number}")

@@ -8,6 +8,7 @@ Operations, each {op, req, ...} -> ok:
     poweroff | poweron {machine} -> {}                       skew {machine, offset, rate} -> {}
     drift {machine, rate} -> {}                              evidence {} -> {rule: [[src, dst, hit, passed], ...]}
     fault {rules: [data], for: seconds} -> {ids, silent}     heal {id: str | None} -> {healed, silent}
+    rules {} -> [data], those in force
     join {name, machine} -> settings (this connection is the new host's control socket from now on)   leave {name} -> {}
     leash {end} -> {}: do "down" or "heal" when this connection ends; "": nothing
     hosts {} -> {name: {machine, ip, port, state, boot, reached, reason}}     address {machine} -> {ip}
@@ -105,6 +106,7 @@ class ControlServer:
             "skew": lambda c, m: s.faults.skew(m["machine"], float(m["offset"]), float(m["rate"])),
             "fault": lambda c, m: s.faults.fault(m["rules"], float(m.get("for") or 0.0)),
             "heal": lambda c, m: s.faults.heal(m.get("id")),
+            "rules": self._rules,
             "join": self._join,
             "leave": lambda c, m: s.leave(m["name"]),
             "hosts": self._hosts,
@@ -168,6 +170,9 @@ class ControlServer:
         """The counts as of now: every process that runs reports them first."""
         await self.supervisor.broadcaster.send({"op": "poll"})
         return self.supervisor.broadcaster.counts()
+
+    async def _rules(self, connection: Connection, message: Message) -> list[Message]:
+        return self.supervisor.faults.data()
 
     async def _hosts(self, connection: Connection, message: Message) -> Message:
         return {

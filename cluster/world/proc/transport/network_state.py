@@ -27,7 +27,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from cluster.world.faults import Link, from_data
+from cluster.world._container_rules import any_rule_from_data
+from cluster.world.faults import Link
 from cluster.world.proc.drifting_loop import DriftingLoop
 from cluster.world.proc.supervisor.control_protocol import FrameReader, Message, encode_frame
 from cluster.world.proc.transport.zap import AuthorizedKeys
@@ -246,7 +247,7 @@ class NetworkState:
     # ── rules ────────────────────────────────────────────────────────────────────────────────────────────────
 
     def _rules(self, data: list[Message]) -> None:
-        wanted = {item["id"]: from_data(item) for item in data}
+        wanted = {item["id"]: any_rule_from_data(item) for item in data}
         have = {rule.id: rule for rule in self.rules.rules}
         for id in have:
             if id not in wanted:

@@ -1,0 +1,153 @@
+"""Faults on the containers of pods: kill, pause, restart, stress, clock and volumes.
+
+Each installs one rule for each pod (cluster/world/_container_rules.py), so that a single pod can be let go again.
+"""
+
+from __future__ import annotations
+
+import errno
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from cluster.experiments.nemesis.action import ActionContext, ActionFunction, ActionResult, change, join_names
+from cluster.scenario.actions import _VOLUME_CALLS
+from cluster.units import format_duration
+from cluster.world._container_rules import (
+    ContainerClock,
+    ContainerRule,
+    KillContainer,
+    PauseContainer,
+    StressContainer,
+    VolumeFault,
+)
+from cluster.world.faults import POD
+
+_WAYS: Mapping[str, tuple[tuple[str, ...], int]] = {
+    "full": (("write", "mkdir"), errno.ENOSPC),
+    "write-error": (("write",), errno.EIO),
+    "sync-error": (("sync",), errno.EIO),
+    "error": (_VOLUME_CALLS, errno.EIO),
+    "slow": (("read", "write", "sync"), 0),
+}
+"""By way of the action `disk`: the calls that it acts on, and their error."""
+
+Chosen = Mapping[str, tuple[str, ...]]
+"""By pod, the names of the containers that a fault is for; none stands for all."""
+
+
+async def _choose(act: ActionContext, *, first: bool = False) -> Chosen:
+    """Resolves the targets. With `first`, a pod's first container is the default instead of all of them.
+
+    Raises UsageError if none of the pods has a container that the entry names."""
+    wanted, present = tuple(act.arg("containers")), dict[str, list[str]]()
+    for pod in await act.targets("ends"):
+        spec = (act.observer.object("Pod", pod.removeprefix(POD)) or {}).get("spec", {})
+        kinds = ("containers", "initContainers", "ephemeralContainers")
+        present[pod] = [container["name"] for kind in kinds for container in spec.get(kind) or ()]
+    known = dict.fromkeys(name for names in present.values() for name in names)
+    for name in wanted:
+        if name not in known:
+            text = f"there is no container {name!r} in {join_names(list(present))}"
+            raise act.usage_error(text, f"one of {', '.join(known)}")
+    return {pod: wanted or (tuple(names[:1]) if first else ()) for pod, names in present.items()}
+
+
+def _describe(act: ActionContext, chosen: Chosen) -> str:
+    names = act.arg("containers")
+    return join_names(list(chosen)) + (f" [{', '.join(names)}]" if names else "")
+
+
+async def _install(act: ActionContext, chosen: Chosen, rule: ContainerRule, name: str) -> ActionResult:
+    rules = await act.install_rules([replace(rule, src=(pod,), kinds=names) for pod, names in chosen.items()])
+    return ActionResult(name, tuple(chosen), (), act.plain_args(), rules, undo=act.undo_rules(rules))
+
+
+async def _in_force(act: ActionContext, chosen: Chosen, kind: type[ContainerRule]) -> Sequence[ContainerRule]:
+    """Returns the rules of a kind on the chosen containers. Raises UsageError if one is on other containers too."""
+    rules = [
+        rule
+        for rule in await act.context.world._rules_in_force()
+        if isinstance(rule, kind) and rule.src[0] in chosen
+        if not chosen[rule.src[0]] or any(map(rule.matches_kind, chosen[rule.src[0]]))
+    ]
+    for rule in rules:
+        names = chosen[rule.src[0]]
+        if names and not (rule.kinds and set(rule.kinds) <= set(names)):
+            text = f"the fault {rule.id} is on other containers of {rule.src[0]} too"
+            raise act.usage_error(text, "name no container, or all that the fault names")
+    return rules
+
+
+async def kill(act: ActionContext) -> ActionResult:
+    chosen = await _choose(act)
+    return await _install(act, chosen, KillContainer(), f"kill {_describe(act, chosen)}")
+
+
+async def restart(act: ActionContext) -> ActionResult:
+    """Kills what runs, and ends a `kill`. The kubelet then does what the pod's restartPolicy says."""
+    chosen = await _choose(act)
+    kills = await _in_force(act, chosen, KillContainer)
+    result = await _install(act, chosen, KillContainer(keep_down=False), f"restart {_describe(act, chosen)}")
+    await act.undo_rules([*result.rules, *(rule.id for rule in kills)])()
+    return replace(result, hits=[(rule.src[0], "may start again", 1, 0) for rule in kills], undo=None)
+
+
+async def pause(act: ActionContext) -> ActionResult:
+    chosen = await _choose(act)
+    return await _install(act, chosen, PauseContainer(), f"pause {_describe(act, chosen)}")
+
+
+async def resume(act: ActionContext) -> ActionResult:
+    chosen = await _choose(act)
+    pauses = await _in_force(act, chosen, PauseContainer)
+    await act.undo_rules([rule.id for rule in pauses])()
+    released = {rule.src[0] for rule in pauses}
+    hits = [change(pod, pod in released, "resumed", "was not paused") for pod in chosen]
+    name = f"resume {_describe(act, chosen)}"
+    return ActionResult(name, tuple(chosen), (), act.plain_args(), hits=hits, evidence="done")
+
+
+async def stress(act: ActionContext) -> ActionResult:
+    chosen, cpu, memory = await _choose(act, first=True), act.arg("cpu"), int(act.arg("memory"))
+    amounts = [*([f"{cpu:g} CPU"] if cpu else []), *([f"{memory / 2**20:.0f} MiB"] if memory else [])]
+    name = f"stress {_describe(act, chosen)} with {' and '.join(amounts)}"
+    return await _install(act, chosen, StressContainer(cpu=cpu, memory=memory), name)
+
+
+async def jump(act: ActionContext) -> ActionResult:
+    chosen, by = await _choose(act), float(act.arg("by"))
+    return await _install(act, chosen, ContainerClock(offset=by), f"clock of {_describe(act, chosen)} off by {by:+g} s")
+
+
+async def strobe(act: ActionContext) -> ActionResult:
+    chosen, by = await _choose(act), float(act.arg("by"))
+    rule = ContainerClock(offset=by, period=float(act.arg("period")))
+    return await _install(act, chosen, rule, f"clocks of {_describe(act, chosen)} strobe by {by:+g} s")
+
+
+async def disk(act: ActionContext) -> ActionResult:
+    chosen, way, volume = await _choose(act), act.arg("way"), act.arg("volume")
+    calls, error = _WAYS[way]
+    rule = VolumeFault(
+        volume=volume,
+        files=tuple(act.arg("files")),
+        calls=tuple(act.arg("calls")) or calls,
+        error=act.arg("errno") or error,
+        seconds=0.0 if error else act.arg("by"),
+        probability=act.arg("probability"),
+    )
+    how = way if error else f"slow by {format_duration(rule.seconds)}"
+    return await _install(act, chosen, rule, f"{volume or 'volumes'} of {_describe(act, chosen)}: {how}")
+
+
+ON_PODS: Mapping[str, ActionFunction] = {
+    "kill": kill,
+    "restart": restart,
+    "pause": pause,
+    "resume": resume,
+    "stress": stress,
+    "clockJump": jump,
+    "clockStrobe": strobe,
+    "disk": disk,
+}
+"""What these actions do when their targets are pods."""
