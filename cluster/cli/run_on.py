@@ -81,7 +81,7 @@ def _start(argv: Sequence[str], env: Mapping[str, str]) -> tuple[subprocess.Pope
 
     def prepare() -> None:
         die_with(parent)
-        socket.send_fds(theirs, [b"."], [seccomp.install()])
+        seccomp._hand_over(theirs, b".", [seccomp.install()])
 
     with ours, theirs:
         try:

@@ -3,10 +3,10 @@
     program {node, mode, revision, whole, set, removed, objects}    from a proxy (nodes/proxy/programmer.py)
     balancers {balancers}                                           from the cloud (nodes/cloud/balancers.py)
     pods {pods: [origin]}   poweroff {machine}   unreached {why}    from the interceptor
-    open {protocol, from: ip, to: [ip, port], port?} -> {port, handshake} to connect to at that ip, or {errno}
+    open {protocol, from: ip, to: [ip, port], port?} -> {port, handshake, ip?} to connect to, or {errno}
     trace {protocol, from, to} -> see trace.py                      status {} -> {connections, unreached, ...}
 
-The first proxy has the supervisor start it. It is no target of faults.
+A proxy or the interceptor has the supervisor start it whenever none runs. It is no target of faults.
 """
 
 from __future__ import annotations
@@ -16,13 +16,15 @@ import errno
 import os
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
+from pathlib import Path
 
 from cluster.addresses import BALANCER, PORT_SHIFT
 from cluster.api.network_policy import PolicySet
-from cluster.world.faults import OUTSIDE, Rule
+from cluster.world.faults import Rule
 from cluster.world.host import Host
 from cluster.world.proc.host import ProcLinks
 from cluster.world.proc.network import seccomp
+from cluster.world.proc.network.client import _has_started
 from cluster.world.proc.supervisor.control_protocol import FrameProtocol, Message, encode_frame, error_body
 from nodes.datapath.datagrams import Datagrams
 from nodes.datapath.relay import Readers
@@ -35,6 +37,8 @@ from nodes.proxy.table import ForwardingRule, ServiceAddress
 
 TIDY_SECONDS = 2.0
 MAX_REASONS = 10
+_FIRST_PROGRAMS_WITHIN = 5.0
+"""Seconds that the pods of a starting cluster wait for their node's policies. A replaced proxy may never send any."""
 PATHS_PER_RULE = 3
 """Different ways of connections that it hit, which the journal gets for the report."""
 
@@ -48,6 +52,8 @@ class Config:
 async def run(host: Host, config: Config) -> None:
     """Runs for ever."""
     path = DataPath(host)
+    if not _has_started(Path(config.socket)):  # or an earlier data path had policies, which this one has to wait for
+        asyncio.get_running_loop().call_later(_FIRST_PROGRAMS_WITHIN, path._router._awaited.clear)
     os.umask(0o177)
     await asyncio.get_running_loop().create_unix_server(path.serve, config.socket, backlog=1024)
     _, fork_server = await asyncio.open_unix_connection(config.container_socket)
@@ -84,11 +90,19 @@ class DataPath:
         }
         self._network.on_rules(self._rules_changed)
         self._network.on_peers(self._peer_changed)
-        for name in self._network.peers:
+        for name, peer in self._network.peers.items():
             self._peer_changed(name)
+            if name.startswith("proxy-"):
+                self._router._awaited.add(peer.machine)
+        self._early: list[Callable[[], None]] | None = []
+        """Requests to open a connection that came before the first list of pods, without which every pod would seem to
+        be outside of the cluster. None once the list is there."""
 
     def serve(self) -> FrameProtocol:
         def answer(message: Message) -> None:
+            if self._early is not None and message.get("op") == "open":
+                self._early.append(lambda: answer(message))
+                return
             try:
                 result = {"ok": self._verbs[message["op"]](message)}
             except (KeyError, TypeError, ValueError) as error:
@@ -137,6 +151,7 @@ class DataPath:
     def _program(self, message: Message) -> None:
         node = self._router.node(message["node"], message["mode"])
         node.revision = message["revision"]
+        self._router._awaited.discard(node.name)
         rules = {rule.key: rule for rule in map(ForwardingRule.from_data, message["set"])}
         removed = [ServiceAddress(*key) for key in message["removed"]]
         if message["whole"]:
@@ -187,6 +202,9 @@ class DataPath:
         for pod in message["pods"]:
             self._router.pods[pod["ip"]] = End(pod["ip"], pod["machine"], pod["pod"])
             self._note_unreached(pod["unreached"])
+        early, self._early = self._early or [], None
+        for answer in early:
+            answer()
 
     def _note_unreached(self, why: str) -> None:
         if why and len(self._unreached) < MAX_REASONS:
@@ -197,22 +215,28 @@ class DataPath:
         ip, port = message["to"]
         to = ServiceAddress(ip, port, message["protocol"])
         if port > PORT_SHIFT and local_port(port - PORT_SHIFT) == port and not self._router.is_service(to):
-            to = ServiceAddress(ip, port - PORT_SHIFT, to.protocol)  # the client knows which port stands for it
+            low = ServiceAddress(ip, port - PORT_SHIFT, to.protocol)  # the client knows which port stands for it
+            to = to if self._router._leaves(low) else low
         return self._router.end(message["from"]), to
 
     def _open(self, message: Message) -> Message:
         source, to = self._ends(message)
-        foreign = self._router.end(to.ip).machine == OUTSIDE
+        leaves = self._router._leaves(to)
         reply = to.protocol == "UDP" and (to.ip, to.port) in self._datagrams.reply_addresses
-        if reply or ((foreign or to.ip == source.ip) and not self._router.is_service(to)):
+        own = to.ip == source.ip and not self._router.is_service(to)
+        if reply or own or (leaves and self._router._may_leave(source, to)):
             return {"port": local_port(to.port)}
         try:
             if to.protocol == "TCP":
                 listener, handshake = self._streams.open(source, to)
+            elif leaves:
+                return dict(zip(("ip", "port"), self._datagrams._nowhere(), strict=True))
             else:
                 listener, handshake = self._datagrams.listeners.to(to), 0.0
         except OSError as error:
             return {"errno": error.errno or errno.ECONNREFUSED}
+        if leaves:
+            return {"ip": listener.address.ip, "port": listener.port}
         if "port" in message:
             listener.origins[message["port"]] = source.ip
         return {"port": listener.port, "handshake": handshake}

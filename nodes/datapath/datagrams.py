@@ -42,6 +42,16 @@ class Datagrams:
         self._faults = faults
         self._sessions: dict[tuple[Listener, SocketAddress], _Session] = {}
         self._delayed = 0
+        self._sink: socket.socket | None = None
+
+    def _nowhere(self) -> SocketAddress:
+        """Returns an address at which datagrams are lost without an error: a socket that nobody reads."""
+        if self._sink is None:
+            self._sink = open_socket("UDP")
+            self._sink.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 0)
+            self._sink.bind(("127.0.0.1", 0))
+        address: SocketAddress = self._sink.getsockname()
+        return address
 
     def rules_changed(self) -> None:
         for session in self._sessions.values():

@@ -92,6 +92,8 @@ class Router:
         self.pods: dict[str, End] = {}
         """Both by address."""
         self.balancers: dict[ServiceAddress, LoadBalancer] = {}
+        self._awaited: set[str] = set()
+        """Nodes whose proxies have yet to tell this process their policies. Nothing reaches or leaves their pods."""
         self._rng = rng
         self._enforces = enforces
         self._outside = NodeState(OUTSIDE, EndpointBalancer("random", rng))
@@ -106,6 +108,14 @@ class Router:
 
     def is_service(self, address: ServiceAddress) -> bool:
         return any(address in node.rules for node in self.nodes.values())
+
+    def _leaves(self, to: ServiceAddress) -> bool:
+        """Whether the address is outside of the cluster."""
+        return self.end(to.ip).machine == OUTSIDE and not self.is_service(to)
+
+    def _may_leave(self, source: End, to: ServiceAddress) -> bool:
+        """Whether egress policies let `source` connect to an address outside of the cluster."""
+        return self.decide(Route((source, End(to.ip, OUTSIDE)), source, to.port, to.protocol), "Egress").allowed
 
     def route(self, source: End, to: ServiceAddress, now: float, *, peek: bool = False) -> Route | NoRoute:
         """`peek`: the choice of an endpoint has no effect on later ones."""
@@ -179,7 +189,11 @@ class Router:
         own = source if direction == "Egress" else target
         node = self.nodes.get(own.machine)
         from_own_node = not route.hops[0].pod and route.hops[0].machine == target.machine
-        if not self._enforces or node is None or not own.pod or source == target or from_own_node:
+        if not self._enforces or not own.pod or source == target or from_own_node:
+            return Decision(True)
+        if own.machine in self._awaited:
+            return Decision(False, f"denied until the proxy of {own.machine} has sent its policies")
+        if node is None:
             return Decision(True)
         peers = Peer(source.ip, source.pod), Peer(target.ip, target.pod)
         return node.policies.decide(direction, *peers, route.port, route.protocol)

@@ -72,10 +72,11 @@ class Streams:
                 listener = self.listeners.to(to)
                 self._expected.setdefault((to, source.ip), deque()).append(attempt)
             else:
-                listener = listen(to, 0, backlog=0)
+                ip = source.ip if self._router._leaves(to) else to.ip
+                listener = listen(ServiceAddress(ip, to.port, to.protocol), 0, backlog=0)
                 attempt.gate = listener.sock
                 with open_socket("TCP") as filler:
-                    filler.connect_ex((to.ip, listener.port))
+                    filler.connect_ex((ip, listener.port))
                 self._wait(attempt)
         except OSError:
             self._give_up(attempt)
@@ -107,7 +108,12 @@ class Streams:
         now = self._loop.time()
         route = attempt.route
         if not isinstance(route, Route):
-            route = attempt.route = self._router.route(attempt.source, attempt.to, now)
+            if attempt.client is None and self._router._leaves(attempt.to):
+                # Only what a policy denies comes here. Once it is allowed it is refused, and the next goes straight.
+                route = NoRoute("it leaves the cluster", self._router._may_leave(attempt.source, attempt.to))
+            else:
+                route = self._router.route(attempt.source, attempt.to, now)
+            attempt.route = route
             attempt.flow = None if isinstance(route, Route) else attempt.flow
         if not (self._router.allows(route) if isinstance(route, Route) else route.refused):
             return False

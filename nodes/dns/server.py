@@ -11,6 +11,7 @@ from typing import Any
 from dns.exception import DNSException
 from dns.message import from_wire, make_query
 
+from cluster.world.proc.network.seccomp import _UNINTERCEPTED
 from nodes.dns.api_watch import ApiWatch
 from nodes.dns.records import RecordTable
 from nodes.dns.responder import LARGEST_UDP, OutsideName, Responder
@@ -80,7 +81,7 @@ class NameServer:
         if answer:
             self._note(answer, client)
             with suppress(OSError):
-                udp.sendmsg([answer], [], 0, client)  # sendto would be intercepted, which takes time
+                udp.sendmsg([answer], [], _UNINTERCEPTED, client)  # an answer needs no route, and interception is slow
 
     async def _converse(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer), suppress(EOFError, OSError):

@@ -13,6 +13,7 @@ from cluster.api.network_policy import PolicySet
 from cluster.backoff import Backoff
 from cluster.errors import UsageError
 from cluster.world.proc.layout import CONTROL_SOCKET, NETWORK_SOCKET
+from cluster.world.proc.network._link import start_request
 from cluster.world.proc.supervisor.control_protocol import ControlClient, FrameProtocol
 from nodes.proxy.table import ServiceAddress, ServiceTable
 
@@ -65,10 +66,9 @@ class Programmer:
 
     async def start_data_path(self) -> None:
         """Unless it runs."""
-        config = {"socket": self._socket, "container_socket": str(self._container_socket)}
         with suppress(UsageError):  # the cluster is going down
             supervisor = await ControlClient.open(self._container_socket.with_name(CONTROL_SOCKET))
             try:
-                await supervisor.call("daemon", name="network", target="nodes.datapath.component:run", config=config)
+                await supervisor.call("daemon", **start_request(Path(self._socket)))
             finally:
                 supervisor.close()

@@ -103,11 +103,11 @@ class SocketPipe:
         self._writer = writer
 
     @classmethod
-    async def dial(cls, ip: str, port: int) -> SocketPipe:
-        """RuntimeFailure Refused."""
+    async def dial(cls, ip: str, port: int, *, at: tuple[str, int] | None = None) -> SocketPipe:
+        """Connects to a pod's port, which is really `at` that address if given. Raises RuntimeFailure Refused."""
         try:
             async with asyncio.timeout(DIAL_SECONDS):
-                return cls(*await asyncio.open_connection(ip, local_port(port), limit=4 * CHUNK))
+                return cls(*await asyncio.open_connection(*at or (ip, local_port(port)), limit=4 * CHUNK))
         except ConnectionRefusedError:
             why = "connect: connection refused"
         except TimeoutError:

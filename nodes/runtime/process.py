@@ -276,7 +276,8 @@ class ProcessRuntime:
         return ProbeResult(done.exit_code == 0, (done.stdout + done.stderr)[:1024].decode(errors="replace"))
 
     async def dial(self, pod: str, ip: str, port: int) -> SocketPipe:
-        return await SocketPipe.dial(ip, port)
+        address = (await self._client.call({"op": "localhost", "ip": ip, "port": port}))["address"]
+        return await SocketPipe.dial(ip, port, at=(address[0], address[1]))
 
     async def logs(self, key: ContainerKey, query: LogQuery) -> AsyncIterator[bytes]:
         def live() -> bool:

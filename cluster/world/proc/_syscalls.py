@@ -11,6 +11,7 @@ import os
 _PIDFD_OPEN = 434
 """The number is the same on all architectures; glibc has had a function for it only since 2.36."""
 _MFD_CLOEXEC = 1
+_CLOCK_MONOTONIC = 1
 
 libc = ctypes.CDLL(None, use_errno=True)
 
@@ -28,6 +29,15 @@ def pidfd_open(pid: int) -> int:
 def memfd_create(name: str) -> int:
     """Returns the descriptor of a new file that lies in memory only."""
     return _checked(libc.memfd_create(os.fsencode(name), _MFD_CLOEXEC))
+
+
+def timerfd_create() -> int:
+    """Returns the descriptor of a timer, which is readable once the time that `set_timer` names has passed."""
+    return _checked(libc.timerfd_create(_CLOCK_MONOTONIC, os.O_CLOEXEC))
+
+
+def set_timer(timer: int, seconds: float) -> None:
+    _checked(libc.timerfd_settime(timer, 0, (ctypes.c_long * 4)(0, 0, *divmod(int(seconds * 1e9), 10**9)), None))
 
 
 def _checked(result: int) -> int:

@@ -30,7 +30,8 @@ MAX_SOCKET_PATH = 100
 """Bytes; Linux allows 107, macOS 103."""
 FOLDERS = ("log", "data", "boots", "journal", "run")
 CONTROL_SOCKET, NETWORK_SOCKET = "control.sock", "network.sock"
-SOCKETS = (CONTROL_SOCKET, "containers.sock", NETWORK_SOCKET)
+_CONTAINER_SOCKET = "containers.sock"
+SOCKETS = (CONTROL_SOCKET, _CONTAINER_SOCKET, NETWORK_SOCKET)
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +105,7 @@ class Layout:
 
     @property
     def containers(self) -> Path:
-        return self.sockets / "containers.sock"
+        return self.sockets / _CONTAINER_SOCKET
 
     def prepare(self) -> None:
         """Make the folders and the version file, and remove what a killed cluster left. Call it with the lock held.

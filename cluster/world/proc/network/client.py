@@ -5,15 +5,17 @@ from __future__ import annotations
 import asyncio
 import os
 import socket
+from contextlib import suppress
 from pathlib import Path
 
 from cluster.errors import UsageError
+from cluster.world.proc.network._link import TICK, TIMEOUT, UNREACHABLE
 from cluster.world.proc.network.ports import bind_source, local_port
 from cluster.world.proc.supervisor.control_protocol import ControlClient, Message
 
 
 async def ask(path: Path, op: str, request: Message | None = None) -> Message:
-    """One request to the data path at `path`; {} if none runs."""
+    """One request to the data path at `path`; {} if none runs, or if it is stopped."""
     try:
         client = await ControlClient.open(path)
         try:
@@ -24,12 +26,28 @@ async def ask(path: Path, op: str, request: Message | None = None) -> Message:
         return {}
 
 
+def _has_started(path: Path) -> bool:
+    """Whether the cluster has a data path. One that has ended leaves its socket behind."""
+    return path.exists()
+
+
+async def _open(path: Path, request: Message) -> Message:
+    """Waits for a data path that is away, as the interceptor does."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(TIMEOUT):
+            while True:
+                if answer := await ask(path, "open", request):
+                    return answer
+                await asyncio.sleep(TICK)
+    return UNREACHABLE
+
+
 async def connect(ip: str, port: int, source: str = "", path: Path | None = None) -> socket.socket:
     """A TCP connection from the address `source`. Without `path` only a Service's address leads over the data path."""
     answer: Message = {}
     local = ip.startswith("127.")
-    if path is not None and source and local:
-        answer = await ask(path, "open", {"protocol": "TCP", "from": source, "to": [ip, port]})
+    if path is not None and source and local and _has_started(path):
+        answer = await _open(path, {"protocol": "TCP", "from": source, "to": [ip, port]})
     if "errno" in answer:
         raise OSError(answer["errno"], os.strerror(answer["errno"]))
     sock = socket.socket(socket.AF_INET6 if ":" in ip else socket.AF_INET)

@@ -1,12 +1,14 @@
-"""Answers bind, connect and sendto of programs as if each had a network of its own.
+"""Answers the calls with which programs bind, connect and send, as if each pod had a network of its own.
 
     bind to every address        binds the pod's address
     a port that only root binds  the port that stands for it (ports.py)
-    localhost                    the own pod, if it listens there; else this machine
-    an address of the cluster    where the data path says (nodes/datapath/component.py has the protocol)
-    port 53 anywhere else        the pod's name server, if it has one
+    localhost                    the pod's own (_localhost.py); outside of containers, failing that, the machine's
+    127.255.0.1                  the machine's localhost
+    port 53 outside the cluster  the pod's name server, if it has one
+    any other address            where the data path says (nodes/datapath/component.py has the protocol)
 
-Everything else is left to the kernel. It runs in the fork server, and in `run-on`.
+It runs in the fork server, and in `run-on`. Neither may stand still while the data path does, so a call is carried out
+by a generator, which yields its questions to the data path and is resumed with the answers.
 """
 
 from __future__ import annotations
@@ -15,25 +17,37 @@ import errno
 import os
 import selectors
 import socket
-from collections.abc import Callable, Mapping
+import struct
+from collections.abc import Callable, Generator, Mapping
 from contextlib import suppress
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from functools import partial
+from ipaddress import ip_address
 from pathlib import Path
+from typing import NamedTuple, TypeVar
 
-from cluster.world.proc.network import seccomp
-from cluster.world.proc.network.ports import bind_source, local_port
-from cluster.world.proc.supervisor.control_protocol import FrameReader, Message, encode_frame
+from cluster.addresses import DNS_PORT
+from cluster.world.proc.network import _sockets, seccomp
+from cluster.world.proc.network._link import TIMEOUT as TIMEOUT
+from cluster.world.proc.network._link import UNREACHABLE, Link
+from cluster.world.proc.network._localhost import PRIVATE, Localhost, is_localhost
+from cluster.world.proc.network._sockets import ANY as ANY
+from cluster.world.proc.network._sockets import MAPPED as MAPPED
+from cluster.world.proc.network._sockets import MAX_DATAGRAM as MAX_DATAGRAM
+from cluster.world.proc.network._sockets import SocketAddress as SocketAddress
+from cluster.world.proc.network._sockets import in_family, own_address
+from cluster.world.proc.network.ports import _ephemeral_ports, bind_source, local_port
+from cluster.world.proc.network.seccomp import SystemCall
+from cluster.world.proc.supervisor.control_protocol import Message, encode_frame
 
-SocketAddress = tuple[str, int]
-ANY = ("0.0.0.0", "::")
-MAPPED = "::ffff:"
-TIMEOUT = 5.0
-"""Seconds for an answer of the data path."""
-MAX_DATAGRAM = 65_535
-_TCP_CLOSE = 7
+_T = TypeVar("_T")
+_Asking = Generator[Message, Message, _T]
 _PROTOCOLS = {socket.IPPROTO_TCP: "TCP", socket.IPPROTO_UDP: "UDP", 262: "TCP"}
 """262 is multipath TCP, with which Go listens."""
+_MSG_FASTOPEN = 0x20000000
+_OF_THE_MACHINE = (f"{PRIVATE}0.", f"{PRIVATE}1.")
+_KERNELS_ERRORS = (errno.EFAULT, errno.EBADF, errno.ENOTSOCK)
+"""What a bad pointer or descriptor causes here. The kernel reports these better."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,185 +77,360 @@ def join_network(env: Mapping[str, str]) -> None:
             except OSError as error:
                 unreached = f"a seccomp filter is refused: {error.strerror}"
         place = (env.get(f"CAPSTAN_{name}", "") for name in ("POD_IP", "MACHINE", "POD", "NAMESERVER"))
-        socket.send_fds(sock, [encode_frame({"op": "intercept", "origin": [*place, unreached]})], listeners)
+        seccomp._hand_over(sock, encode_frame({"op": "intercept", "origin": [*place, unreached]}), listeners)
         for listener in listeners:
             os.close(listener)
 
 
+@dataclass(slots=True)
+class _Caller:
+    """The processes behind one filter. `localhost` is None outside of pods."""
+
+    origin: Origin
+    localhost: Localhost | None
+    other: Callable[[SystemCall], None] | None
+    waiting: set[_Asking[int | None]] = field(default_factory=set)
+    next_id: int | None = None
+    interrupted: bool = False
+    """Whether a signal has ever ended one of their calls before it arrived here."""
+
+
+class _Target(NamedTuple):
+    """Where a call really goes. `source`: the address that its datagram must seem to come from, if any."""
+
+    address: SocketAddress
+    source: str = ""
+
+
 class Interceptor:
-    """`path`: the socket of the data path. While none listens there, programs connect to each other directly."""
+    """`path`: the socket of the data path. While none answers there, calls that leave a pod wait, and then fail."""
 
     def __init__(self, selector: selectors.BaseSelector, path: Path) -> None:
         self._selector = selector
-        self._path = path
-        self._listeners: set[int] = set()
+        self._callers: dict[int, _Caller] = {}
         self._pods: dict[str, Origin] = {}
-        self._connection: socket.socket | None = None
+        self._localhosts: dict[str, Localhost] = {}
+        """By the pod's address, so the pods of a node that have `hostNetwork` share one."""
+        self._announces = False
+        self._unreached: set[str] = set()
+        self._link = Link(selector, path, self._greeting)
 
     def add(
         self, origin: Origin, listener: int | None, other: Callable[[seccomp.SystemCall], None] | None = None
     ) -> None:
         """`other` gets, and answers, the further calls for which the listener's filter was installed."""
         if origin.pod and self._pods.get(origin.ip) != origin:
-            self._pods[origin.ip] = origin
-            self._ask({"op": "pods", "pods": [asdict(origin)]})
+            self._pods[origin.ip], self._announces = origin, True
+            self._link.tell({"op": "pods", "pods": [asdict(origin)]})
         if listener is not None:
-            self._listeners.add(listener)
-            self._selector.register(listener, selectors.EVENT_READ, partial(self._serve, listener, origin, other))
+            localhost = self._localhosts.setdefault(origin.ip, Localhost(origin.ip)) if origin.pod else None
+            caller = self._callers[listener] = _Caller(origin, localhost, other)
+            self._selector.register(listener, selectors.EVENT_READ, partial(self._serve, listener, caller))
 
     def announce_pods(self) -> None:
         """To a data path that has just started."""
-        self._disconnect()
-        self._ask({"op": "pods", "pods": [asdict(origin) for origin in self._pods.values()]})
+        self._announces = True
+        self._link.reconnect()
 
     def poweroff(self, machine: str) -> None:
-        self._ask({"op": "poweroff", "machine": machine})
+        self._link.tell_and_wait({"op": "poweroff", "machine": machine})
 
     def close(self) -> None:
         """Closes only descriptors, so a forked child may call it."""
-        self._disconnect()
-        while self._listeners:
-            os.close(self._listeners.pop())
+        self._link.close()
+        while self._callers:
+            self._forget(next(iter(self._callers)))
+        while self._localhosts:
+            self._localhosts.popitem()[1].close()
 
-    def _disconnect(self) -> None:
-        if self._connection is not None:
-            self._connection.close()
-            self._connection = None
+    def _localhost_of(self, ip: str, port: int) -> SocketAddress:
+        """Returns the address of the machine at which the pod at `ip` serves this TCP port of its localhost."""
+        port, localhost = local_port(port), self._localhosts.get(ip)
+        for name in ("127.0.0.1", "::1"):
+            if localhost is not None and (binding := localhost.find(socket.SOCK_STREAM, name, port)):
+                return binding.reached_at(name)
+        return ip, port
 
-    def _ask(self, request: Message) -> Message:
-        try:
-            if self._connection is None:
-                self._connection = socket.socket(socket.AF_UNIX)
-                self._connection.settimeout(TIMEOUT)
-                self._connection.connect(str(self._path))
-            self._connection.sendall(encode_frame({**request, "req": 1}))
-            reader = FrameReader()
-            while data := self._connection.recv(4096):
-                for answer in reader.feed(data):
-                    return answer.get("ok") or {}
-        except OSError as error:
-            self._disconnect()
-            return {"errno": errno.ETIMEDOUT} if isinstance(error, TimeoutError) else {}
-        self._disconnect()
-        return {}
+    def _greeting(self) -> list[Message]:
+        pods = {"op": "pods", "pods": [asdict(origin) for origin in self._pods.values()]}
+        return [*([pods] if self._announces else []), *({"op": "unreached", "why": why} for why in self._unreached)]
 
-    def _serve(
-        self, listener: int, origin: Origin, other: Callable[[seccomp.SystemCall], None] | None, events: int
-    ) -> None:
+    def _forget(self, listener: int) -> None:
+        caller = self._callers.pop(listener)
+        while caller.waiting:
+            caller.waiting.pop().close()
+        os.close(listener)
+
+    def _serve(self, listener: int, caller: _Caller, events: int) -> None:
         try:
             call = seccomp.receive(listener)
         except EOFError:
             self._selector.unregister(listener)
-            self._listeners.remove(listener)
-            os.close(listener)
+            self._forget(listener)
+            if caller.localhost and all(each.localhost is not caller.localhost for each in self._callers.values()):
+                self._localhosts.pop(caller.origin.ip).close()
             return
-        if call is not None and other is not None and not call.name:
-            other(call)
-        elif call is not None:
-            call.answer(self._carry_out(call, origin))
+        if call is None:
+            return
+        # The kernel numbers the calls of a filter. Whether one was lost before the first is unknown.
+        if call.id != caller.next_id and (caller.next_id is not None or call.name == "getsockopt"):
+            caller.interrupted = True
+        caller.next_id = call.id + 1
+        if not call.name and caller.other is not None:
+            caller.other(call)
+        elif not call.name or (call.name == "getsockopt" and not caller.interrupted):
+            call.answer(None)
+        else:
+            work = self._carry_out(call, caller)
+            caller.waiting.add(work)
+            self._resume(call, caller, work, None)
 
-    def _carry_out(self, call: seccomp.SystemCall, origin: Origin) -> int | None:
-        pointer, size = call.arguments[4:6] if call.name == "sendto" else call.arguments[1:3]
+    def _resume(self, call: SystemCall, caller: _Caller, work: _Asking[int | None], answer: Message | None) -> None:
+        if work not in caller.waiting:  # its process has ended
+            return
         try:
-            address = _parse_address(call.read(pointer, min(size, 28)))
-            if address is None or not address[1]:
+            question = next(work) if answer is None else work.send(answer)
+        except StopIteration as done:
+            caller.waiting.remove(work)
+            call.answer(done.value)
+        else:
+            self._link.ask(question, partial(self._resume, call, caller, work))
+
+    def _carry_out(self, call: SystemCall, caller: _Caller) -> _Asking[int | None]:
+        """Returns the call's value or a negative errno, or None to leave the call to the kernel."""
+        try:
+            if call.name == "getsockopt":
+                return _report_lost_connect(call)
+            headers = _sockets.read_headers(call) if call.name in ("sendmsg", "sendmmsg") else []
+            if call.name in ("bind", "connect", "sendto"):
+                names = [call.arguments[4:6] if call.name == "sendto" else call.arguments[1:3]]
+            else:
+                names = [header[:2] for header in headers]
+            addresses = [_sockets.read_address(call, *name) for name in names]
+            if not any(address and (address[1] or call.name == "bind") for address in addresses):
                 return None
             sock = call.socket()
         except PermissionError:
-            self._ask({"op": "unreached", "why": f"a program of {origin.pod or origin.machine} forbids ptrace"})
+            self._note_unreached(f"a program of {caller.origin.pod or caller.origin.machine} forbids ptrace")
             return None
-        except OSError:  # a bad pointer or descriptor, which the kernel will report
-            return None
+        except OSError as error:
+            return None if error.errno in _KERNELS_ERRORS else _failure(error)
         with sock:
             if sock.family not in (socket.AF_INET, socket.AF_INET6) or sock.proto not in _PROTOCOLS:
                 return None
             try:
-                return _bind(sock, address, origin) if call.name == "bind" else self._reach(call, sock, address, origin)
+                if call.name in ("sendmsg", "sendmmsg") and sock.type == socket.SOCK_DGRAM:
+                    return (yield from self._send_messages(call, sock, headers, addresses, caller))
+                if (to := addresses[0]) is None:
+                    return None
+                if call.name == "bind":
+                    return _bind(sock, to, caller)
+                if call.name == "sendto" and sock.type == socket.SOCK_DGRAM:
+                    return (yield from self._send_to(call, sock, to, caller))
+                return (yield from self._connect(call, sock, to, caller))
             except OSError as error:
-                return -(error.errno if error.errno and error.errno > 0 else errno.EINVAL)
+                return _failure(error)
 
-    def _reach(self, call: seccomp.SystemCall, sock: socket.socket, to: SocketAddress, origin: Origin) -> int | None:
-        stream = sock.type == socket.SOCK_STREAM
-        if stream and sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1)[0] != _TCP_CLOSE:
-            return None  # it asks how its earlier connect has ended
-        real = self._destination(sock, to, origin, connects=stream or call.name == "connect")
-        if real == to:
+    def _note_unreached(self, why: str) -> None:
+        if why not in self._unreached:
+            self._link.tell({"op": "unreached", "why": why})
+            self._unreached.add(why)
+
+    def _connect(
+        self, call: SystemCall, sock: socket.socket, to: SocketAddress, caller: _Caller
+    ) -> _Asking[int | None]:
+        """Carries out a `connect`, or a send that connects (TCP Fast Open)."""
+        if call.name != "connect" and not _flags(call) & _MSG_FASTOPEN:
             return None
-        if call.name == "sendto":
-            data = call.read(call.arguments[1], min(call.arguments[2], MAX_DATAGRAM))
-            return sock.sendto(data, call.arguments[3] & 0x7FFFFFFF | socket.MSG_DONTWAIT, _in_family(sock, real))
+        if sock.type == socket.SOCK_STREAM and not _sockets.is_closed(sock):
+            return None  # it asks how its earlier connect has ended
+        target = yield from self._destination(sock, to, caller, connects=True)
+        if target.address == to:
+            return None
         blocking = os.get_blocking(sock.fileno())
         os.set_blocking(sock.fileno(), False)
         try:
-            error = sock.connect_ex(_in_family(sock, real))
+            error = sock.connect_ex(in_family(sock, target.address))
         finally:
             os.set_blocking(sock.fileno(), blocking)
-        # On a socket that is connecting the kernel ignores the caller's address, and waits for the result.
-        return None if blocking and error == errno.EINPROGRESS else -error
+        # On a socket that is connecting the kernel ignores the caller's address, waits for the result, and sends.
+        if blocking and error == errno.EINPROGRESS:
+            return None
+        return -error if error or call.name == "connect" else -errno.EINPROGRESS
 
-    def _destination(self, sock: socket.socket, to: SocketAddress, origin: Origin, connects: bool) -> SocketAddress:
-        ip, port = to
-        if port == 53 and origin.nameserver and not _may_be_in_cluster(ip):
+    def _send_to(
+        self, call: SystemCall, sock: socket.socket, to: SocketAddress, caller: _Caller
+    ) -> _Asking[int | None]:
+        target = yield from self._datagram_target(sock, to, caller)
+        if target == _Target(to):
+            return None
+        sent = _send(sock, _sockets.read_buffers(call, [(call.arguments[1], call.arguments[2])]), [], call, target)
+        if target is not None and to[1] == DNS_PORT and _flags(call) == socket.MSG_NOSIGNAL:
+            # This is how musl asks a name server. It drops an answer unless that comes from the address which it has
+            # passed here, and no ordinary user can send from port 53. So it is told where the server really is.
+            with suppress(OSError):
+                _sockets.write_address(call, sock, call.arguments[4], target.address)
+        return sent
+
+    def _send_messages(
+        self,
+        call: SystemCall,
+        sock: socket.socket,
+        headers: list[_sockets.Header],
+        addresses: list[SocketAddress | None],
+        caller: _Caller,
+    ) -> _Asking[int | None]:
+        targets: dict[SocketAddress, _Target | None] = {}
+        for count, (header, to) in enumerate(zip(headers, addresses, strict=True)):
+            try:
+                if to is not None and to not in targets:
+                    targets[to] = yield from self._datagram_target(sock, to, caller)
+                if to is not None and len(headers) == 1 and targets[to] == _Target(to):
+                    return None
+                data, controls = _sockets.read_message(call, header)
+                if to is None:
+                    sent = sock.sendmsg([data], controls, _flags(call) | socket.MSG_DONTWAIT)
+                else:
+                    sent = _send(sock, data, controls, call, targets[to])
+                if call.name == "sendmsg":
+                    return sent
+                call._write(call.arguments[1] + count * _sockets.BATCHED + _sockets.HEADER.size, struct.pack("I", sent))
+            except OSError:
+                if count:
+                    return count
+                raise
+        return len(headers)
+
+    def _datagram_target(self, sock: socket.socket, to: SocketAddress, caller: _Caller) -> _Asking[_Target | None]:
+        """Returns None for a datagram that is lost, of which a network does not tell its sender."""
+        try:
+            return (yield from self._destination(sock, to, caller, connects=False))
+        except OSError as error:
+            if error.errno in (errno.ECONNREFUSED, UNREACHABLE["errno"]):
+                return None
+            raise
+
+    def _destination(self, sock: socket.socket, to: SocketAddress, caller: _Caller, connects: bool) -> _Asking[_Target]:
+        origin, localhost = caller.origin, caller.localhost
+        ip, port = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(to[0], to[0]), to[1]
+        local = is_localhost(ip) or (ip.startswith(PRIVATE) and not ip.startswith(_OF_THE_MACHINE))
+        if local and localhost is not None and (target := _in_pod(sock, ip, local_port(port), localhost, connects)):
+            return target
+        if port == DNS_PORT and origin.nameserver and (local or not ip.startswith("127.")):
             ip = origin.nameserver
-        if ip in ("127.0.0.1", "::1", *ANY):
-            if _is_taken(sock.type, (origin.ip, local_port(port))) and not _only_ipv6(sock):
-                return origin.ip, local_port(port)
-            shifted = local_port(port) != port and _is_taken(sock.type, ("127.0.0.1", local_port(port)))
-            return (ip, local_port(port)) if shifted else to
-        if not _may_be_in_cluster(ip):
-            return to
-        own_ip, own_port = sock.getsockname()[:2]
-        if not own_port and connects and own_ip in ANY:
-            bind_source(sock, _in_family(sock, (origin.ip, 0))[0])
-        elif not own_port and not connects:
-            sock.bind((own_ip, 0))  # not the pod's address, from which no later datagram could leave the machine
-        own_ip, own_port = sock.getsockname()[:2]
+        elif local:
+            return _Target(self._beyond_pod(sock, ip, port, caller, connects))
+        leaves = not ip.startswith("127.") or ip.startswith(_OF_THE_MACHINE)
         request: Message = {"op": "open", "protocol": _PROTOCOLS[sock.proto], "from": origin.ip, "to": [ip, port]}
-        if own_ip.removeprefix(MAPPED) != origin.ip:
-            request["port"] = own_port
-        answer = self._ask(request)
+        if not leaves:
+            _bind_client(sock, origin, connects)
+            if (own := own_address(sock))[0] != origin.ip:
+                request["port"] = own[1]
+        answer = (yield request) if origin.pod or not leaves else {}
         if "errno" in answer:
             raise OSError(answer["errno"], "")
-        return ip, answer.get("port") or local_port(port)
+        if "ip" in answer:  # a policy denies it
+            _sockets.allow_ipv4(sock)
+            return _Target((answer["ip"], answer["port"]))
+        if ip.startswith(_OF_THE_MACHINE):
+            return _Target((f"127.0.{ip.removeprefix(PRIVATE)}", port))
+        return _Target((ip, port if leaves else answer["port"]))
+
+    def _beyond_pod(self, sock: socket.socket, ip: str, port: int, caller: _Caller, connects: bool) -> SocketAddress:
+        """Returns where an address of localhost leads at which the caller's pod has no socket."""
+        origin, localhost, real = caller.origin, caller.localhost, local_port(port)
+        datagrams = sock.type == socket.SOCK_DGRAM
+        private = not is_localhost(ip) or any(each.exposes(sock.type, ip, port) for each in self._localhosts.values())
+        if datagrams and not private and own_address(sock)[0] == origin.ip and port in _ephemeral_ports():
+            return ip, port  # a server of the pod answers a client on the machine, which it has seen as 127.0.0.1
+        early = datagrams and connects and localhost is not None
+        if not origin.contained and not private and not (localhost and localhost.uses(sock.type, real)):
+            if _is_taken(sock.type, (origin.ip, real)) and not _sockets.only_ipv6(sock):
+                return origin.ip, real
+            if real != port and _is_taken(sock.type, ("127.0.0.1", real)):
+                return ip, real
+            if not early or _is_taken(sock.type, (ip, port)):
+                return ip, port
+        if localhost and early and not _is_taken(sock.type, (origin.ip, real)) and _sockets.allow_ipv4(sock):
+            return localhost.expect(sock, real)
+        raise OSError(errno.ECONNREFUSED, "")
 
 
-def _may_be_in_cluster(ip: str) -> bool:
-    return ip.startswith("127.") and not ip.startswith("127.0.")
-
-
-def _bind(sock: socket.socket, address: SocketAddress, origin: Origin) -> int | None:
-    ip, port = address
-    if ip in ANY and _only_ipv6(sock):
-        sock.bind(("::1", 0))  # pods have no IPv6 address, and must not take the port from each other
-        return 0
-    real = (origin.ip if ip in ANY else ip, local_port(port))
-    if real == address and not origin.contained:
+def _in_pod(sock: socket.socket, ip: str, port: int, localhost: Localhost, connects: bool) -> _Target | None:
+    """Returns the socket of the own pod that an address of localhost leads to, if there is one."""
+    binding = localhost.find(sock.type, ip, port)
+    if binding is None:
         return None
-    sock.bind(_in_family(sock, real))
+    address = binding.reached_at(ip)
+    if ":" not in address[0] and not _sockets.allow_ipv4(sock):
+        return None
+    if sock.type == socket.SOCK_STREAM:
+        return _Target(address)
+    sender = localhost.note_sender(sock, connected=connects)
+    if connects or binding.connected or ":" in address[0] or ip == localhost.private:
+        return _Target(address)  # a connected socket takes only what comes from its peer's real address
+    return _Target(address, sender.asked[0] if sender.asked[0].startswith("127.0.") else "127.0.0.1")
+
+
+def _bind(sock: socket.socket, address: SocketAddress, caller: _Caller) -> int | None:
+    origin, localhost = caller.origin, caller.localhost
+    ip, port = address[0], local_port(address[1])
+    if localhost is not None and (ip in (*ANY, origin.ip, localhost.private) or is_localhost(ip)):
+        localhost.bind(sock, ip, port)
+    elif not port:
+        return None
+    elif origin.contained and not ip_address(ip).is_multicast and ip != "255.255.255.255":
+        raise OSError(errno.EADDRNOTAVAIL, "")
+    elif ip in ANY and _sockets.only_ipv6(sock):
+        sock.bind(("::1", 0))  # machines have no IPv6 address, and must not take the port from each other
+    elif ip in ANY or port != address[1] or origin.contained:
+        sock.bind(in_family(sock, (origin.ip if ip in ANY else ip, port)))
+    else:
+        return None
     return 0
 
 
-def _only_ipv6(sock: socket.socket) -> bool:
-    return sock.family == socket.AF_INET6 and bool(sock.getsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY))
+def _bind_client(sock: socket.socket, origin: Origin, connects: bool) -> None:
+    ip, port = own_address(sock)
+    if not port and connects and ip in ANY:
+        bind_source(sock, in_family(sock, (origin.ip, 0))[0])
+    elif not port and not connects:
+        sock.bind(in_family(sock, (ip, 0)))  # not the pod's address, from which no datagram could leave the machine
+
+
+def _flags(call: SystemCall) -> int:
+    return call.arguments[2 if call.name == "sendmsg" else 3] & 0x7FFFFFFF
+
+
+def _send(
+    sock: socket.socket, data: bytes, controls: list[_sockets.Control], call: SystemCall, target: _Target | None
+) -> int:
+    if target is None:
+        return len(data)
+    controls = [*controls, _sockets.sent_from(target.source)] if target.source else controls
+    return sock.sendmsg([data], controls, _flags(call) | socket.MSG_DONTWAIT, in_family(sock, target.address))
+
+
+def _report_lost_connect(call: SystemCall) -> int | None:
+    """Answers getsockopt(SO_ERROR) for a socket whose `connect` a signal has ended before it arrived here.
+
+    That call has returned EINTR, after which POSIX says that the connection is still being made. So the program waits
+    until the socket is writable, as an unconnected one is, and asks for its error. The kernel would say "none"."""
+    with suppress(OSError), call.socket() as sock:
+        if _sockets.never_connected(sock) and int.from_bytes(call.read(call.arguments[4], 4), "little") >= 4:
+            call._write(call.arguments[3], struct.pack("i", errno.ECONNABORTED))
+            call._write(call.arguments[4], struct.pack("i", 4))
+            return 0
+    return None
+
+
+def _failure(error: OSError) -> int:
+    return -(error.errno if error.errno and error.errno > 0 else errno.EINVAL)
 
 
 def _is_taken(kind: int, address: SocketAddress) -> bool:
-    with socket.socket(socket.AF_INET, kind) as probe, suppress(OSError):
+    with socket.socket(socket.AF_INET6 if ":" in address[0] else socket.AF_INET, kind) as probe, suppress(OSError):
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, kind == socket.SOCK_STREAM)
         probe.bind(address)
         return False
     return True
-
-
-def _in_family(sock: socket.socket, address: SocketAddress) -> SocketAddress:
-    ip, port = address
-    return (MAPPED + ip if sock.family == socket.AF_INET6 and ":" not in ip else ip), port
-
-
-def _parse_address(raw: bytes) -> SocketAddress | None:
-    family, port = int.from_bytes(raw[:2], "little"), int.from_bytes(raw[2:4], "big")
-    if family == socket.AF_INET and len(raw) >= 16:
-        return socket.inet_ntoa(raw[4:8]), port
-    if family == socket.AF_INET6 and len(raw) >= 24:
-        return socket.inet_ntop(socket.AF_INET6, raw[8:24]).removeprefix(MAPPED), port
-    return None

@@ -23,6 +23,16 @@ def unprivileged_start() -> int:
         return USUAL_LIMIT
 
 
+@cache
+def _ephemeral_ports() -> range:
+    """The ports that the kernel gives to clients."""
+    try:
+        first, last = map(int, _LIMIT.with_name("ip_local_port_range").read_text().split())
+    except (OSError, ValueError):
+        first, last = 32768, 60999
+    return range(first, last + 1)
+
+
 def local_port(port: int) -> int:
     """The port to bind or dial on this machine for a pod's `port` (see `addresses.real_port`)."""
     return real_port(port, unprivileged_start(), os.geteuid())
