@@ -10,6 +10,7 @@ from typing import Any
 
 import click
 
+from cluster._admin.doctor.running import _check_data_path
 from cluster._admin.session import Session, suggest
 from cluster.addresses import PORT_SHIFT
 from cluster.api import addon_hints, meta, network_policy, views
@@ -94,6 +95,8 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
         request = {"protocol": protocol, "from": from_ip, "to": [ip, port]}
         way = await data_path.ask(Layout.of(session.folder).network, "trace", request)
         if not way:
+            for found in _check_data_path(session.folder, await session.world.status()):
+                raise UsageError(found.problem, remedy=found.remedy, status=1)
             remedy = f"{suggest(session.folder, 'up --runtime process')}, with a worker"
             raise UsageError("this cluster has no data path", remedy=remedy, status=1)
         await warn_of_unreached(session)

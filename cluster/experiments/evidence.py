@@ -203,3 +203,14 @@ def _pause_links(fault: InjectedFault, paused: Mapping[str, float], deliveries: 
         if record[2] in counts and paused[record[2]] + SLACK < record[0] and _during(fault, record[0] + SLACK):
             counts[record[2]] += 1
     return [LinkCount(host, "paused", 1, passed) for host, passed in counts.items()]
+
+
+def _data_path_outages(records: Iterable[Record]) -> list[TimelineEvent]:
+    """The times at which the data path was away. What the run saw of pods' traffic then was not the work of its faults,
+    so each makes the verdict unknown."""
+    words = {"exited": "ended by itself", "standstill": "was stopped by a signal"}
+    return [
+        TimelineEvent(r[0], f"the data path {words[r[4]]}, and no traffic of pods passed meanwhile", "", "unknown")
+        for r in records
+        if r[4] in words and r[2] == "network"
+    ]

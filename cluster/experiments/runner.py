@@ -15,7 +15,7 @@ from typing import Any
 from cluster.errors import StatusError, UsageError
 from cluster.experiments import cluster_setup, final_state
 from cluster.experiments.context import SIM, RunContext, RunEnvironment, cluster_spec
-from cluster.experiments.evidence import confirm_faults, unexpected_ends
+from cluster.experiments.evidence import _data_path_outages, confirm_faults, unexpected_ends
 from cluster.experiments.observer import Observer
 from cluster.experiments.run_log import ProgressCallback, RunLog, ignore_progress
 from cluster.experiments.timeline import Timeline
@@ -173,7 +173,7 @@ class Runner:
             scenario=self.scenario.text,
             operations=log.recorder.history(),
             strikes=tuple(faults),
-            moments=(*log.timeline_events, *unexpected_ends(faults, records)),
+            moments=(*log.timeline_events, *unexpected_ends(faults, records), *_data_path_outages(records)),
             records=records,
             events=tuple(log.events),
             watches=tuple(log.watches),

@@ -63,6 +63,7 @@ EVENTS: Mapping[str, tuple[int, str | Callable[[Data], str]]] = {
     # the supervisor, of the processes and machines of the cluster
     "start": (INFO, "started (pid {pid})"),
     "exited": (WARNING, _exited),
+    "standstill": (WARNING, "stopped by a signal that no fault has sent (pid {pid})"),
     "pause": (INFO, "paused (pid {pid})"),
     "resume": (INFO, "resumed (pid {pid})"),
     "wipe": (INFO, "its disk was wiped"),

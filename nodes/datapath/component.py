@@ -14,6 +14,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import os
+import signal
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
@@ -54,6 +55,8 @@ async def run(host: Host, config: Config) -> None:
     path = DataPath(host)
     if not _has_started(Path(config.socket)):  # or an earlier data path had policies, which this one has to wait for
         asyncio.get_running_loop().call_later(_FIRST_PROGRAMS_WITHIN, path._router._awaited.clear)
+    # The supervisor looks only now and then whether this process is stopped, and would miss a short stop.
+    asyncio.get_running_loop().add_signal_handler(signal.SIGCONT, host.note, "standstill", {"pid": os.getpid()})
     os.umask(0o177)
     await asyncio.get_running_loop().create_unix_server(path.serve, config.socket, backlog=1024)
     _, fork_server = await asyncio.open_unix_connection(config.container_socket)

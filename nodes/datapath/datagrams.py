@@ -81,6 +81,8 @@ class Datagrams:
 
     def _open(self, listener: Listener, client: SocketAddress, ip: str) -> _Session | None:
         route = self._router.route(self._router.end(ip), listener.address, self._loop.time())
+        if not isinstance(route, Route) and route.refused and len(route.hops) == 1:
+            self.listeners._refuse(listener, client)
         if not isinstance(route, Route) or not self._router.allows(route):
             return None
         if len(self._sessions) >= MAX_SESSIONS:
@@ -100,7 +102,11 @@ class Datagrams:
 
     def _from_server(self, session: _Session) -> None:
         with suppress(OSError):
-            self._send(session, BACK, session.server.recv(CHUNK))
+            try:
+                self._send(session, BACK, session.server.recv(CHUNK))
+            except ConnectionRefusedError:
+                if not session.flow.is_cut(BACK):
+                    self.listeners._refuse(session.listener, session.client)
 
     def _send(self, session: _Session, direction: int, data: bytes) -> None:
         now = self._loop.time()

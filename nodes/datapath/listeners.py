@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
 
+from cluster.world.proc.network._sockets import sent_from
 from nodes.datapath.relay import Readers
 from nodes.network.ports import local_port
 from nodes.proxy.table import ServiceAddress
@@ -74,6 +75,20 @@ class Listeners:
         if len(self._private) > MAX_PRIVATE:
             self._close(self._private.pop(next(iter(self._private))))
         return self._private[address]
+
+    def _refuse(self, listener: Listener, client: tuple[str, int]) -> None:
+        """Gives a connected UDP client ECONNREFUSED. Only the kernel can send the ICMP error for that, so the listener
+        is closed for a moment, and a datagram is sent to it in the client's name. A Service's own port is not closed,
+        since that would refuse its other clients too."""
+        if self._private.get(listener.address) is not listener:
+            return
+        with open_socket("UDP") as stand_in:
+            stand_in.bind((listener.address.ip, client[1]))  # fails for a client that is not bound to one address
+            self._close(self._private.pop(listener.address))
+            stand_in.sendmsg([], [sent_from(client[0])], 0, (listener.address.ip, listener.port))
+        listener.sock = listen(listener.address, listener.port).sock
+        self._readers.add(listener.sock, partial(self._on_readable, listener))
+        self._private[listener.address] = listener
 
     def _open(self, address: ServiceAddress, port: int) -> Listener:
         listener = listen(address, port)

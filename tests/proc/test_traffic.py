@@ -2,24 +2,29 @@
 
 A time is only ever a lower limit, and a short timeout stands only where no answer may come."""
 
+import asyncio
 import json
 import os
 import signal
 import socket
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
-from cluster.addresses import machine_ip
+from cluster.addresses import _MACHINE_LOCALHOST, machine_ip
+from cluster.experiments.evidence import _data_path_outages
 from cluster.world import faults
+from cluster.world.proc.journal import read_all
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.network import seccomp
 from cluster.world.proc.supervisor.control_protocol import call_blocking
 from nodes.network.ports import local_port
+from nodes.runtime.process import ProcessRuntime
 from tests.proc.harness import Shell, until
-from tests.subnets import SUBNET
+from tests.subnets import OTHER_SUBNET, SUBNET, free_ports
 
 pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason=seccomp.unavailable())]
 
@@ -54,6 +59,9 @@ class Cluster(Shell):
 
     def data_path(self, op, **fields):
         return call_blocking(Layout.of(self.home).network, op, **fields)
+
+    def outages(self):
+        return _data_path_outages(read_all(Layout.of(self.home)))
 
     def fault(self, rule):
         return self.control("fault", rules=[faults.to_data(rule)])["ids"][0]
@@ -127,7 +135,61 @@ def test_localhost_is_the_own_pod_and_port_53_its_name_server(cluster):
     assert cluster.do("a", "udp", "127.0.251.1", 53, connected=True) == f"c {cluster.ip['a']} x"
 
 
+def test_port_forward_reaches_a_pods_localhost(cluster):
+    async def forward(name):
+        runtime = ProcessRuntime("elsewhere", str(Layout.of(cluster.home).containers), str(cluster.folder / "unused"))
+        with closing(await runtime.dial(name, cluster.ip[name], 9001)) as pipe:
+            await pipe.write(b"\n")
+            answer = await pipe.read()
+        await runtime.close()
+        return answer.decode().strip()
+
+    assert [asyncio.run(forward(name)) for name in "ab"] == ["a 127.0.0.1", "b 127.0.0.1"]
+    assert cluster.do("a", "ask", cluster.ip["b"], 9001) == "ConnectionRefusedError"
+
+
+@pytest.mark.parametrize("how", ["sendmsg", "sendmmsg"])
+@pytest.mark.parametrize("target", ["c", "far"])
+def test_every_way_to_send_a_datagram_has_its_sender(cluster, how, target):
+    assert cluster.do("a", "batch", how, cluster.ip[target]) == [f"c {cluster.ip['a']} xy"] * 2
+    cluster.fault(faults.Partition(src=("pod/default/a",), dst=("pod/default/c",)))
+    assert cluster.do("a", "batch", how, cluster.ip[target], timeout=NEVER) == "TimeoutError"
+
+
+@pytest.mark.parametrize("server", [NAMESERVER, "127.0.251.1"])
+def test_musl_gets_its_answers_from_where_it_has_asked(cluster, server):
+    assert cluster.do("a", "batch", "musl", server, 53) == [f"c {cluster.ip['a']} xy"] * 2
+
+
+def test_egress_policies_hold_for_what_leaves_the_cluster(cluster):
+    outside, port = f"127.{OTHER_SUBNET}.9.9", free_ports(1)[0]
+    spec = {"podSelector": {"matchLabels": {"name": "a"}}, "policyTypes": ["Egress"]}
+    policy = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "e"}, "spec": spec}
+    with (
+        socket.create_server((outside, port)),
+        socket.create_server(("127.0.0.1", port)),
+        socket.socket(type=socket.SOCK_DGRAM) as udp,
+    ):
+        udp.bind((outside, port))
+        assert [cluster.do("a", "connect", ip, port) for ip in (outside, _MACHINE_LOCALHOST)] == ["open"] * 2
+        spec["egress"] = [{"to": [{"ipBlock": {"cidr": f"{_MACHINE_LOCALHOST}/32"}}]}]
+        cluster.apply(policy)
+        try:
+            until(lambda: cluster.outcome("a", "b") == "denied")
+            assert cluster.do("a", "connect", outside, port, timeout=NEVER) == "TimeoutError"
+            assert cluster.do("a", "connect", _MACHINE_LOCALHOST, port) == "open"
+            for connected in (False, True):
+                assert cluster.do("a", "udp", outside, port, timeout=0.01, connected=connected) == "TimeoutError"
+            cluster.do("b", "udp", outside, port, timeout=0.01, connected=True)
+            assert udp.recvfrom(9)[1][0] == cluster.ip["b"], "the first to arrive"
+        finally:
+            cluster.run("delete", "networkpolicy", "e")
+        until(lambda: cluster.outcome("a", "b") == "open")
+
+
 def test_connect_itself_is_refused(cluster):
+    assert cluster.do("a", "udp", cluster.ip["c"], 81, connected=True) == "ConnectionRefusedError"
+    assert cluster.do("a", "udp", cluster.ip["empty"], connected=True) == "ConnectionRefusedError"
     assert cluster.do("a", "connect", cluster.ip["c"], 81) == "ConnectionRefusedError"
     assert cluster.do("a", "connect", cluster.ip["empty"]) == "ConnectionRefusedError"
 
@@ -254,11 +316,35 @@ def test_rules_outlast_their_proxy_which_applies_a_policy_when_it_is_back(cluste
     assert [cluster.do("a", "ask", cluster.ip[name])[0] for name in "bc"] == ["b", "c"]
 
 
+def test_a_stopped_data_path_lets_nothing_through_and_is_reported(cluster):
+    pid = cluster.data_path("status")["pid"]
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        with ThreadPoolExecutor() as pool:
+            waiting = pool.submit(cluster.do, "a", "ask", cluster.ip["b"])
+            assert cluster.run("exec", "a", "--", "echo", "started").strip() == "started"
+            assert cluster.do("b", "ask", "127.0.0.1").startswith("b ")
+            said = (
+                cluster.run("status"),
+                cluster.run("doctor", status=1),
+                cluster.run("trace", "pod/a", "svc/far", status=1),
+            )
+            assert all("the data path" in text and f"kill -CONT {pid}" in text for text in said), said
+            assert waiting.result() == "OSError"
+    finally:
+        os.kill(pid, signal.SIGCONT)
+    until(lambda: cluster.do("a", "ask", cluster.ip["b"]).startswith("b "))
+    assert "was stopped" in cluster.outages()[0].text
+
+
 def test_a_data_path_that_was_killed_comes_back_and_knows_the_pods(cluster):
     cluster.fault(faults.Partition(src=("pod/default/a",), dst=("pod/default/b",)))
     os.kill(cluster.data_path("status")["pid"], signal.SIGKILL)
+    assert "open" not in {cluster.do("a", "connect", cluster.ip["b"], timeout=0.02) for _ in range(20)}
     until(lambda: cluster.do("a", "ask", cluster.ip["far"], timeout=2) == f"c {cluster.ip['a']}")
-    until(lambda: cluster.do("a", "connect", cluster.ip["b"], timeout=NEVER) == "TimeoutError")
+    assert cluster.do("a", "connect", cluster.ip["b"], timeout=NEVER) == "TimeoutError"
+    assert "(signal 9), and was started again" in cluster.run("status")
+    until(lambda: any("ended by itself" in each.text and each.outcome == "unknown" for each in cluster.outages()))
 
 
 def test_node_ports_end_with_their_machine(cluster):

@@ -1,9 +1,11 @@
 """An ordinary program for pods: it serves port 80 of all addresses, and opens connections when a test says so."""
 
+import ctypes
 import json
 import os
 import socket
 import socketserver
+import struct
 import threading
 import time
 from contextlib import suppress
@@ -61,18 +63,41 @@ def udp(ip, port=80, timeout=20, connected=False, answers=1):
         return ", ".join(sock.recv(100).decode() for _ in range(answers))
 
 
+def batch(how, ip, port=80, timeout=20):
+    """Sends two datagrams from a socket that is not connected, and returns the answers."""
+    with socket.socket(type=socket.SOCK_DGRAM) as sock:
+        sock.settimeout(timeout)
+        name = ctypes.create_string_buffer(struct.pack("=H", sock.family) + port.to_bytes(2) + socket.inet_aton(ip), 16)
+        libc, at = ctypes.CDLL(None), ctypes.addressof
+        if how == "sendmsg":
+            assert [sock.sendmsg([b"x", b"y"], [], 0, (ip, port)) for _ in "12"] == [2, 2]
+        elif how == "sendmmsg":
+            data = ctypes.create_string_buffer(b"xy")
+            vector = ctypes.create_string_buffer(struct.pack("QQ", at(data), 2))
+            headers = ctypes.create_string_buffer(struct.pack("8Q", at(name), 16, at(vector), 1, 0, 0, 0, 0) * 2)
+            assert libc.sendmmsg(sock.fileno(), headers, 2, 0) == 2
+            assert headers.raw[56] == headers.raw[120] == 2
+        else:  # as musl's resolver, which takes answers only from the address that it has passed
+            assert [libc.sendto(sock.fileno(), b"xy", 2, int(socket.MSG_NOSIGNAL), name, 16) for _ in "12"] == [2, 2]
+            source = sock.recvfrom(100, socket.MSG_PEEK)[1]
+            if source != (socket.inet_ntoa(name.raw[4:8]), int.from_bytes(name.raw[2:4])):
+                return f"from {source}"
+        return [sock.recv(100).decode() for _ in "12"]
+
+
 class Orders(socketserver.StreamRequestHandler):
     def handle(self):
         verb, args, options = json.loads(self.rfile.readline())
         began = time.monotonic()
         try:
-            result = {"connect": connect, "say": say, "ask": ask, "udp": udp}[verb](*args, **options)
+            result = {"connect": connect, "say": say, "ask": ask, "udp": udp, "batch": batch}[verb](*args, **options)
         except OSError as error:
             result = type(error).__name__
         self.wfile.write(json.dumps([result, time.monotonic() - began]).encode())
 
 
+local = Server(("127.0.0.1", 9001), Echo)
 orders = Server(("", 9000), Orders)
-for server in (socketserver.UDPServer(("", 80), EchoDatagram), Server(("", 80), Echo)):
+for server in (socketserver.UDPServer(("", 80), EchoDatagram), Server(("", 80), Echo), local):
     threading.Thread(target=server.serve_forever, daemon=True).start()
 orders.serve_forever()

@@ -16,6 +16,8 @@ from cluster._admin.doctor.finding import Finding, some
 from cluster._admin.session import Session, hides_faults, suggest
 from cluster.errors import StatusError
 from cluster.topology import apiservers, members
+from cluster.world.proc.layout import Layout
+from cluster.world.proc.network._link import NAME as _DATA_PATH
 from cluster.world.proc.supervisor.os_process import is_stopped
 from cluster.world.proc.supervisor.standstill import stopped_error
 
@@ -25,6 +27,8 @@ RIVALS = 0.2
 """Seconds in which other members may still name a later term than the first leader that answers."""
 RECENT = 60.0
 """Seconds for which a failed write to a journal is reported."""
+_RECENT_END = 600.0
+"""Seconds for which it is reported that the data path had to be started again."""
 
 Status = Mapping[str, Any]
 
@@ -43,10 +47,26 @@ def check_failures(where: Path, status: Status) -> Iterator[Finding]:
             yield Finding("error", "processes", text, f"once the cause is gone, {suggest(where, f'restart {name}')}")
         elif host["state"] == "running" and is_stopped(host["pid"]):
             yield Finding("error", "processes", f"{name} is stopped by a signal", f"`kill -CONT {host['pid']}`")
+    yield from _check_data_path(where, status)
     failed = status.get("journal_error")
     if failed and status["now"] - failed["time"] < RECENT:
         problem, _, remedy = failed["error"].partition("; ")
         yield Finding("warning", "disk", problem, remedy, "records of journals were dropped")
+
+
+def _check_data_path(where: Path, status: Status) -> Iterator[Finding]:
+    found = status.get("daemons", {}).get(_DATA_PATH)
+    if found is None:
+        return
+    name, lost = f"the data path (the process `{_DATA_PATH}`)", "no connection leaves or reaches a pod"
+    log = f"see {Layout.of(where).log(_DATA_PATH)}"
+    if found["pid"] and is_stopped(found["pid"]):
+        yield Finding("error", "network", f"{name} is stopped by a signal", f"`kill -CONT {found['pid']}`", lost)
+    elif found["ended"] and not found["pid"]:
+        yield Finding("error", "network", f"{name} has ended by itself: {found['ended']['how']}", log, lost)
+    elif found["ended"] and (ago := status["now"] - found["ended"]["time"]) < _RECENT_END:
+        text = f"{name} ended by itself {ago:.0f} s ago ({found['ended']['how']}), and was started again"
+        yield Finding("warning", "network", text, log, "the connections of pods were broken")
 
 
 def check_faults(where: Path, status: Status) -> Iterator[Finding]:

@@ -13,7 +13,7 @@ Operations, each {op, req, ...} -> ok:
     leash {end} -> {}: do "down" or "heal" when this connection ends; "": nothing
     hosts {} -> {name: {machine, ip, port, state, boot, reached, reason}}     address {machine} -> {ip}
     clear {limits} -> {}: remove old journals now (`retention.py`), unless a run needs them
-    status {} -> {hosts: {...}, seats, rules: [...], started, now, config, pid, ...}     ping {} -> {pid, time, epoch}
+    status {} -> {hosts: {...}, daemons, seats, rules: [...], started, now, config, ...}   ping {} -> {pid, time, epoch}
     wait-events {after: n, timeout} -> {events: [...], last: n}                          down {} -> {}
 """
 
@@ -158,6 +158,7 @@ class ControlServer:
         s = self.supervisor
         while True:
             await asyncio.sleep(HOUSEKEEPING)
+            s._note_standstills()
             with suppress(OSError):
                 if not s.layout.is_working_directory():
                     break
@@ -197,6 +198,7 @@ class ControlServer:
 
     async def _status(self, connection: Connection, message: Message) -> Message:
         s = self.supervisor
+        s._note_standstills()
         silent = await s.broadcaster.send({"op": "poll"})
         return {
             **await self._ping(connection, message),
@@ -204,6 +206,7 @@ class ControlServer:
             "now": s.time(),
             "directory": str(s.layout.root),
             "hosts": {r.name: describe(r) for r in s.registry.sorted()},
+            "daemons": {r.name: {**describe(r), "ended": s._last_ends.get(r.name)} for r in s._daemons()},
             "seats": {
                 r.name: {"machine": r.machine, "ip": r.ip, "port": r.port} for r in s.registry.sorted(client=True)
             },

@@ -68,6 +68,9 @@ class Supervisor:
         self._seed = context.config.seed or os.urandom(8).hex()
         self._containers: dict[str, int] = {}
         self._by_pid: dict[int, HostRecord] = {}
+        self._standing: set[str] = set()
+        self._last_ends: dict[str, Message] = {}
+        """By name: {time, how} of the last process that has ended by itself. It outlasts a restart."""
         self._early_exits: dict[int, Message] = {}
         """By pid: the end of a process may be reported together with its start."""
 
@@ -93,6 +96,16 @@ class Supervisor:
         if not record.lives:
             record.target, record.config = target, config
             await self.boot(record)
+
+    def _daemons(self) -> list[HostRecord]:
+        return [record for record in self.registry.sorted(client=True) if record.target]
+
+    def _note_standstills(self) -> None:
+        """Records which daemons are stopped. No fault does that, so a run has to learn of it."""
+        stopped = {record.name: record for record in self._daemons() if record.lives and is_stopped(record.pid)}
+        for name in stopped.keys() - self._standing:
+            self._note(stopped[name], "standstill", {"pid": stopped[name].pid})
+        self._standing = set(stopped)
 
     async def boot(self, record: HostRecord) -> None:
         """The next incarnation of a host that does not run."""
@@ -331,6 +344,7 @@ class Supervisor:
             if record.state == "starting":
                 record.failure = record.failure or f"it ended by itself ({how})"
             record.ending = how
+            self._last_ends[record.name] = {"time": self.time(), "how": record.reason or how}
             self._change(record, "exited", "exited", data)
         self._disconnect(record)
 
