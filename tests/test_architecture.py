@@ -91,7 +91,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster.api",
     ),
     "cluster.quantiles": (),
-    "cluster.images": ("cluster.config", "cluster.errors", "cluster.units", "cluster.world.proc._remove_tree"),
+    "cluster.images": ("cluster.config", "cluster.errors", "cluster.units", "cluster.world.proc"),
     "cluster.history": (
         "cluster.documents",
         "cluster.api",

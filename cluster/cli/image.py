@@ -1,4 +1,4 @@
-"""image ls, load, build, tag, inspect, rm, prune: the registry that the clusters of this folder pull from."""
+"""image ls, load, pull, build, tag, inspect, rm, prune: the registry that the clusters of this folder pull from."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from cluster._admin.session import STATE
 from cluster.cli import output as out
 from cluster.errors import UsageError
 from cluster.images._load import load, new_name
+from cluster.images._pull import pull
 from cluster.images.build import build
 from cluster.images.catalogue import CATALOGUE, why_missing
 from cluster.images.reference import Reference
@@ -37,7 +38,7 @@ def parse_pairs(words: Iterable[str], option: str) -> dict[str, str]:
 
 @click.group("image")
 def image_command() -> None:
-    """Load, build and list images. All clusters of this folder use them; none has to be up."""
+    """Load, pull, build and list images. All clusters of this folder use them; none has to be up."""
 
 
 @image_command.command("ls")
@@ -75,13 +76,35 @@ def _load_command(file: str, tags: tuple[str, ...]) -> None:
         _report("loaded", reference, image)
 
 
+@image_command.command("pull")
+@click.argument("image")
+@click.option("--plain-http", is_flag=True, help="Allow a registry without TLS that is not on this machine.")
+def _pull_command(image: str, plain_http: bool) -> None:
+    """Download an image from its registry, with the login that `docker login` has stored."""
+    registry, reference = local_registry(), Reference.parse(image)
+    shown: dict[str, int] = {}
+
+    def progress(digest: str, have: int, size: int) -> None:
+        live = sys.stderr.isatty()
+        step = have * (100 if live else 4) // size
+        if step > shown.get(digest, 0):
+            shown[digest] = step
+            line = f"layer {digest[7:19]}: {format_size(have)} of {format_size(size)}"
+            end = "\r" if live and have < size else "\n"
+            print(line.ljust(50 if live else 0), end=end, file=sys.stderr, flush=True)
+
+    pulled = pull(registry, reference, plain_http=plain_http, progress=progress)
+    registry.prune()
+    _report("pulled", reference._familiar(), pulled)
+
+
 @image_command.command("build")
 @click.argument("folder", type=click.Path(exists=True, file_okay=False, path_type=Path))
 @click.option("-t", "--tag", required=True, help="NAME or NAME:TAG.")
 @click.option("-f", "--file", type=click.Path(path_type=Path), help="[default: FOLDER/Dockerfile]")
 @click.option("--build-arg", "args", multiple=True, help="NAME=VALUE for an ARG.")
 def build_command(folder: Path, tag: str, file: Path | None, args: tuple[str, ...]) -> None:
-    """Build an image from a Dockerfile without RUN."""
+    """Build an image from a Dockerfile. RUN needs a loaded or pulled image in FROM."""
     registry, reference = local_registry(), new_name(tag)
     image = build(registry, reference, folder, file or folder / "Dockerfile", parse_pairs(args, "--build-arg"))
     registry.prune()
@@ -128,8 +151,9 @@ def rm_command(images: tuple[str, ...]) -> None:
 
 @image_command.command("prune")
 def _prune_command() -> None:
-    """Free the disk space of removed images that only deleted clusters had kept."""
+    """Free the disk space of removed images that only deleted clusters had kept, and of unfinished downloads."""
     local_registry().prune()
+    local_registry()._drop_downloads()
 
 
 def _report(verb: str, reference: Reference, image: StoredImage) -> None:

@@ -122,6 +122,11 @@ class Registry:
                     if folder.name not in used:
                         folder.rename(work / folder.name)
 
+    def _drop_downloads(self) -> None:
+        """Removes unfinished downloads, unless a pull is running."""
+        with suppress(BlockingIOError), self._locked("layers.lock", fcntl.LOCK_EX | fcntl.LOCK_NB):
+            remove_tree(self.root / "downloads")
+
     def _add_real(
         self,
         id: str,

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 import shutil
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -12,27 +14,31 @@ from cluster.images.reference import Reference
 from cluster.images.registry import Registry, StoredImage
 from nodes.kubelet.runtime import RuntimeFailure
 
+_NEVER_PULLED = ("kube-dns", "kube-ingress", "whoami", "hpa-example")
+"""Built-in images whose bare names no registry has."""
+
 
 @dataclass(frozen=True, slots=True)
 class ImageSource:
     """`registry`: its folder, if there is one. `strict`: only what it or the catalogue has can be pulled. Otherwise any
-    image can, except a missing tag of a repository that was built."""
+    image can, except a missing tag of a repository that was built. `pull`: what the registry lacks is downloaded."""
 
     registry: str = ""
     strict: bool = False
+    pull: bool = False
 
     def resolve(self, image: str, policy: str) -> StoredImage | None:
         """None: it needs no files. RuntimeFailure if it cannot be pulled."""
         reference = reference_of(image)
         if reference is None:
-            if self.strict:
+            if self.strict or self.pull:
                 raise RuntimeFailure(
                     "InvalidImageName", f'couldn\'t parse image name "{image}": invalid reference format'
                 )
             return None
         if real := self._real(reference):  # as after `kind load`, it counts as present on every node
             return real
-        if self.strict and policy == "Never":
+        if (self.strict or self.pull) and policy == "Never":
             text = f'Container image "{image}" is not present with pull policy of Never'
             raise RuntimeFailure("ErrImageNeverPull", text)
         why = why_missing(reference) if self.strict else ""
@@ -42,10 +48,13 @@ class ImageSource:
                 if found := registry.find(reference):
                     return found
                 names = {each.repository for each in reference._spellings()}
-                tags = [each.digest or each.tag for each in registry.references() if each.repository in names]
+                others = [each for each in registry.references() if each.repository in names]
             except (UsageError, OSError) as error:
                 raise pull_failure(image, str(error)) from error
-            if tags and (reference.digest or reference.name not in CATALOGUE):
+            # An archive may not tell the digest of its image, and a look-alike must not then run in its place.
+            is_pinned = bool(reference.digest) and any(map(self._real, others))
+            if others and (is_pinned or reference.name not in CATALOGUE):
+                tags = [each.digest or each.tag for each in others]
                 why = f"{reference}: not found (its tags are {', '.join(tags[:20])})"
         if why:
             raise pull_failure(image, why)
@@ -67,6 +76,7 @@ class NodeImages:
     def __init__(self, source: ImageSource, folder: Path) -> None:
         self._source = source
         self._copies = Registry(folder)
+        self._downloading = asyncio.Lock()
 
     def find(self, image: str) -> StoredImage | None:
         reference = reference_of(image)
@@ -80,6 +90,33 @@ class NodeImages:
         reference = reference_of(image)
         real, copy = reference and self._source._real(reference), self.find(image)
         return real is not None and (copy is None or copy.id != real.id)
+
+    async def _download(self, image: str, policy: str, secrets: Sequence[bytes]) -> None:
+        """Asks the image's remote registry, if `up --pull` and the policy say so. Raises RuntimeFailure."""
+        reference = reference_of(image)
+        if reference is None or not self._needs_download(reference, policy):
+            return
+        from cluster.images._pull import pull
+
+        # One at a time, as Kubernetes does by default: waiting pulls would take all of the kubelet's threads.
+        async with self._downloading:
+            if self._needs_download(reference, policy):
+                try:
+                    await asyncio.to_thread(pull, Registry(self._source.registry), reference, secrets=secrets)
+                except UsageError as error:
+                    raise pull_failure(image, str(error)) from error
+
+    def _needs_download(self, reference: Reference, policy: str) -> bool:
+        source = self._source
+        if not (source.pull and source.registry) or policy == "Never" or reference.repository in _NEVER_PULLED:
+            return False
+        registry = Registry(source.registry)
+        try:
+            if registry.find(reference) is not None:  # what was loaded or built is never replaced
+                return policy == "Always" and not reference.digest and registry._was_pulled(reference)
+        except (UsageError, OSError):
+            return True
+        return policy == "Always" or self.find(str(reference)) is None
 
     def pull(self, image: str, policy: str) -> StoredImage | None:
         """As `ImageSource.resolve`, but the node's copy."""
