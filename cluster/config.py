@@ -230,6 +230,8 @@ class ClusterSpec:
     """Workers that share one process (proc world); 0: each host has its own. With the runtime `simulated` only."""
     worker_numbers: tuple[int, ...] = ()
     """The N of each worker-N, once `node add` or `node remove` has left a gap in the numbers."""
+    pull: bool = False
+    """Kubelets download the images that were neither loaded nor built. Without it nothing leaves the machine."""
 
     def __post_init__(self) -> None:
         checks = (

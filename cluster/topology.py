@@ -277,6 +277,8 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
         "images": {"registry": folders.registry if folders else "", "strict": spec.strict_images},
         "cluster_dns": dns_ip(spec.subnet) if real and spec.dns else "",
     }
+    if real and spec.pull:
+        kubelet["images"]["pull"] = True
     if spec.cloud:
         kubelet["taints"] = (UNINITIALIZED,)
     if real and folders is not None:

@@ -78,6 +78,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         dns=flags.get("dns", False),
         dns_upstream=flags.get("dns_upstream", ""),
         strict_images=flags.get("strict_images", False),
+        pull=flags.get("pull", False),
         bus_curve=flags.get("bus_curve", True),
         stores=flags.get("stores", {}),
         worker_numbers=flags.get("worker_numbers", ()),
@@ -89,6 +90,8 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
     )
     if spec.ingress and spec.runtime != "process":
         raise UsageError("simulated pods serve no requests", place="--ingress", remedy="--runtime process")
+    if spec.pull and spec.runtime == "simulated":
+        raise UsageError("simulated pods need no images", place="--pull", remedy="another --runtime, or --no-pull")
     check_options(spec)
     check_replacements(spec)
     return spec
@@ -119,6 +122,7 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
 )
 @click.option("--runtime", default="process", show_default=True, help="What containers are: process or simulated.")
 @click.option("--strict-images/--no-strict-images", help="Fail to pull what `image ls` does not show.")
+@click.option("--pull/--no-pull", help="Let kubelets download the images that were neither loaded nor built.")
 @click.option("--dns/--no-dns", help="Install kube-dns, and let pods ask it.")
 @click.option("--dns-upstream", default="", help="For names outside of the cluster: IP[:PORT] or /etc/resolv.conf.")
 @click.option("--ingress/--no-ingress", help="Install a controller for Ingresses and the Gateway API.")

@@ -26,7 +26,8 @@ DONE: Mapping[str, str] = {
     "activeDeadlineSeconds dnsPolicy dnsConfig nodeSelector serviceAccountName serviceAccount "
     "automountServiceAccountToken nodeName hostNetwork securityContext subdomain affinity schedulerName tolerations "
     "priorityClassName priority preemptionPolicy readinessGates enableServiceLinks overhead topologySpreadConstraints "
-    "schedulingGates",
+    "schedulingGates imagePullSecrets",
+    "LocalObjectReference": "name",
     "PodOS": "name",
     "PodSchedulingGate": "name",
     "PodReadinessGate": "conditionType",
@@ -230,7 +231,6 @@ GAPS = (
     ),
     Gap("HTTPGetAction.protocol", BOTH, _PLAIN_PROBES, _other_than("HTTP1"), "unless it is HTTP1"),
     Gap("GRPCAction.mode", BOTH, _PLAIN_PROBES, _other_than("Plaintext"), "unless it is Plaintext"),
-    Gap("PodSpec.imagePullSecrets", BOTH, "pulls use Docker's credentials file of the user who runs the cluster"),
     Gap("PodSpec.runtimeClassName", BOTH, "all pods have the runtime that `capstan up --runtime` chose"),
     Gap("PodSpec.os", BOTH, "all nodes run Linux", lambda os, spec: os.get("name") != "linux", "for windows"),
     Gap(_security("windowsOptions"), BOTH, "all nodes run Linux"),

@@ -4,6 +4,7 @@ over."""
 from __future__ import annotations
 
 import asyncio
+import base64
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Literal, Protocol
@@ -70,7 +71,10 @@ async def start_container(
 async def _pull(context: KubeletContext, pod: Object, container: Object) -> None:
     image = container.get("image", "")
     try:
-        pulled = await context.runtime.pull(image, container.get("imagePullPolicy") or "IfNotPresent")
+        policy, secrets = container.get("imagePullPolicy") or "IfNotPresent", await _pull_secrets(context, pod)
+        # A runtime of the user's may be older than the third argument.
+        pull = context.runtime.pull
+        pulled = await (pull(image, policy, secrets) if secrets else pull(image, policy))
     except RuntimeFailure as failure:
         context.emit(pod, "Warning", "Failed", f'Failed to pull image "{image}": {failure.message}')
         context.emit(pod, "Warning", "Failed", f"Error: {failure.reason}")
@@ -81,6 +85,22 @@ async def _pull(context: KubeletContext, pod: Object, container: Object) -> None
         context.emit(pod, "Normal", "Pulled", f'Container image "{image}" already present on machine')
     else:
         context.emit(pod, "Normal", "Pulled", f'Successfully pulled image "{image}". Image size: {pulled.size} bytes.')
+
+
+async def _pull_secrets(context: KubeletContext, pod: Object) -> tuple[bytes, ...]:
+    """Reads the pod's imagePullSecrets, if this kubelet downloads images. A missing one only warns."""
+    names = [each.get("name") for each in pod["spec"].get("imagePullSecrets") or () if each.get("name")]
+    if not (names and context.config.images.pull):
+        return ()
+    wanted = [("Secret", name) for name in names]
+    try:
+        found = await context.volume_sources.objects(meta.namespace_of(pod), wanted, fresh=True)
+    except StatusError:
+        found = {}
+    if missing := ", ".join(name for kind, name in wanted if (kind, name) not in found):
+        context.emit(pod, "Warning", "FailedToRetrieveImagePullSecret", f"Cannot read the pull secrets {missing}")
+    entries = (entry for secret in found.values() for entry in (secret.get("data") or {}).items())
+    return tuple(base64.b64decode(value) for key, value in entries if key in (".dockerconfigjson", ".dockercfg"))
 
 
 async def _spec(

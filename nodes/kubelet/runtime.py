@@ -230,8 +230,9 @@ class Runtime(Protocol):
         """Connect to the runtime. Returns every container that it has, running or not. From now on it calls `on_exit`,
         in the loop, when a container ends."""
 
-    async def pull(self, image: str, policy: str = "IfNotPresent") -> Image:
-        """RuntimeFailure ErrImagePull if there is no such image; ErrImageNeverPull, InvalidImageName."""
+    async def pull(self, image: str, policy: str = "IfNotPresent", secrets: tuple[bytes, ...] = ()) -> Image:
+        """RuntimeFailure ErrImagePull if there is no such image; ErrImageNeverPull, InvalidImageName. `secrets` hold
+        logins for registries, each in the form of Docker's config.json."""
 
     async def start(self, spec: ContainerSpec) -> Container: ...
 

@@ -100,9 +100,10 @@ class ProcessRuntime:
                 await asyncio.to_thread(self._files.remove_pod, pod)
         return list(self._containers.values())
 
-    async def pull(self, image: str, policy: str = "IfNotPresent") -> Image:
+    async def pull(self, image: str, policy: str = "IfNotPresent", secrets: tuple[bytes, ...] = ()) -> Image:
         if not short_name(image):
             raise RuntimeFailure("InvalidImageName", f"couldn't parse image name {image!r}")
+        await self._built._download(image, policy, secrets)
         built = self._built.find(image)
         stands_in = built is None and short_name(image) not in CATALOGUE  # it may have been built since
         present = policy != "Always" and (built is not None or image in self._images)

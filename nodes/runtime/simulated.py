@@ -140,7 +140,7 @@ class SimulatedRuntime:
         self._apply_faults()
         return [self._container(record) for record in self._records.values()]
 
-    async def pull(self, image: str, policy: str = "IfNotPresent") -> Image:
+    async def pull(self, image: str, policy: str = "IfNotPresent", secrets: tuple[bytes, ...] = ()) -> Image:
         behaviour = find_behaviour(self._stages, image, ())
         if behaviour.missing:
             await asyncio.sleep(behaviour.pull)

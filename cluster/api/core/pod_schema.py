@@ -44,8 +44,8 @@ PodSpec
   securityContext                PodSecurityContext = {}
                                                        User, groups and other security settings for all containers.
   imagePullSecrets               [LocalObjectReference] by name repeats
-                                                       Secrets with credentials for the image registries. Has no effect
-                                                       in this cluster.
+                                                       Secrets with credentials for the image registries. They are used
+                                                       after `up --pull`; otherwise no image is downloaded.
   hostname                       dns-label             Its host name, and its name in the Endpoints of `subdomain`. Has
                                                        no effect with the runtime `process` except on the variable
                                                        HOSTNAME and on DNS.
