@@ -203,6 +203,7 @@ class Cluster:
     promote_member = _blocking(AsyncCluster.promote_member)
     remove_member = _blocking(AsyncCluster.remove_member)
     replace_member = _blocking(AsyncCluster.replace_member)
+    load_image = _blocking(AsyncCluster.load_image)
     backup = _blocking(AsyncCluster.backup)
     run = _blocking(AsyncCluster.run)
 

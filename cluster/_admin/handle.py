@@ -448,6 +448,14 @@ class AsyncCluster:
         """Gives a new member the vote of an old one in one step, and returns the new one's name."""
         return await changes.replace_member(self._live, old, new, machine, within=waiting.seconds(within, "within"))
 
+    async def load_image(self, file: PathLike, tag: str = "") -> tuple[str, ...]:
+        """Loads an archive or an OCI layout as `capstan image load` does, and returns the names of its images."""
+        from cluster.images._load import load
+        from cluster.images.registry import REGISTRY, Registry
+
+        registry = Registry(self.folder.parent / REGISTRY)
+        return tuple(map(str, await asyncio.to_thread(load, registry, Path(file), [tag] if tag else [])))
+
     async def backup(self, file: PathLike) -> Mapping[str, Any]:
         """Writes the store and the cluster's options to a new file. Returns what `store backup -o json` prints."""
         from cluster._admin.backup import take

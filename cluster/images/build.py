@@ -1,4 +1,5 @@
-"""Builds an image from a Dockerfile: the instructions that copy files or describe the program. Nothing is run."""
+"""Builds an image from a Dockerfile. On a built-in base it copies files and describes the program, and nothing is run.
+On a real image, `_layer_build.py` takes over."""
 
 from __future__ import annotations
 
@@ -9,12 +10,13 @@ import shlex
 import shutil
 import tempfile
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from fnmatch import fnmatchcase
 from pathlib import Path
 
 from cluster.errors import UsageError
+from cluster.images._staging import staging
 from cluster.images.catalogue import CATALOGUE, PATH, why_missing
 from cluster.images.reference import Reference
 from cluster.images.registry import ImageConfig, Registry, StoredImage
@@ -30,17 +32,41 @@ _VARIABLE = re.compile(r"\$(?:(\w+)|\{(\w+)(?::-([^{}]*))?\})")
 
 def build(registry: Registry, reference: Reference, context: Path, file: Path, args: Mapping[str, str]) -> StoredImage:
     """UsageError with the file and the line; the registry is unchanged then."""
+    instructions = list(_instructions(_read(file)))
     with tempfile.TemporaryDirectory(prefix="capstan-build-") as files:
         builder = _Builder(registry, context.resolve(), Path(files), args)
-        for number, word, rest in _instructions(_read(file)):
-            try:
-                builder.carry_out(word, rest)
-            except (UsageError, ValueError, OSError) as error:
-                raise UsageError(f"{word}: {error}", place=f"{file}:{number}") from None
+        for index, (number, word, rest) in enumerate(instructions):
+            with _at(file, number, word):
+                is_real = word == "FROM" and builder.begins_real_image(rest)
+                if not is_real:
+                    builder.carry_out(word, rest)
+            if is_real:
+                return _build_layers(registry, reference, builder, file, instructions[index:])
         if not builder.config.base:
             raise UsageError("there is no FROM", place=str(file), remedy="begin with a line such as `FROM python`")
         size = sum(path.stat().st_size for path in Path(files).rglob("*") if path.is_file())
         return registry.add(reference, replace(builder.config, size=size), Path(files))
+
+
+def _build_layers(
+    registry: Registry, reference: Reference, first: _Builder, file: Path, instructions: list[tuple[int, str, str]]
+) -> StoredImage:
+    from cluster.images._layer_build import LayerBuilder
+
+    with staging(registry) as stage:
+        builder = LayerBuilder(registry, first._context, stage, first._given, first._args)
+        for number, word, rest in instructions:
+            with _at(file, number, word):
+                builder.carry_out(word, rest)
+        return builder.commit(reference)
+
+
+@contextmanager
+def _at(file: Path, number: int, word: str) -> Iterator[None]:
+    try:
+        yield
+    except (UsageError, ValueError, OSError) as error:
+        raise UsageError(f"{word}: {error}", place=f"{file}:{number}") from None
 
 
 def _read(file: Path) -> str:
@@ -73,11 +99,6 @@ def _json_words(text: str) -> tuple[str, ...] | None:
     return None
 
 
-def _command(text: str) -> tuple[str, ...]:
-    words = _json_words(text)
-    return ("/bin/sh", "-c", text) if words is None else words
-
-
 class _Builder:
     def __init__(self, registry: Registry, context: Path, files: Path, args: Mapping[str, str]) -> None:
         self.config = ImageConfig()
@@ -91,8 +112,14 @@ class _Builder:
         ignore = context / ".dockerignore"
         self._ignored = [line.strip() for line in _read(ignore).splitlines()] if ignore.exists() else []
 
-    def carry_out(self, word: str, rest: str) -> None:
-        steps: dict[str, Callable[[str], None]] = {
+    def begins_real_image(self, text: str) -> bool:
+        """Returns whether this FROM is the first, and names a real image."""
+        names = [word for word in self._words(text) if not word.startswith("--")]
+        found = self._registry.find(Reference.parse(names[0])) if names and not self.config.base else None
+        return found is not None and bool(found.config.layers)
+
+    def _steps(self) -> dict[str, Callable[[str], None]]:
+        return {
             "FROM": self._from,
             "ARG": self._arg,
             "COPY": self._copy,
@@ -103,8 +130,12 @@ class _Builder:
             "ENTRYPOINT": self._entrypoint,
             "CMD": self._cmd,
         }
+
+    def carry_out(self, word: str, rest: str) -> None:
+        steps = self._steps()
         if word == "RUN":
-            raise UsageError("it would change this machine, not the image", remedy="run it yourself, COPY the result")
+            remedy = "`image pull` or `image load` the image of FROM, so that it is not a built-in one"
+            raise UsageError("it would change this machine, not the image", remedy=remedy)
         if word in WITHOUT_EFFECT:
             return
         if word not in steps:
@@ -142,7 +173,7 @@ class _Builder:
 
     def _from(self, text: str) -> None:
         if self.config.base:
-            raise UsageError("several stages are not supported", remedy="one FROM")
+            raise UsageError("several stages need real images", remedy="`image pull` or `image load` those of FROM")
         reference = Reference.parse(self._words(text)[0])
         if own := self._registry.find(reference):
             shutil.copytree(own.files, self._files, dirs_exist_ok=True)
@@ -150,7 +181,7 @@ class _Builder:
         elif reference.repository == "scratch":
             self.config = ImageConfig("scratch")
         elif why := why_missing(reference):
-            raise UsageError(why, remedy="scratch, or one that `image ls` shows")
+            raise UsageError(why, remedy="`image pull` or `image load` it first, or take one that `image ls` shows")
         else:
             port = CATALOGUE[reference.name].port
             self.config = ImageConfig(reference.name, ports=(port,) if port else ())
@@ -175,11 +206,15 @@ class _Builder:
         ports = [parse_port(word.removesuffix("/tcp").removesuffix("/udp")) for word in self._words(text)]
         self.config = replace(self.config, ports=tuple(dict.fromkeys((*self.config.ports, *ports))))
 
+    def _command(self, text: str) -> tuple[str, ...]:
+        words = _json_words(text)
+        return ("/bin/sh", "-c", text) if words is None else words
+
     def _entrypoint(self, text: str) -> None:
-        self.config = replace(self.config, entrypoint=_command(text), cmd=self.config.cmd if self._own_cmd else ())
+        self.config = replace(self.config, entrypoint=self._command(text), cmd=self.config.cmd if self._own_cmd else ())
 
     def _cmd(self, text: str) -> None:
-        self.config, self._own_cmd = replace(self.config, cmd=_command(text)), True
+        self.config, self._own_cmd = replace(self.config, cmd=self._command(text)), True
 
     def _absolute(self, path: str) -> str:
         return posixpath.normpath(posixpath.join("/", self.config.working_dir, path))
