@@ -70,12 +70,13 @@ def join_network(env: Mapping[str, str]) -> None:
     with socket.socket(socket.AF_UNIX) as sock:
         if sock.connect_ex(env["CAPSTAN_NETWORK"]):
             return  # the cluster is going down
-        listeners, unreached = [], seccomp.unavailable()
+        # Not `unavailable`, which forks: under uvloop a `preexec_fn` is a fork handler, and would be called again.
+        listeners, unreached = [], seccomp._lacking()
         if not unreached:
             try:
                 listeners.append(seccomp.install())
             except OSError as error:
-                unreached = f"a seccomp filter is refused: {error.strerror}"
+                unreached = seccomp._explain_refusal(error.errno or errno.EINVAL)
         place = (env.get(f"CAPSTAN_{name}", "") for name in ("POD_IP", "MACHINE", "POD", "NAMESERVER"))
         seccomp._hand_over(sock, encode_frame({"op": "intercept", "origin": [*place, unreached]}), listeners)
         for listener in listeners:

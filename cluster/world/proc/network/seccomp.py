@@ -64,7 +64,25 @@ MSG_CMSG_CLOEXEC, which means nothing when sending, so that no other program has
 
 @cache
 def unavailable() -> str:
-    """Why system calls cannot be intercepted on this machine; "" if they can."""
+    """Why system calls cannot be intercepted on this machine; "" if they can. The first call forks."""
+    if why := _lacking():
+        return why
+    refused = _install_in_child()
+    return _explain_refusal(refused) if refused else ""
+
+
+def _explain_refusal(number: int) -> str:
+    """Returns in words why `install` has failed with this errno."""
+    if number == errno.EBUSY:
+        return (
+            "another program intercepts system calls here already (WSL2 needs networkingMode=nat in .wslconfig; "
+            "pods and `run-on` cannot be nested)"
+        )
+    return f"a seccomp filter is refused: {os.strerror(number)}"
+
+
+def _lacking() -> str:
+    """Returns what this machine lacks, as far as that can be known without installing a filter."""
     if os.environ.get("CAPSTAN_INTERCEPT") == "off":
         return "CAPSTAN_INTERCEPT is off"
     release = tuple(int(number) for number in re.findall(r"\d+", os.uname().release)[:2])
@@ -82,13 +100,7 @@ def unavailable() -> str:
         _copy_memory(_NUMBERS.read_memory, os.getpid(), byte, ctypes.addressof(byte))
     except OSError as error:
         return f"seccomp or pidfd_getfd is refused: {error.strerror} (Docker needs --cap-add SYS_PTRACE)"
-    refused = _install_in_child()
-    if refused == errno.EBUSY:
-        return (
-            "another program intercepts system calls here already (WSL2 needs networkingMode=nat in .wslconfig; "
-            "pods and `run-on` cannot be nested)"
-        )
-    return f"a seccomp filter is refused: {os.strerror(refused)}" if refused else ""
+    return ""
 
 
 def _install_in_child() -> int:
