@@ -51,7 +51,7 @@ CATALOGUE: Mapping[str, BuiltinImage] = {
     "httpd": BuiltinImage("httpd", 80, "2.2", "2.4", "serves /usr/local/apache2/htdocs", ("/usr/local/apache2",)),
     "whoami": BuiltinImage("webapp", 80, "1", "3", "shows which pod answers; /burn?ms=N, /metrics"),
     "hpa-example": BuiltinImage("webapp", 80, "1", "3", "whoami, with 50 ms of CPU for each page"),
-    "redis": BuiltinImage("redis", 6379, "3", "8", "strings, counters and expiry, in memory", _REDIS),
+    "redis": BuiltinImage("redis", 6379, "3", "8", "strings, counters and expiry; /data", _REDIS),
     "valkey": BuiltinImage("redis", 6379, "7", "9", "as redis", _REDIS),
     "mysql": BuiltinImage("mysql", 3306, "5.5", "9", "MySQL's protocol, SQLite's SQL; /var/lib/mysql", _MYSQL),
     "mariadb": BuiltinImage("mysql", 3306, "10", "12", "as mysql", _MYSQL),

@@ -16,6 +16,9 @@ from nodes.runtime.programs.listen_address import pod_ip
 
 
 def main(argv: list[str]) -> int:
+    if argv[1:]:
+        print("kube-dns (capstan's own) takes no arguments; remove the container's args")
+        return 2
     try:
         upstreams = name_servers(os.environ.get("DNS_UPSTREAM", ""), "DNS_UPSTREAM")
     except UsageError as error:

@@ -10,6 +10,9 @@ from nodes.runtime.programs.listen_address import pod_ip
 
 
 def main(argv: list[str]) -> int:
+    if argv[1:]:
+        print("kube-ingress (capstan's own) takes no arguments; remove the container's args")
+        return 2
     print("kube-ingress (capstan's own) waits for the API")
     asyncio.run(_until_sigterm())
     return 0

@@ -1,6 +1,7 @@
 """The program of the image nginx: HTTP on port 80 of the pod, without configuration files.
 
-It serves $HOME/usr/share/nginx/html if a volume or the image has it, or else a page with the pod's name and the path.
+It serves /usr/share/nginx/html if a volume or the image has it, or else a page with the pod's name and the path. It
+does not start with a configuration file, a start script or an option that the real image would follow.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
+from nodes.runtime.programs._look_alike import image_path, refuse_arguments, refuse_files, reports_errors
 from nodes.runtime.programs.serving import Server, serve
 
 __all__ = ["DOCUMENTS", "Handler", "Server", "main"]
@@ -29,7 +31,7 @@ class Handler(BaseHTTPRequestHandler):
     greeting = "Welcome to nginx!"
 
     def do_GET(self) -> None:
-        root = Path(os.environ.get("HOME", ".")) / self.documents
+        root = image_path(self.documents)
         path = unquote(urlsplit(self.path).path)
         if root.is_dir():
             self._file(root.resolve(), path)
@@ -41,17 +43,34 @@ class Handler(BaseHTTPRequestHandler):
         self.do_GET()
 
     def do_POST(self) -> None:
-        self.rfile.read(min(int(self.headers.get("Content-Length") or 0), 1 << 20))
+        length = self.headers.get("Content-Length") or "0"
+        if length.isdecimal() and len(length) < 7 and "Transfer-Encoding" not in self.headers:
+            self.rfile.read(int(length))
+        else:  # the rest of the body would be taken for the next request
+            self.close_connection = True
         self._answer(405, b"405 Not Allowed\n", "text/plain")
 
+    do_PUT = do_PATCH = do_DELETE = do_POST
+
     def _file(self, root: Path, path: str) -> None:
-        found = (root / path.lstrip("/")).resolve()
-        if found.is_dir():
-            found = found / "index.html"
-        if not found.is_relative_to(root) or not found.is_file():
+        found = root.parent if "\0" in path else (root / path.lstrip("/")).resolve()
+        if not found.is_relative_to(root) or not found.exists() or (path.endswith("/") and not found.is_dir()):
             self._answer(404, b"404 Not Found\n", "text/plain")
-            return
-        self._answer(200, found.read_bytes(), mimetypes.guess_type(found.name)[0] or "application/octet-stream")
+        elif not found.is_dir():
+            self._answer(200, found.read_bytes(), mimetypes.guess_type(found.name)[0] or "application/octet-stream")
+        elif not path.endswith("/"):
+            url = urlsplit(self.path)
+            self.send_response(301)
+            self.send_header("Location", url._replace(path=f"{url.path}/").geturl())
+            self.send_header("Content-Length", "0")
+            self.end_headers()
+        elif (found / "index.html").is_file():
+            self._file(root, f"{path}index.html")
+        else:
+            self._without_index(found, path)
+
+    def _without_index(self, folder: Path, path: str) -> None:
+        self._answer(403, b"403 Forbidden\n", "text/plain")
 
     def _answer(self, code: int, body: bytes, type: str) -> None:
         self.send_response(code)
@@ -69,5 +88,9 @@ class Handler(BaseHTTPRequestHandler):
         return str(self.client_address[0])
 
 
+@reports_errors
 def main(argv: list[str]) -> int:
+    if "".join("".join(argv[1:]).split()) != "-gdaemonoff;":
+        refuse_arguments("nginx", argv[1:])
+    refuse_files("nginx", "/etc/nginx", "/docker-entrypoint.d")
     return serve("nginx", 80, Handler)

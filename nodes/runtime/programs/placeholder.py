@@ -11,6 +11,7 @@ def main(argv: list[str]) -> int:
     signal.signal(signal.SIGTERM, _quit)
     image = argv[0] if argv else "?"
     print(f"There is no program for image {image!r} here; this placeholder does nothing until it is stopped.")
+    print(f"To run the real image: `capstan image pull {image}`, or `capstan image load FILE`.")
     sys.stdout.flush()
     while True:
         signal.pause()

@@ -1,4 +1,8 @@
-"""The databases behind the images mysql and postgres: SQLite files in one folder, which may be a volume."""
+"""The databases behind the images mysql and postgres: SQLite files in one folder, which may be a volume.
+
+One transaction writes at a time. At READ COMMITTED it takes SQLite's write lock with its first write, and reads before
+that see the newest data. At higher levels it reads a snapshot, and a write fails if another has committed since.
+"""
 
 from __future__ import annotations
 
@@ -6,18 +10,23 @@ import os
 import re
 import sqlite3
 from collections.abc import Iterator
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from io import BufferedIOBase
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote, unquote
 
+from nodes.runtime.programs._look_alike import image_path
+from nodes.runtime.programs._sql_counters import with_counters
+
 MAX_MESSAGE = 8 * 1024 * 1024
 _NAME = r"[`\"]?([\w-]{1,63})[`\"]?"
 _COMMENTS = re.compile(r"(?:\s+|--[^\n]*|/\*.*?\*/)*+", re.DOTALL)
-_COUNTER = re.compile(
-    r"('[^']*')|\b(?:\w*serial|\w*int\w*(?: not null)? auto_increment)(?= primary key)", re.IGNORECASE
-)
+_BEGIN = re.compile(r"(?:begin(?: work| transaction)?|start transaction)\b(.*)")
+_END = re.compile(r"(commit|end|rollback|abort)(?: work| transaction)?")
+_SET_MODES = re.compile(r"set (session (?:characteristics as )?)?transaction (.*)")
+_MODE = re.compile(r" ?(?:isolation level (serializable|repeatable read|read (?:un)?committed)|read (only|write)) ?,?")
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +47,7 @@ class Result:
 class Databases:
     def __init__(self, folder: str) -> None:
         """`folder`: as the container knows it."""
-        self._folder = Path(os.environ.get("HOME", ".")) / folder.lstrip("/")
+        self._folder = image_path(folder)
         self._folder.mkdir(parents=True, exist_ok=True)
 
     def file(self, name: str) -> Path:
@@ -48,41 +57,142 @@ class Databases:
         return sorted(unquote(path.stem) for path in self._folder.glob("*.db"))
 
 
+class _UnsupportedError(sqlite3.NotSupportedError):
+    """Something that only the real image does. The text names it."""
+
+
+class _ConflictError(sqlite3.OperationalError):
+    """Another transaction has written since this one's snapshot."""
+
+
+def _error_name(error: sqlite3.Error) -> str:
+    """SQLite's name for it, such as SQLITE_CONSTRAINT_UNIQUE; or CONFLICT, or UNSUPPORTED."""
+    own = {_ConflictError: "CONFLICT", _UnsupportedError: "UNSUPPORTED"}
+    return own.get(type(error)) or str(getattr(error, "sqlite_errorname", ""))
+
+
+@dataclass(frozen=True, slots=True)
+class _Modes:
+    """The characteristics of a transaction."""
+
+    isolation: str = "read committed"
+    read_only: bool = False
+
+    def changed(self, text: str) -> _Modes:
+        """With the clauses of BEGIN or SET TRANSACTION."""
+        if rest := _MODE.sub("", text).strip():
+            raise _UnsupportedError(f"the transaction mode {rest.upper()}")
+        modes = self
+        for isolation, access in _MODE.findall(text):
+            modes = replace(modes, isolation=isolation) if isolation else replace(modes, read_only=access == "only")
+        return modes
+
+
 class SqlSession:
     """Of one client. sqlite3.Error for what fails."""
+
+    _default = _Modes()
+    _writes_leave_snapshot = False
+    """At REPEATABLE READ a write acts on the newest data, as in MySQL, instead of failing."""
 
     def __init__(self, databases: Databases, name: str, version: str) -> None:
         self._databases = databases
         self._version = version
+        self._name = name
         self._connection = self._connect(name)
+        self._modes = self._default
+        """Of the open transaction, or of the next one."""
+        self._open = False
+        self._only_read = True
+        """The open transaction has nothing that a rollback would lose."""
 
     @property
     def in_transaction(self) -> bool:
-        return self._connection.in_transaction
+        return self._open
 
     def use(self, name: str) -> None:
-        old, self._connection = self._connection, self._connect(name)
+        if name == self._name:
+            return
+        if self._open and not self._only_read:
+            raise _UnsupportedError("a transaction in two databases")
+        old, self._connection, self._name = self._connection, self._connect(name), name
         old.close()
 
     def close(self) -> None:
         self._connection.close()
 
     def run(self, statement: str) -> Result:
-        word = first_word(statement)
-        if word == "SET" or (word in ("COMMIT", "ROLLBACK") and not self.in_transaction):
-            return Result()
-        if match := re.fullmatch(rf"create\s+database\s+(if not exists )?{_NAME}", statement, re.IGNORECASE):
+        plain = _plain(statement)
+        if match := _BEGIN.fullmatch(plain):
+            self._modes, self._open = self._modes.changed(match[1]), True
+        elif match := _END.fullmatch(plain):
+            self._end(commit=match[1] in ("commit", "end"))
+        elif match := _SET_MODES.fullmatch(plain):
+            if match[1]:
+                self._default = self._default.changed(match[2])
+            if not (match[1] and self._open):
+                self._modes = self._modes.changed(match[2])
+        elif first_word(statement) in ("SET", "BEGIN", "START", "COMMIT", "END", "ABORT"):
+            raise _UnsupportedError(" ".join(plain.split("=")[0].split()[:3]).upper())
+        elif match := re.fullmatch(rf"create\s+database\s+(if not exists )?{_NAME}", statement, re.IGNORECASE):
             if match[2] not in self._databases.names():
                 self._databases.file(match[2]).touch()
             elif not match[1]:
                 raise sqlite3.OperationalError(f'database "{match[2]}" already exists')
-            return Result()
-        if word == "CREATE":  # SQLite would take these types, and fill the key with NULL
-            statement = _COUNTER.sub(lambda match: match[1] or "INTEGER", statement)
-        cursor = self._connection.execute("BEGIN" if word == "START" else statement)
-        rows = tuple(cursor)
+        else:
+            try:
+                return self._execute(statement)
+            finally:
+                if not self._open:
+                    self._modes = self._default
+        return Result()
+
+    def _end(self, *, commit: bool) -> None:
+        """The transaction is over afterwards, also if the commit fails."""
+        self._open, self._only_read, self._modes = False, True, self._default
+        try:
+            if commit:
+                self._connection.commit()
+        finally:
+            self._connection.rollback()
+
+    def _execute(self, statement: str) -> Result:
+        word, connection = first_word(statement), self._connection
+        if word in ("CREATE", "ALTER"):
+            try:
+                statement = with_counters(statement)
+            except ValueError:
+                raise _UnsupportedError("a counter that is not the whole primary key of a new table") from None
+        if word == "SAVEPOINT" and not self._open:
+            raise sqlite3.OperationalError("SAVEPOINT can only be used in transaction blocks")
+        reads = word in ("SELECT", "VALUES")
+        snapshot = self._modes.isolation in ("repeatable read", "serializable")
+        connection.execute(f"PRAGMA query_only = {self._modes.read_only}")
+        if self._open and not connection.in_transaction and (snapshot or not reads):
+            connection.execute("BEGIN" if snapshot or self._modes.read_only else "BEGIN IMMEDIATE")
+        began = connection.in_transaction
+        try:
+            cursor = self._past_conflict(statement) if began and snapshot else connection.execute(statement)
+            rows = tuple(cursor)
+        finally:
+            if began and not connection.in_transaction:  # SQLite has rolled back, as it does on a full disk
+                self._end(commit=False)
+        self._only_read = self._only_read and (reads or not self._open)
         columns = tuple(column[0] for column in cursor.description or ())
-        return Result(columns, rows, max(cursor.rowcount, len(rows)), max(cursor.lastrowid or 0, 0))
+        last_id = max(cursor.lastrowid or 0, 0) if word in ("INSERT", "REPLACE") else 0
+        return Result(columns, rows, max(cursor.rowcount, len(rows)), last_id)
+
+    def _past_conflict(self, statement: str) -> sqlite3.Cursor:
+        try:
+            return self._connection.execute(statement)
+        except sqlite3.OperationalError as error:
+            if not _error_name(error).startswith("SQLITE_BUSY"):
+                raise
+        if not (self._writes_leave_snapshot and self._only_read and self._modes.isolation == "repeatable read"):
+            raise _ConflictError("could not serialize access due to a concurrent write; restart the transaction")
+        self._connection.rollback()
+        self._connection.execute("BEGIN IMMEDIATE")
+        return self._connection.execute(statement)
 
     def _connect(self, name: str) -> sqlite3.Connection:
         if name not in self._databases.names():
@@ -90,6 +200,9 @@ class SqlSession:
         connection = sqlite3.connect(self._databases.file(name), isolation_level=None)
         connection.setlimit(sqlite3.SQLITE_LIMIT_ATTACHED, 0)  # or a client could write any file of the user
         connection.setlimit(sqlite3.SQLITE_LIMIT_LENGTH, MAX_MESSAGE)
+        connection.execute("PRAGMA foreign_keys = ON")
+        with suppress(sqlite3.OperationalError):  # it stays on; a new file may be locked by another first client
+            connection.execute("PRAGMA journal_mode = WAL")
         connection.create_function("version", 0, lambda: self._version)
         connection.create_function("hostname", 0, lambda: os.environ.get("HOSTNAME", ""))
         for function in ("database", "current_database"):
@@ -98,15 +211,20 @@ class SqlSession:
 
 
 def first_word(statement: str) -> str:
-    return "".join(statement.split(None, 1)[:1]).upper()
+    return "".join(re.findall(r"^\s*(\w+)", statement)).upper()
+
+
+def _plain(statement: str) -> str:
+    """The beginning of a statement in lower case, with single blanks and without comments."""
+    return " ".join(re.sub(r"--[^\n]*|/\*.*?\*/", " ", statement[:4096], flags=re.DOTALL).lower().split())
 
 
 def statements(text: str) -> Iterator[str]:
     """Without their semicolons, and without comments before them."""
     start = 0
-    for token in re.finditer(r"""'[^']*'|"[^"]*"|(;|\Z)""", text):
+    for token in re.finditer(r"""(?s)'[^']*'|"[^"]*"|`[^`]*`|--[^\n]*|/\*.*?\*/|(;|\Z)""", text):
         part = text[start : token.start()]
-        if token[1] == "" or (token[1] and sqlite3.complete_statement(part.replace("\0", "") + ";")):
+        if token[1] == "" or (token[1] and sqlite3.complete_statement(part.replace("\0", "") + "\n;")):
             start = token.end()
             if statement := _COMMENTS.sub("", part, count=1).strip():
                 yield statement

@@ -18,6 +18,7 @@ from urllib.parse import parse_qs, urlsplit
 from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, Counter, Gauge, generate_latest
 
 from nodes.runtime.programs import nginx
+from nodes.runtime.programs._look_alike import lacks, port_number, refuse_arguments, reports_errors
 from nodes.runtime.programs.listen_address import pod_ip
 from nodes.runtime.programs.serving import serve
 
@@ -53,6 +54,7 @@ class Handler(nginx.Handler):
     server_version = "whoami-capstan"
     metrics = Metrics()
     page_ms = 0
+    _name = ""
 
     def do_GET(self) -> None:
         url = urlsplit(self.path)
@@ -61,6 +63,8 @@ class Handler(nginx.Handler):
             self._answer(200, generate_latest(self.metrics.registry), CONTENT_TYPE_LATEST)
         elif url.path == "/healthz":
             self._answer(200, b"ok\n", TEXT)
+        elif "wait" in parse_qs(url.query):
+            self._answer(501, f"{lacks('traefik/whoami', '?wait (it has /work?ms=N)')}\n".encode(), TEXT)
         elif not (ms.isdecimal() and len(ms) < 9 and int(ms) <= MAX_BURN_MS):
             self._answer(400, f"ms: a whole number from 0 to {MAX_BURN_MS}\n".encode(), TEXT)
         else:
@@ -71,6 +75,7 @@ class Handler(nginx.Handler):
 
     def _page(self) -> str:
         facts = {
+            **({"name": self._name} if self._name else {}),
             "pod": os.environ.get("HOSTNAME", ""),
             "node": os.environ.get("CAPSTAN_NODE", ""),
             "image": os.environ.get("CAPSTAN_IMAGE", ""),
@@ -92,6 +97,16 @@ def _burn(seconds: float) -> None:
         sum(range(2000))
 
 
+@reports_errors
 def main(argv: list[str]) -> int:
+    """Of whoami's options it has --port and --name, which are also the variables WHOAMI_PORT_NUMBER and WHOAMI_NAME."""
+    options = {"port": os.environ.get("WHOAMI_PORT_NUMBER") or "80", "name": os.environ.get("WHOAMI_NAME", "")}
+    words = iter(argv[1:])
+    for word in words:
+        name, equals, value = word.lstrip("-").partition("=")
+        if name not in options:
+            refuse_arguments("traefik/whoami", [word])
+        options[name] = value if equals else next(words, "")
+    Handler._name = options["name"]
     Handler.page_ms = BURN_MS if argv[0] == "hpa-example" else 0
-    return serve(argv[0], 80, Handler)
+    return serve(argv[0], port_number(options["port"]), Handler)
