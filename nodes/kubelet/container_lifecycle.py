@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import Literal, Protocol
 
 from cluster.api import meta, quantity
+from cluster.api._placeholders import PLACEHOLDER_ID
 from cluster.errors import StatusError
 from nodes.kubelet import env_file
 from nodes.kubelet.context import KubeletContext
@@ -26,7 +27,7 @@ from nodes.kubelet.pod_dns import hostname_environment, resolver_environment
 from nodes.kubelet.podstate import LEAST_GRACE
 from nodes.kubelet.probes import with_address
 from nodes.kubelet.runtime import Container, ContainerKey, ContainerSpec, RuntimeFailure, Volume
-from nodes.kubelet.volumes import mounts_of, volumes_of
+from nodes.kubelet.volumes import _with_read_only_claims, mounts_of, volumes_of
 
 CONFIG_ERROR = "CreateContainerConfigError"
 HOME = "default"
@@ -64,7 +65,8 @@ async def start_container(
     context.emit(pod, "Normal", "Created", f"Created container: {name}")
     context.emit(pod, "Normal", "Started", f"Started container {name}")
     if started.state == "running" and started.message:
-        context.emit(pod, "Warning", "PlaceholderImage", started.message)
+        reason = "PlaceholderImage" if started.image_id.startswith(PLACEHOLDER_ID) else "ImageAbsent"
+        context.emit(pod, "Warning", reason, started.message)
     return started
 
 
@@ -123,7 +125,7 @@ async def _spec(
         for volume, path in env_files(container)
     }
     env = environment(pod, container, replace(context.environment_sources(ip, sources, services), files=files))
-    mounts = mounts_of(container, env)
+    mounts = _with_read_only_claims(pod, mounts_of(container, env))
     names = dict.fromkeys(mount.volume for mount in mounts)
     for name in names:
         if name not in volumes:

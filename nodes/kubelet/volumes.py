@@ -52,6 +52,13 @@ def mounts_of(container: Object, env: Mapping[str, str] | None = None) -> tuple[
     )
 
 
+def _with_read_only_claims(pod: Object, mounts: tuple[Mount, ...]) -> tuple[Mount, ...]:
+    """A claim that the pod asks for with `readOnly` is read-only in each of its mounts."""
+    declared = (pod.get("spec") or {}).get("volumes") or ()
+    names = {volume["name"] for volume in declared if (volume.get("persistentVolumeClaim") or {}).get("readOnly")}
+    return tuple(replace(mount, read_only=True) if mount.volume in names else mount for mount in mounts)
+
+
 def mounted_volumes(pod: Object) -> list[Object]:
     """The entries of spec.volumes that some container mounts. As in Kubernetes, a pod does not wait for others."""
     names = {mount["name"] for _, mount in _all_mounts(pod)}

@@ -20,6 +20,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal
 
+from cluster.api._placeholders import PLACEHOLDER_ID
 from cluster.images.catalogue import CATALOGUE, PATH
 from cluster.world.proc.layout import NETWORK_SOCKET
 from cluster.world.proc.network import seccomp
@@ -39,12 +40,14 @@ from nodes.kubelet.runtime import (
     RuntimeFailure,
 )
 from nodes.runtime import accounting
+from nodes.runtime._absent_image import why_not_found
+from nodes.runtime._exits import keep_exit, kept_exits
 from nodes.runtime._mount_guard import refuse_machine_paths
 from nodes.runtime.attachment import Attachment
 from nodes.runtime.container_files import ContainerFiles
 from nodes.runtime.dns_hint import HINT, DnsHint
 from nodes.runtime.image_pull import ImageSource, NodeImages, unpack
-from nodes.runtime.images import BUILTINS, built_program, program
+from nodes.runtime.images import BUILTINS, PLACEHOLDER, built_program, program
 from nodes.runtime.logfile import read_log
 from nodes.runtime.network_probes import SocketPipe, probe
 from nodes.runtime.runtime_client import Message, RuntimeClient
@@ -93,6 +96,9 @@ class ProcessRuntime:
             if container is not None:
                 self._containers[container.key] = container
                 self._images[container.image] = 0
+                keep_exit(self._files, container)
+        for container in kept_exits(self._files):
+            self._containers.setdefault(container.key, container)
         self._on_exit = on_exit
         known = {key.pod for key in self._containers}
         for pod in self._files.pods():
@@ -136,7 +142,8 @@ class ProcessRuntime:
         kept = {"image": spec.image, "ip": spec.ip, "env": env, "typed": spec.stdin or spec.tty}
         kept["tty"] = spec.tty
         kept["once"] = spec.stdin and spec.stdin_once
-        kept["id"] = id = built.id if built else image_id(spec.image)
+        id = built.id if built else image_id(spec.image)
+        kept["id"] = id = PLACEHOLDER_ID + short_name(spec.image) if chosen.builtin == PLACEHOLDER else id
         kept["work"] = spec.working_dir if built else ""
         work = self._files.prepare(spec, kept)
         if built is not None:
@@ -166,7 +173,8 @@ class ProcessRuntime:
             self._files.remove(spec.key)
             if failure.reason == "Unreachable":
                 raise
-            raise RuntimeFailure("RunContainerError", _start_error(failure, chosen.argv)) from failure
+            why = f": {why_not_found(spec.image)}" if failure.reason == "ENOENT" and built is None else ""
+            raise RuntimeFailure("RunContainerError", _start_error(failure, chosen.argv) + why) from failure
         container = Container(spec.key, "running", answer["started"], spec.image, id, spec.ip, message=chosen.warning)
         container = self._containers.setdefault(spec.key, container)
         if chosen.builtin in BUILTINS.values():
@@ -357,6 +365,10 @@ class ProcessRuntime:
 
     def _explained(self, container: Container) -> Container:
         """With a message if it has failed, and its last words are about a name that it did not find."""
+        if container.exit_code == 127 and container.image_id == image_id(container.image):
+            return replace(
+                container, message=f"127 means that a command was not found: {why_not_found(container.image)}"
+            )
         if container.exit_code:
             with suppress(OSError), self._files.log(container.key).open("rb") as log:
                 log.seek(max(0, os.fstat(log.fileno()).st_size - LAST_WORDS))
@@ -380,6 +392,7 @@ class ProcessRuntime:
         if before.state == "exited":
             return
         self._containers[key] = self._explained(_ended(before, message))
+        keep_exit(self._files, self._containers[key])
         waiting = self._ends.pop(key, None)
         if waiting is not None:
             waiting.set()

@@ -9,14 +9,20 @@ from pathlib import Path
 
 from cluster.images.catalogue import PATH
 from nodes.runtime.images import PROGRAMS
+from nodes.runtime.programs._look_alike import lacks
 
 TOOLS = {"redis-cli": "redis_cli", "nslookup": "nslookup"}
 """Command to its module."""
+_CLIENTS = {"mysql": "mysql", "mysqladmin": "mysql", "mariadb": "mariadb", "psql": "postgres", "pg_isready": "postgres"}
+"""Commands of the real images, with their image. Where the machine lacks one, a script says how to get it."""
 
 
 def install_tools(folder: Path) -> None:
     root = str(Path(__file__).absolute().parents[2])
-    commands = {"python": [sys.executable], "python3": [sys.executable]}
+    commands = {"python": [sys.executable], "python3": [sys.executable], "ash": ["/bin/sh"]}
+    for name, image in _CLIENTS.items():
+        error = f"{name}: " + lacks(image, "this command unless the machine has it")
+        commands[name] = ["/bin/sh", "-c", 'echo "$0" >&2; exit 127', error]
     for name, module in TOOLS.items():
         code = (
             f"import sys; sys.path.insert(0, {root!a}); from {PROGRAMS}.{module} import main; sys.exit(main(sys.argv))"

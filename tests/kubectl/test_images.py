@@ -153,3 +153,16 @@ def test_postgres(server):
     assert made.endswith("INSERT 0 2\n")
     assert psql("pw", "SELECT * FROM t") == "1|x;y\n2|\n"
     assert "no such table: u" in psql("pw", "SELECT * FROM u")
+
+
+def test_nothing_is_accepted_in_silence(capstan, kubectl):
+    two = '[{"name": "a", "image": "acme/shop"}, {"name": "b", "image": "acme/job", "command": ["sleep", "99"]}]'
+    spec = f'{{"spec": {{"terminationGracePeriodSeconds": 0, "runtimeClassName": "gvisor", "containers": {two}}}}}'
+    kubectl.check(row(f"run silent --image=acme/shop --overrides='{spec}'"))
+    kubectl.check(until("get pod silent", "2/2 +Running +0"))
+    assert "Running:Placeholder" in capstan("get pod silent")
+    events = ("FieldsNotApplied.*spec.runtimeClassName", "PlaceholderImage.*acme/shop", "ImageAbsent.*acme/job")
+    kubectl.check(until("get events --field-selector involvedObject.name=silent", *events))
+    kubectl.check(row("run lost --image=acme/zoo --command -- start-zoo"))
+    kubectl.check(until("describe pod lost", 'not found in .PATH: image "acme/zoo" is absent'))
+    kubectl.check(row("delete pod silent lost --wait=false"))

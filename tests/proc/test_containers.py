@@ -247,6 +247,17 @@ def test_memory_is_limited(tree: Path) -> None:
     play(tree, "worker-9", scenario)
 
 
+def test_an_exit_outlives_the_fork_servers_memory(tree: Path) -> None:
+    async def scenario(bench: Bench) -> None:
+        ended, _ = await bench.run("done", "hello-world")
+        await bench.runtime._forget(ended.key)  # as after `down` and `up`
+        assert await bench.runtime.open(lambda container: None) == [ended]
+        await bench.runtime.remove_pod(ended.key.pod)
+        assert await bench.runtime.open(lambda container: None) == []
+
+    play(tree, "worker-24", scenario)
+
+
 def test_redis_answers(tree: Path) -> None:
     async def scenario(bench: Bench) -> None:
         key = await bench.start("kv", "redis:7")

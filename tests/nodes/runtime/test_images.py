@@ -18,6 +18,10 @@ from nodes.runtime.images import BUILTINS, PLACEHOLDER, program
         ("busybox", [], ["echo", "x"], ("echo", "x"), ""),
         ("busybox", [], [], ("/bin/sh",), ""),
         ("nginx", ["sleep", "1"], [], ("sleep", "1"), ""),
+        ("nginx", [], ["sh", "-c", "x"], ("sh", "-c", "x"), ""),
+        ("redis", [], ["/etc/a.conf"], ("redis", "/etc/a.conf"), BUILTINS["redis"]),
+        ("postgres", [], ["postgres"], ("postgres",), BUILTINS["postgres"]),
+        ("acme/redis", [], [], ("redis",), BUILTINS["redis"]),
         ("acme/shop", ["./shop"], [], ("./shop",), ""),
         ("acme/shop", [], [], ("acme/shop",), PLACEHOLDER),
     ],
@@ -25,4 +29,4 @@ from nodes.runtime.images import BUILTINS, PLACEHOLDER, program
 def test_program(image: str, command: list[str], args: list[str], argv: tuple[str, ...], builtin: str) -> None:
     found = program(image, command, args)
     assert (found.argv, found.builtin) == (argv, builtin)
-    assert bool(found.warning) == (builtin == PLACEHOLDER)
+    assert ("capstan image load" in found.warning) == image.startswith("acme/")

@@ -1,0 +1,31 @@
+"""What a user is told when a container runs without its real image."""
+
+from __future__ import annotations
+
+import re
+
+from cluster.images.catalogue import CATALOGUE
+from nodes.runtime.stages import short_name
+
+_OFFICIAL = re.compile(r"(?:[^/]*[.:][^/]*/|localhost/)*(?:(?:docker/)?library/|traefik/|valkey/|capstan/)?[^/]+")
+"""A built-in image stands for the official one of its name. Another vendor's has other variables, paths and ports."""
+
+
+def is_absent(image: str) -> bool:
+    """For an image that the node does not have: whether no built-in one stands for it either."""
+    return short_name(image) not in CATALOGUE or not _OFFICIAL.fullmatch(image)
+
+
+def how_to_load(image: str) -> str:
+    return f"to run the real image: `capstan image pull {image}`, or `capstan image load FILE`"
+
+
+def absent_warning(image: str, what_runs: str) -> str:
+    """ "" if a built-in image stands for it."""
+    return f'image "{image}" is absent, so {what_runs}; {how_to_load(image)}' if is_absent(image) else ""
+
+
+def why_not_found(image: str) -> str:
+    """Why a container of an image that the node does not have lacks a command."""
+    state = "is absent" if is_absent(image) else "is built in"
+    return f'image "{image}" {state}, so only the commands of this machine are there; {how_to_load(image)}'
