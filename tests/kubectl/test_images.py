@@ -155,12 +155,21 @@ def test_postgres(server):
     assert "no such table: u" in psql("pw", "SELECT * FROM u")
 
 
-def test_nothing_is_accepted_in_silence(capstan, kubectl):
+@pytest.fixture
+def lenient(tmp_path):
+    """A cluster without --strict-images."""
+    with cluster(tmp_path, "--profile", "fast") as one:
+        yield one
+
+
+def test_nothing_is_accepted_in_silence(lenient, monkeypatch):
+    kubectl = lenient
+    monkeypatch.chdir(kubectl.folder)
     two = '[{"name": "a", "image": "acme/shop"}, {"name": "b", "image": "acme/job", "command": ["sleep", "99"]}]'
     spec = f'{{"spec": {{"terminationGracePeriodSeconds": 0, "runtimeClassName": "gvisor", "containers": {two}}}}}'
     kubectl.check(row(f"run silent --image=acme/shop --overrides='{spec}'"))
     kubectl.check(until("get pod silent", "2/2 +Running +0"))
-    assert "Running:Placeholder" in capstan("get pod silent")
+    assert "Running:Placeholder" in kubectl.shell.run("get", "pod", "silent")
     events = ("FieldsNotApplied.*spec.runtimeClassName", "PlaceholderImage.*acme/shop", "ImageAbsent.*acme/job")
     kubectl.check(until("get events --field-selector involvedObject.name=silent", *events))
     kubectl.check(row("run lost --image=acme/zoo --command -- start-zoo"))

@@ -67,7 +67,7 @@ class _ConflictError(sqlite3.OperationalError):
 
 def _error_name(error: sqlite3.Error) -> str:
     """SQLite's name for it, such as SQLITE_CONSTRAINT_UNIQUE; or CONFLICT, or UNSUPPORTED."""
-    own = {_ConflictError: "CONFLICT", _UnsupportedError: "UNSUPPORTED"}
+    own: dict[type, str] = {_ConflictError: "CONFLICT", _UnsupportedError: "UNSUPPORTED"}
     return own.get(type(error)) or str(getattr(error, "sqlite_errorname", ""))
 
 
