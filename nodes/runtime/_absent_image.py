@@ -1,4 +1,4 @@
-"""What a user is told when a container runs without its real image."""
+"""The messages for a container that runs without its real image."""
 
 from __future__ import annotations
 

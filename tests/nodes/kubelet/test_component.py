@@ -385,7 +385,7 @@ def test_a_stop_of_the_machine_is_no_crash() -> None:
 @pytest.mark.parametrize(
     ("policy", "code", "phase"), [("OnFailure", 0, "Succeeded"), ("Never", 0, "Succeeded"), ("Never", 3, "Failed")]
 )
-def test_an_exit_that_the_apiserver_has_not_heard_of_survives_a_power_off(policy: str, code: int, phase: str) -> None:
+def test_an_exit_that_has_not_reached_the_apiserver_survives_a_power_off(policy: str, code: int, phase: str) -> None:
     async def scenario(bench: Bench) -> None:
         await bench.boot(stages={"once": {"runs": [{"seconds": 2, "exit_code": code}]}})
         bench.pod("p", {"name": "a", "image": "once"}, restartPolicy=policy)
