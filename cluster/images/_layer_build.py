@@ -176,7 +176,7 @@ class LayerBuilder(_Builder):
             _open_to_owner(folder)
 
     def _copy(self, text: str, *, add: bool = False) -> None:
-        # --chown has nothing to do, because each file of a container belongs to whoever looks at it.
+        # --chown has nothing to do, because each file of a container seems to belong to the process that looks.
         options, text = split_options(text, ("chown", "chmod", "link", *(() if add else ("from",))))
         options = {name: "".join(self._words(value)) for name, value in options.items()}
         *patterns, target = self._words(text)

@@ -99,7 +99,7 @@ def load(registry: Registry, source: Path | IO[bytes], tags: Sequence[str] = ())
         with staging(registry) as stage, _opened(source, stage.folder / "archive") as files:
             images = _named(_images(files), names)
             configs = [stage.unpack(each.configuration, each.blobs, check_known=True) for each in images]
-            loaded = {}
+            loaded: dict[Reference, StoredImage] = {}
             for each, config in zip(images, configs, strict=True):
                 image = stage.commit(each.configuration.digest, config, each.names, each.digests, pulled=False)
                 loaded |= {name._familiar(): image for name in each.names}

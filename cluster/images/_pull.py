@@ -18,7 +18,7 @@ from cluster.images.reference import Reference
 from cluster.images.registry import Registry, StoredImage
 
 Progress = Callable[[str, int, int], None]
-"""Is told a layer's digest, the bytes of it that have arrived, and its size."""
+"""Receives a layer's digest, the bytes of it that have arrived, and its size."""
 
 
 def pull(

@@ -114,7 +114,7 @@ class Registry:
             for link in (*self.root.glob("digests/*"), *self.root.glob("holders/*")):
                 if not link.exists():
                     link.unlink()
-            # Whoever loads or builds right now may count on any layer. A damaged image may have any, too.
+            # A load, pull or build in progress may count on any layer. A damaged image may have any, too.
             with suppress(BlockingIOError, UsageError), self._locked("layers.lock", fcntl.LOCK_EX | fcntl.LOCK_NB):
                 images = [_read(folder) for folder in self.root.glob("ids/*")]
                 used = {name for image in images if image for name in image.config.layers}

@@ -88,7 +88,7 @@ class NodeImages:
     def _is_outdated(self, image: str) -> bool:
         """Returns whether a real image of that name has been loaded that this node does not use yet."""
         reference = reference_of(image)
-        real, copy = reference and self._source._real(reference), self.find(image)
+        real, copy = None if reference is None else self._source._real(reference), self.find(image)
         return real is not None and (copy is None or copy.id != real.id)
 
     async def _download(self, image: str, policy: str, secrets: Sequence[bytes]) -> None:

@@ -19,7 +19,7 @@ from cluster.images._stack import OPAQUE, Stack, children
 from cluster.images.reference import Reference
 from nodes.runtime.image_pull import ImageSource, NodeImages
 from tests.cluster.images.registries import skopeo
-from tests.debian_images import Layer, docker_archive
+from tests.debian_images import Layer, configuration, digest, docker_archive
 
 
 @pytest.fixture(autouse=True)
@@ -81,6 +81,25 @@ def test_what_skopeo_writes(options, target, tag):
     assert (config.entrypoint, config.cmd, config.env) == (("e",), ("c",), {"A": "b=c"})
     assert (config.user, config.working_dir, config.size) == ("7:8", "/w", 5001)
     assert image.id == json.loads(skopeo("inspect", "--raw", target))["config"]["digest"]
+
+
+@pytest.mark.parametrize("is_indexed", [True, False])
+def test_the_form_of_docker_25_and_later(is_indexed):
+    whole, layer = Layer(), Layer().file("a", "1").bytes()
+
+    def blob(data, kind):
+        whole.file(path := f"blobs/sha256/{digest(data)[7:]}", data)
+        return path, {"mediaType": f"application/vnd.oci.image.{kind}", "digest": digest(data), "size": len(data)}
+
+    config_path, config = blob(configuration([layer]), "config.v1+json")
+    layer_path, described = blob(layer, "layer.v1.tar")
+    _, entry = blob(json.dumps({"config": config, "layers": [described]}).encode(), "manifest.v1+json")
+    entry["annotations"] = {"io.containerd.image.name": "docker.io/library/app:1"}
+    whole.file("index.json", json.dumps({"manifests": [entry] if is_indexed else None}))
+    whole.file("manifest.json", json.dumps([{"Config": config_path, "RepoTags": ["app:1"], "Layers": [layer_path]}]))
+    assert load(whole.bytes()) == 0
+    assert tree(stored()) == {"a": "1"}
+    assert stored(f"app@{entry['digest']}") == (stored() if is_indexed else None)
 
 
 def test_a_compressed_archive_without_a_name_from_a_pipe(monkeypatch, capsys):

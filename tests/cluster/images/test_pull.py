@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from capstan import Cluster
 from cluster.cli.image import local_registry
 from cluster.cli.main import main
 from cluster.images import _remote
@@ -179,3 +180,30 @@ def test_nodes_download_once_and_only_when_they_may(host, tmp_path):
         main(["image", "load", str(archive(tmp_path, b"mine")), "-t", name])
         on_nodes(name, "Always", secrets)
         assert data_of(name) == b"mine"
+
+
+def test_a_kubelet_pulls_with_the_secret_of_its_pod(host):
+    def pod(name, **spec):
+        containers = [{"name": "app", "image": f"{host}/private/app:1"}]
+        return {
+            "apiVersion": "v1",
+            "kind": "Pod",
+            "metadata": {"name": name},
+            "spec": {"containers": containers, **spec},
+        }
+
+    def event(name, text):
+        events = cluster.list("Event")
+        return any(each["involvedObject"]["name"] == name and text in each["message"] for each in events)
+
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "login"}}
+    secret["stringData"] = {".dockerconfigjson": json.dumps({"auths": {host: {"auth": AUTH}}})}
+    # Without DNS the cluster has no pod of its own, so the only name that it pulls is the one on loopback.
+    with Cluster.up(masters=1, workers=1, pull=True, dns=False) as cluster:
+        cluster.apply([secret, pod("without", imagePullSecrets=[{"name": "missing"}])])
+        cluster.wait(lambda: event("without", "access is denied") and event("without", "pull secrets missing"))
+        cluster.delete("Pod", "without")
+        cluster.apply(pod("with", imagePullSecrets=[{"name": "login"}]))
+        cluster.wait(lambda: event("with", "Successfully pulled"))
+        assert cluster.load_image(archive(Path())) == ("app:1",)
+        assert len(list((cluster.folder.parent / ".images/ids").iterdir())) == 1
