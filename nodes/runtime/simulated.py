@@ -77,7 +77,7 @@ class _Record:
 
     @property
     def signalled(self) -> bool:
-        """Whether its kubelet has told it to end."""
+        """Whether its kubelet has sent it a signal."""
         return self.termed_at is not None or (self.killed_at is not None and not self.faults.killed)
 
     @property
