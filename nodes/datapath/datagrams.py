@@ -45,7 +45,7 @@ class Datagrams:
         self._sink: socket.socket | None = None
 
     def _nowhere(self) -> SocketAddress:
-        """Returns an address at which datagrams are lost without an error: a socket that nobody reads."""
+        """Returns an address at which datagrams are lost without an error: a socket that is never read."""
         if self._sink is None:
             self._sink = open_socket("UDP")
             self._sink.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 0)

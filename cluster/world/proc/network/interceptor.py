@@ -268,7 +268,7 @@ class Interceptor:
         sent = _send(sock, _sockets.read_buffers(call, [(call.arguments[1], call.arguments[2])]), [], call, target)
         if target is not None and to[1] == DNS_PORT and _flags(call) == socket.MSG_NOSIGNAL:
             # This is how musl asks a name server. It drops an answer unless that comes from the address which it has
-            # passed here, and no ordinary user can send from port 53. So it is told where the server really is.
+            # passed here, and no ordinary user can send from port 53. So it gets the real address of the server.
             with suppress(OSError):
                 _sockets.write_address(call, sock, call.arguments[4], target.address)
         return sent

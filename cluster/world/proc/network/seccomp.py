@@ -141,7 +141,7 @@ def install(more: Sequence[int] = ()) -> int:
         if error.errno != errno.EINVAL:
             raise
         listener = syscall(_NUMBERS.seccomp, _SET_MODE_FILTER, flags, header)  # before Linux 5.19
-    with suppress(OSError):  # since Linux 6.6 the caller and who answers can take turns on one core
+    with suppress(OSError):  # since Linux 6.6 the caller and the interceptor can take turns on one core
         fcntl.ioctl(listener, _SET_FLAGS, _SYNC_WAKE_UP)
     return listener
 
@@ -180,7 +180,7 @@ def _filter(more: Sequence[int]) -> list[tuple[int, int, int, int]]:
 
 
 def _hand_over(sock: socket.socket, data: bytes, fds: Sequence[int]) -> None:
-    """Sends descriptors from a process that has called `install`, while nobody answers its calls yet."""
+    """Sends descriptors from a process that has called `install`, before its calls are answered."""
     rights = [(socket.SOL_SOCKET, socket.SCM_RIGHTS, struct.pack(f"{len(fds)}i", *fds))] if fds else []
     sock.sendmsg([data], rights, _UNINTERCEPTED)
 
