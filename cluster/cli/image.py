@@ -54,7 +54,7 @@ def ls_command(output: str) -> None:
     for reference, image in built.items():
         layers = len(image.config.layers)
         made_of = f"in {layers} layer{'s' * (layers > 1)}" if layers else f"on {image.config.base}"
-        about = f"{format_size(image.config.size)} {made_of}"
+        about = f"{_size(image.config.size)} {made_of}"
         ports = ",".join(map(str, image.config.ports))
         rows.append(
             [reference.repository, reference.digest[:19] or reference.tag, image.folder.name[:12], ports, about]
@@ -89,7 +89,7 @@ def _pull_command(image: str, plain_http: bool) -> None:
         step = have * (100 if live else 4) // size
         if step > shown.get(digest, 0):
             shown[digest] = step
-            line = f"layer {digest[7:19]}: {format_size(have)} of {format_size(size)}"
+            line = f"layer {digest[7:19]}: {_size(have)} of {_size(size)}"
             end = "\r" if live and have < size else "\n"
             print(line.ljust(50 if live else 0), end=end, file=sys.stderr, flush=True)
 
@@ -156,8 +156,12 @@ def _prune_command() -> None:
     local_registry()._drop_downloads()
 
 
+def _size(count: int) -> str:
+    return f"{count / 10**6:.1f}MB" if count >= 10**5 else format_size(count)
+
+
 def _report(verb: str, reference: Reference, image: StoredImage) -> None:
-    print(f"{verb} {reference} ({image.folder.name[:12]}, {format_size(image.config.size)})")
+    print(f"{verb} {reference} ({image.folder.name[:12]}, {_size(image.config.size)})")
 
 
 def _not_built(reference: Reference) -> UsageError:
