@@ -22,6 +22,7 @@ from typing import Any, Literal
 
 from cluster.api._placeholders import PLACEHOLDER_ID
 from cluster.images.catalogue import CATALOGUE, PATH
+from cluster.world._container_rules import KEPT_DOWN
 from cluster.world.proc.layout import NETWORK_SOCKET
 from cluster.world.proc.network import seccomp
 from cluster.world.proc.network.interceptor import join_network
@@ -37,6 +38,7 @@ from nodes.kubelet.runtime import (
     NodeUsage,
     OnExit,
     ProbeResult,
+    ResourceUsage,
     RuntimeFailure,
 )
 from nodes.runtime import accounting
@@ -44,7 +46,7 @@ from nodes.runtime._absent_image import why_not_found
 from nodes.runtime._exits import keep_exit, kept_exits
 from nodes.runtime._mount_guard import refuse_machine_paths
 from nodes.runtime.attachment import Attachment
-from nodes.runtime.container_files import ContainerFiles
+from nodes.runtime.container_files import ContainerFiles, path_inside
 from nodes.runtime.dns_hint import HINT, DnsHint
 from nodes.runtime.image_pull import ImageSource, NodeImages, unpack
 from nodes.runtime.images import BUILTINS, PLACEHOLDER, built_program, program
@@ -158,6 +160,9 @@ class ProcessRuntime:
             "cwd": str(work),
             "log": str(self._files.log(spec.key)),
             "rlimits": _limits(spec.limits),
+            "pod": f"{spec.namespace}/{spec.pod_name}",
+            "name": spec.key.name,
+            "mounts": {mount.path: str(path_inside(home, mount.path)) for mount in spec.mounts},
         }
         if chosen.builtin:
             request["builtin"] = chosen.builtin
@@ -171,7 +176,7 @@ class ProcessRuntime:
             if failure.reason == "EEXIST":
                 return await self._find(spec.key)
             self._files.remove(spec.key)
-            if failure.reason == "Unreachable":
+            if failure.reason in ("Unreachable", KEPT_DOWN):
                 raise
             why = f": {why_not_found(spec.image)}" if failure.reason == "ENOENT" and built is None else ""
             raise RuntimeFailure("RunContainerError", _start_error(failure, chosen.argv) + why) from failure
@@ -304,9 +309,12 @@ class ProcessRuntime:
         for entry in answer["containers"]:
             container = self._parse_container(entry)
             if container is not None and container.state == "running":
-                pids[int(entry["pid"])] = container.key
-        used = await asyncio.to_thread(accounting.used_by, pids)
-        return NodeUsage({key: used[pid] for pid, key in pids.items()}, accounting.own())
+                pids |= dict.fromkeys((entry["pid"], *entry.get("stress", ())), container.key)
+        totals: dict[ContainerKey, ResourceUsage] = {}
+        for pid, used in (await asyncio.to_thread(accounting.used_by, pids)).items():
+            before = totals.get(pids[pid], ResourceUsage(0.0, 0))
+            totals[pids[pid]] = ResourceUsage(before.cpu + used.cpu, before.memory + used.memory)
+        return NodeUsage(totals, accounting.own())
 
     async def remove(self, key: ContainerKey) -> None:
         if key in self._containers:

@@ -43,6 +43,7 @@ FAULTS = {
     "pause": ({"targets": "scheduler-0"}, "scheduler-0"),
     "crashLoop": ({"targets": "proxy-0", "up": "1h"}, ""),
     "killAfter": ({"targets": "proxy-1", "kinds": "never.sent"}, ""),
+    "stress": ({"targets": "pod:idle", "memory": "1Mi"}, ""),
     "poweroff": ({"targets": "worker-4"}, "worker-4"),
     "cordon": ({"targets": "worker-0"}, ""),
     "drain": ({"targets": "worker-1"}, ""),
@@ -102,6 +103,9 @@ def rig(tmp_path_factory):
     with Cluster(folder, options.split()) as cluster, pytest.MonkeyPatch.context() as patch:
         patch.chdir(folder)
         Shell(folder).run("node", "add", "worker-4")
+        spec = {"nodeName": "worker-0", "containers": [{"name": "c", "image": "busybox", "command": ["sleep", "1d"]}]}
+        cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "idle"}, "spec": spec})
+        cluster.wait("pod idle is Ready", PATIENCE)
         yield Rig(cluster, Shell(folder))
 
 
@@ -202,6 +206,26 @@ def test_faults_are_the_same_through_every_entrance(rig, effects, entrance):
     with entrance(rig, actions) as still_runs:
         until(lambda: (still_runs is None or still_runs()) and the_same(), lambda: rig.in_force() ^ wanted)
     assert rig.in_force() == set()
+
+
+def test_a_pod_is_paused_alike_through_every_entrance(rig):
+    entry, found = {"pause": {"targets": "pod:idle", "containers": "c"}}, []
+
+    def note():
+        [rule] = until(lambda: rig.shell.control("status")["rules"])
+        found.append((rule["type"], rule["src"], rule["kinds"], rule["hit"]))
+        rig.shell.run("heal")
+
+    rig.shell.run("pause", "pod:idle", "--container", "c")
+    note()
+    rig.cluster.pause("pod:idle", containers="c")
+    note()
+    with interrupted(rig.shell.start("strike", json.dumps(entry), "--for", "1h")):
+        note()
+    with rig.page() as live:
+        rig.cluster.run(live.click({**entry, "for": "1h"}))
+        note()
+    assert found == [("container-pause", ["pod/default/idle"], ["c"], 1)] * 4
 
 
 def test_the_balancer_is_a_target_too(rig):

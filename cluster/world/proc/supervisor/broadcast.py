@@ -6,12 +6,12 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from typing import Any
 
 from cluster.errors import UsageError
-from cluster.world._container_rules import OUT_OF_REACH, any_rule_from_data
+from cluster.world._container_rules import CONTAINER_RULES, OUT_OF_REACH, any_rule_from_data
 from cluster.world.faults import to_data
 from cluster.world.proc.supervisor.control_protocol import Message
 from cluster.world.proc.supervisor.event_log import EventLog
@@ -33,12 +33,20 @@ class Broadcaster:
         self._registry = registry
         self._page = page
         self._event_log = event_log
+        self.to_containers: Callable[[Message], Awaitable[Message]] | None = None
+        """Asks the fork server to apply the rules for containers; see `ContainerFaults.update`."""
+        self._container_rules: list[Message] = []
+        self._telling: asyncio.Task[None] | None = None
         self._evidence: dict[str, dict[str, list[Count]]] = {}
         """By rule, then by boot of a host ("name.boot")."""
 
     async def send(self, message: Message) -> list[str]:
         """Send it to every process. Returns the names of those that run and did not acknowledge in time."""
-        return await self.wait_acknowledged(self.send_nowait(message))
+        version, telling = self.send_nowait(message), self._telling
+        silent = await self.wait_acknowledged(version)
+        if telling is not None:
+            await asyncio.shield(telling)
+        return silent
 
     def send_nowait(self, message: Message) -> int:
         """Send without waiting. Returns its version, which the page announces first: from then on no process acts on an
@@ -49,7 +57,24 @@ class Broadcaster:
         message = {**message, "version": self.version, "lamport": self._event_log.lamport}
         for channel in self._registry.channels():
             channel.protocol.send(message)
+        had_rules = bool(self._container_rules)
+        if message["op"] == "rules":
+            self._container_rules = [rule for rule in message["rules"] if rule["type"] in CONTAINER_RULES]
+        if message["op"] in ("rules", "poll") and (had_rules or self._container_rules):
+            self._telling = asyncio.get_running_loop().create_task(self._tell_containers())
         return self.version
+
+    async def _tell_containers(self) -> None:
+        """Returns when the fork server has applied the rules and has reported their counts, or after ACK seconds."""
+        loop, request = asyncio.get_running_loop(), {"version": self.version, "rules": self._container_rules}
+        end = loop.time() + ACK
+        while self.to_containers is not None:
+            answer = await self.to_containers(request)
+            for rule, rows in answer["counts"].items():
+                self._evidence.setdefault(rule, {})["fork-server"] = rows
+            if answer["settled"] or loop.time() > end:
+                return
+            await asyncio.sleep(0.005)
 
     async def wait_acknowledged(self, version: int) -> list[str]:
         running = [

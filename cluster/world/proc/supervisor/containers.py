@@ -33,16 +33,18 @@ import sys
 import time
 import traceback
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, NoReturn
 
 from cluster.world.proc.network.interceptor import join_network
+from cluster.world.proc.supervisor._container_faults import ContainerFaults
 from cluster.world.proc.supervisor.container_logs import ContainerLog
 from cluster.world.proc.supervisor.control_protocol import Message, SelectorConnection
 from cluster.world.proc.supervisor.log_timestamps import LogTimestamps
 from cluster.world.proc.supervisor.os_process import (
     command_signals,
     default_signals,
+    descendants,
     die_with,
     redirect,
     set_process_name,
@@ -58,6 +60,13 @@ class ContainerProcess:
     started: float
     exit: dict[str, Any] | None = None
     mark: str = ""
+    pod: str = ""
+    name: str = ""
+    mounts: Mapping[str, str] = field(default_factory=dict)
+    contained: bool = False
+
+    def processes(self) -> list[int]:
+        return [self.pid, *descendants(self.pid)] if self.exit is None else []
 
     def to_data(self) -> Message:
         return {
@@ -119,6 +128,7 @@ class Containers:
         self._by_pid: dict[int, ContainerProcess] = {}
         self._peers: list[SelectorConnection] = []
         self._logs: dict[int, ContainerLog] = {}
+        self._faults = ContainerFaults(timestamps.selector, self._by_pid.values)
 
     def close(self) -> None:
         """Close only the descriptors: for a forked child."""
@@ -162,6 +172,9 @@ class Containers:
         start = StartRequest.parse(message)
         if start.id in self._by_id:
             raise OSError(errno.EEXIST, "there is a container with this id", start.id)
+        pod, name = str(message.get("pod", "")), str(message.get("name", ""))
+        if refusal := self._faults.refuses_start(pod, name):
+            return {"id": start.id, "error": refusal}
         log = ContainerLog(start.log, self._timestamps)
         try:
             pid, failure = self._fork(start, log)
@@ -177,6 +190,8 @@ class Containers:
         container = ContainerProcess(start.id, start.machine, pid, time.time(), mark=start.env.get(MARK, ""))
         self._by_id[start.id] = self._by_pid[pid] = container
         self._logs[pid] = log
+        container.pod, container.name, container.mounts = pod, name, dict(message.get("mounts") or {})
+        self._faults.started(container)
         self._changed({"event": "container", "id": start.id, "machine": start.machine, "pid": pid})
         return {"id": start.id, "pid": pid, "started": container.started}
 
@@ -229,7 +244,8 @@ class Containers:
 
     def _list(self, peer: SelectorConnection, message: Message) -> Message:
         machine = message.get("machine", "")
-        found = [c.to_data() for c in self._by_id.values() if not machine or c.machine == machine]
+        chosen = [c for c in self._by_id.values() if not machine or c.machine == machine]
+        found = [{**c.to_data(), "stress": self._faults.stress_processes(c)} for c in chosen]
         return {"containers": found}
 
     def _forget(self, peer: SelectorConnection, message: Message) -> Message:
@@ -265,6 +281,7 @@ class Containers:
         """Its leader has ended and its group is killed: report it to the machine's kubelet and to the supervisor.
         `hosts`: pids that need not be searched for what it has left."""
         container = self._by_pid.pop(pid)
+        self._faults.ended(container)
         if container.mark:
             end_strays_of_container(container.mark, {*hosts, *self._by_pid})
         self._logs.pop(pid).finish()

@@ -7,6 +7,7 @@ The supervisor's requests come over a socketpair (control_protocol.py):
     {op: spawn, req, name, log}  with one end of the child's control socket as SCM_RIGHTS  -> {req, ok: {pid}}
     {op: signal, req, pid, signal}        -> {req, ok: true}, or ok: false when it has ended
     {op: poweroff, req, machine, forget}  -> {req, ok: number of containers killed}
+    {op: container-faults, req, version, rules}  -> {req, ok: {settled, counts}}     see _container_faults.py
     {op: shutdown, req}                   -> {req, ok: true} after all have been killed and reaped
     event: {event: exited, pid, code, signal, at, cpu, maxrss}    a child has ended; cpu in seconds, maxrss in bytes
     event: {event: container | container-exited, id, machine, pid}
@@ -118,6 +119,7 @@ class ForkServer:
             "spawn": self._spawn,
             "signal": self._signal,
             "poweroff": self._poweroff,
+            "container-faults": self._containers._faults.update,
             "shutdown": self._shutdown,
         }
         try:
@@ -197,6 +199,7 @@ class ForkServer:
         while (ended := self._wait()) is not None:
             pid, status, usage = ended
             container = self._containers.owns(pid)
+            self._containers._faults.reaped(pid)
             number = os.WTERMSIG(status) if os.WIFSIGNALED(status) else 0
             code = os.WEXITSTATUS(status) if os.WIFEXITED(status) else 0
             if container:
