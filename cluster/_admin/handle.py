@@ -358,10 +358,10 @@ class AsyncCluster:
         if errors:
             raise errors[0]
 
-    async def kill(self, target: str, **fields: Any) -> AsyncFault:
+    async def kill(self, /, target: str, **fields: Any) -> AsyncFault:
         return await self.fault("kill", target, **fields)
 
-    async def pause(self, target: str, **fields: Any) -> AsyncFault:
+    async def pause(self, /, target: str, **fields: Any) -> AsyncFault:
         return await self.fault("pause", target, **fields)
 
     async def poweroff(self, machine: str) -> AsyncFault:

@@ -1,7 +1,7 @@
 """Faults on containers, as rules: they have ids, expire, are healed and count their hits as all others do.
 
-Whoever runs the containers applies them: the fork server (`proc/supervisor/_container_faults.py`), or a simulated
-runtime (`nodes/runtime/_simulated_faults.py`). A count is (container, what happened to it, hit, passed).
+The fork server applies them to real containers (`proc/supervisor/_container_faults.py`), and a simulated runtime to its
+own (`nodes/runtime/_simulated_faults.py`). A count is (container, what happened to it, hit, passed).
 """
 
 from __future__ import annotations

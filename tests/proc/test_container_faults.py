@@ -120,6 +120,7 @@ def test_the_clock_is_wrong_for_new_programs_and_after_a_restart(shell, cluster)
             cluster.strike({"restart": app.target})
             until(lambda: app.status()["restartCount"] and app.status()["ready"])
             app.is_ahead_by(-2)
+            assert app.status()["restartCount"] == 1
         app.is_ahead_by(0)
 
 

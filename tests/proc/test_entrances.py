@@ -267,7 +267,8 @@ def changes(rig):
 
     def joined():
         new = [node for node in cluster.list("nodes") if node["metadata"]["name"] == saved()[1][-1] != "worker-4"]
-        return new and new[0]["status"]["nodeInfo"]["containerRuntimeVersion"].startswith("capstan-process")
+        reported = [node["status"] for node in new if "status" in node]  # a kubelet creates its node, then reports
+        return reported and reported[0]["nodeInfo"]["containerRuntimeVersion"].startswith("capstan-process")
 
     yield "join", 1, "node add worker-5", joined
     worker, three = saved()[1][-1], ("worker-0", "worker-1", "worker-4")

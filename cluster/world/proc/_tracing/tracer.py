@@ -116,7 +116,8 @@ class _Tracer:
             except ConnectionResetError:
                 data, extra = b"", []
             self._gates.extend(fd for _, _, fds in extra for fd in memoryview(fds).cast("i"))
-            for message in self._reader.feed(data) if data else [{"rules": [], "pids": [], "version": 0}]:
+            last: Message = {"rules": [], "pids": [], "version": 0}
+            for message in self._reader.feed(data) if data else [last]:
                 if "rules" not in message:
                     self._adopt(message["pids"])
                     gate = self._gates.popleft()

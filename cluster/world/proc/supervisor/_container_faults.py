@@ -128,9 +128,10 @@ class ContainerFaults:
             raise OSError(errno.EBUSY, "cannot exec in a paused container", container.name)
 
     def started(self, container: Container) -> None:
-        """Its program has not begun yet. Clock and volume faults outlast a restart, and a kill must not miss it."""
-        lasting = (ContainerClock, VolumeFault, KillContainer)
-        self._apply(container, [rule for rule in self._rules.values() if isinstance(rule, lasting)])
+        """Applies what outlasts a restart: clock and volume faults, and a keeping down that began during the start."""
+        kills = [rule for rule in self._rules.values() if isinstance(rule, KillContainer) and rule.keep_down]
+        traced = [rule for rule in self._rules.values() if isinstance(rule, ContainerClock | VolumeFault)]
+        self._apply(container, [*kills, *traced])
 
     def hands_over(self, container: Container, pid: int, gate: int) -> bool:
         """Returns whether a tracer takes a new process of the container, and will let it begin by a byte on `gate`."""
