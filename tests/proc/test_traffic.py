@@ -347,6 +347,15 @@ def test_a_data_path_that_was_killed_comes_back_and_knows_the_pods(cluster):
     until(lambda: any("ended by itself" in each.text and each.outcome == "unknown" for each in cluster.outages()))
 
 
+def test_a_data_path_that_is_back_waits_for_the_policies_of_each_node(cluster):
+    cluster.control("crash", name="proxy-1")
+    os.kill(cluster.data_path("status")["pid"], signal.SIGKILL)
+    until(lambda: cluster.do("a", "ask", cluster.ip["b"], timeout=2).startswith("b "))
+    assert cluster.do("a", "connect", cluster.ip["c"], timeout=NEVER) == "TimeoutError"
+    cluster.control("restart", name="proxy-1")
+    assert cluster.do("a", "ask", cluster.ip["c"]).startswith("c ")
+
+
 def test_node_ports_end_with_their_machine(cluster):
     cluster.control("poweroff", machine="worker-0")
     with pytest.raises(ConnectionRefusedError):
