@@ -75,8 +75,8 @@ class _Tracer:
         self._delayed: dict[int, float] = {}
         """When each thread may make the call at whose entry it waits."""
         self._at_exit: dict[int, Callable[[], None]] = {}
-        self._lent: dict[int, int] = {}
-        """Threads that were let go to change their user, each with how often it had slept until then."""
+        self._lent: dict[int, tuple[int, int]] = {}
+        """Processes that were let go to change their user: the thread that asked, and how often that had slept."""
 
     def run(self) -> None:
         signal.signal(signal.SIGCHLD, lambda number, frame: None)
@@ -160,7 +160,7 @@ class _Tracer:
 
     def _adopt(self, pids: Collection[int]) -> None:
         """Seizes these processes and their descendants, until a look finds no thread that was started meanwhile."""
-        lent, new = {each for thread in self._lent for each in _threads_of(thread)}, set[int]()
+        lent, new = {each for pid in self._lent for each in _threads_of(pid)}, set[int]()
         while found := {thread for pid in pids for thread in _family(pid)} - new - lent - self._threads:
             new |= found
             for thread in found:
@@ -181,7 +181,7 @@ class _Tracer:
             if tracer == os.getpid():  # a seized thread has started it
                 self._threads.add(thread)
             elif tracer and _status(tracer).get("PPid") == str(os.getppid()):  # it is changing its user
-                self._lent[thread] = -1
+                self._lent[_process_of(thread)] = thread, -1
             elif status.get("State", "Z")[0] not in "ZX":
                 why = "another tracer" if tracer else "the program, or kernel.yama.ptrace_scope,"
                 self._out_of_reach((*self._clocks, *self._faults), f"{why} forbids ptrace")
@@ -266,20 +266,20 @@ class _Tracer:
     def _lend(self, thread: int) -> None:
         """Lets go of a process that is about to change its user, for which the runtime has to trace it."""
         self._stopped[thread] = 0
-        slept = int(_status(thread).get("voluntary_ctxt_switches", 0))
-        self._let_go(self._threads.intersection(_threads_of(thread)))
-        self._lent[thread] = slept
+        pid, slept = _process_of(thread), int(_status(thread).get("voluntary_ctxt_switches", 0))
+        self._let_go(self._threads.intersection(_threads_of(pid)))
+        self._lent[pid] = thread, slept
 
     def _take_back(self) -> None:
         """Seizes lent processes again once their call is over. Sooner, this tracer would make the call fail."""
-        for thread, slept in list(self._lent.items()):
-            pid, calls = _process_of(thread), set[str]()
+        for pid, (thread, slept) in list(self._lent.items()):
+            calls = set[str]()
             for each in _threads_of(pid):
                 with suppress(OSError):
                     calls.add(Path(f"/proc/{each}/syscall").read_text().partition(" ")[0])
             has_waited = int(_status(thread).get("voluntary_ctxt_switches", slept + 1)) > slept
             if has_waited and _status(pid).get("TracerPid", "0") == "0" and not calls & set(map(str, _SET_ID)):
-                del self._lent[thread]
+                del self._lent[pid]
                 self._adopt([pid])
 
     # ── one stop ─────────────────────────────────────────────────────────────────────────────────────────────
