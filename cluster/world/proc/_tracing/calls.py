@@ -7,7 +7,7 @@ import os
 import struct
 from dataclasses import dataclass
 
-from cluster.world.proc._tracing import ptrace
+from cluster.world.proc._sandbox import ptrace
 
 X86_64 = 0xC000003E
 ENTRY = 1

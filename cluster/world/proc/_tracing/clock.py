@@ -15,8 +15,8 @@ from collections.abc import Callable
 from functools import cache, partial
 from pathlib import Path
 
+from cluster.world.proc._sandbox import ptrace
 from cluster.world.proc._syscalls import libc
-from cluster.world.proc._tracing import ptrace
 from cluster.world.proc._tracing.calls import Call
 
 _CLOCK_GETTIME, _GETTIMEOFDAY, _TIME, _FUTEX, _CLOCK_NANOSLEEP, _TIMERFD_SETTIME = 228, 96, 201, 202, 230, 286

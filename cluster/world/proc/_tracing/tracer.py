@@ -23,7 +23,8 @@ from random import Random
 
 from cluster.world._container_rules import OUT_OF_REACH, ContainerClock, VolumeFault, any_rule_from_data
 from cluster.world.faults import Rule
-from cluster.world.proc._tracing import clock, ptrace, volumes
+from cluster.world.proc._sandbox import ptrace
+from cluster.world.proc._tracing import clock, volumes
 from cluster.world.proc._tracing.calls import ENTRY, X86_64, Call
 from cluster.world.proc.supervisor.control_protocol import FrameReader, Message, encode_frame
 from cluster.world.proc.supervisor.os_process import default_signals, die_with, set_process_name

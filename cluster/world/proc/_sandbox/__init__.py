@@ -1,0 +1,13 @@
+"""Starts programs in Linux namespaces of their own, without privileges. It guards against accidents, not attackers.
+
+    spec          what a container is to look like
+    launch        forks a program: on the machine, in a new container, or in one that runs
+    namespaces    makes and joins namespaces, and gives the program its user
+    rootfs        mounts a container's root, its devices and its volumes
+    machine_root  the root of a built-in image: the machine's files, which it cannot change
+    identity      lets a program that seems to be root change its user
+    support       says whether this machine allows all that
+
+Every user namespace here maps exactly one id, that of the user who runs the cluster. The outer one owns the mounts. The
+program runs in one below it, so that it cannot undo them, and there the one id appears as the container's user.
+"""

@@ -1,0 +1,48 @@
+"""What a container is to look like. The kubelet sends it to the fork server as plain data."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+CAPABILITIES = {
+    **{"CHOWN": 0, "DAC_OVERRIDE": 1, "FOWNER": 3, "FSETID": 4, "KILL": 5, "SETGID": 6, "SETUID": 7, "SETPCAP": 8},
+    **{"NET_BIND_SERVICE": 10, "NET_RAW": 13, "SYS_CHROOT": 18, "MKNOD": 27, "AUDIT_WRITE": 29, "SETFCAP": 31},
+}
+"""What root may do in a container by default, with the numbers of capabilities(7)."""
+
+
+@dataclass(frozen=True, slots=True)
+class Bind:
+    """A file or folder of the machine that appears at `target` in the container."""
+
+    source: str
+    target: str
+    read_only: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Sandbox:
+    """A new container, which writes into `upper` and uses the empty folder `work` on the same file system.
+
+    Its root is a stack of `layers`, the lowest first, or without any the machine's files. Of those it does not see the
+    paths in `hidden`, and it sees those in `shown` even if they lie below /tmp or /run. `user` is USER[:GROUP], by
+    name or number."""
+
+    upper: str
+    work: str
+    layers: tuple[str, ...] = ()
+    hidden: tuple[str, ...] = ()
+    shown: tuple[str, ...] = ()
+    binds: tuple[Bind, ...] = ()
+    hostname: str = "container"
+    user: str = "0"
+    capabilities: tuple[str, ...] = tuple(CAPABILITIES)
+    read_only: bool = False
+
+    @classmethod
+    def from_data(cls, data: Mapping[str, Any]) -> Sandbox:
+        """The reverse of `dataclasses.asdict`. Raises KeyError or TypeError if the data is malformed."""
+        fields: dict[str, Any] = {name: tuple(v) if isinstance(v, list) else v for name, v in data.items()}
+        return cls(**{**fields, "binds": tuple(Bind(**bind) for bind in data["binds"])})

@@ -1,0 +1,83 @@
+"""Finds out whether this machine lets an ordinary process make containers, by trying."""
+
+from __future__ import annotations
+
+import os
+import sys
+import warnings
+from collections.abc import Callable
+from contextlib import suppress
+from functools import cache
+from pathlib import Path
+
+from cluster.world.proc.network import seccomp
+
+APPARMOR = "kernel.apparmor_restrict_unprivileged_userns"
+_SWITCHES = (
+    (APPARMOR, "1", "0"),
+    ("kernel.unprivileged_userns_clone", "0", "1"),
+    ("user.max_user_namespaces", "0", "15000"),
+)
+"""Settings of the kernel, each with the value that forbids user namespaces and one that allows them."""
+
+
+@cache
+def unavailable() -> str:
+    """Returns why there can be no containers here, or "" if there can."""
+    if why := seccomp.unavailable():
+        return f"system calls cannot be intercepted: {why}"
+    if why := _in_child(_try):
+        return next((f"{name} is {value}" for name, value, _ in _forbidding()), why)
+    return ""
+
+
+def remedy() -> str:
+    """Returns what would allow containers on a machine where they are unavailable."""
+    for name, _, value in _forbidding():
+        return f"`sudo sysctl {name}={value}` allows them"
+    if os.path.exists("/.dockerenv") or os.path.exists("/run/.containerenv"):
+        return "in Docker or Podman, `--privileged` allows them"
+    return "they need Linux 5.12 with user namespaces, seccomp notifications and ptrace (docs/containers.md)"
+
+
+def _forbidding() -> list[tuple[str, str, str]]:
+    found = []
+    for switch in _SWITCHES:
+        with suppress(OSError):
+            if Path("/proc/sys", switch[0].replace(".", "/")).read_text().strip() == switch[1]:
+                found.append(switch)
+    return found
+
+
+def _try() -> str:
+    from cluster.world.proc._sandbox import kernel, namespaces
+
+    def mount() -> str:
+        kernel.unshare(kernel.NEW_MOUNTS)
+        with kernel.doing("mount /proc"):
+            kernel.make_read_only(kernel.new_mount("proc"))
+        namespaces.become("1:1", ())
+        return ""
+
+    namespaces.create("trial")
+    return _in_child(mount)
+
+
+def _in_child(trial: Callable[[], str]) -> str:
+    readable, writable = os.pipe()
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore", DeprecationWarning)  # about threads; the child only makes system calls
+        pid = os.fork()
+    if pid == 0:
+        try:
+            os.write(writable, f"={trial()}".encode())
+        except OSError as error:
+            os.write(writable, f"={error.filename or sys.platform}: {error.strerror}".encode())
+        finally:
+            os._exit(0)
+    os.close(writable)
+    with suppress(ChildProcessError):  # an event loop has reaped it
+        os.waitpid(pid, 0)
+    with open(readable, "rb", buffering=0) as pipe:
+        answer = pipe.read(4096).decode()
+    return answer[1:] if answer else "a process that makes namespaces is killed"
