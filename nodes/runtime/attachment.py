@@ -28,7 +28,8 @@ class Attachment:
         self, folder: Path, log: Path, live: Callable[[], bool], *, whole: bool = False, hint: DnsHint | None = None
     ) -> None:
         """`folder`: of the shim's socket. `whole`: with the output from before."""
-        self._tail = None if whole else 0
+        # Not when the output is first read: the answer to early input may be in the log by then.
+        self._offset = 0 if whole or not log.exists() else log.stat().st_size
         self._hint = hint or DnsHint({})
         self._folder = folder
         self._log = log
@@ -52,7 +53,7 @@ class Attachment:
                 _, self._writer = await asyncio.open_unix_connection(sock=sock)
 
     async def output(self) -> AsyncIterator[tuple[int, bytes]]:
-        async for chunk in read_log(self._log, LogQuery(self._tail, True), self._live, POLL_INTERVAL):
+        async for chunk in read_log(self._log, LogQuery(follow=True), self._live, POLL_INTERVAL, self._offset):
             yield STDOUT, self._hint.add_to(chunk)
 
     async def write(self, data: bytes) -> None:

@@ -25,16 +25,16 @@ TIMES = ".times"
 
 
 async def read_log(
-    path: Path, query: LogQuery, live: Callable[[], bool], poll: float = POLL_INTERVAL
+    path: Path, query: LogQuery, live: Callable[[], bool], poll: float = POLL_INTERVAL, offset: int = 0
 ) -> AsyncGenerator[bytes, None]:
     """Chunks of the current file, oldest first; with `follow` also of later ones, until `live()` is false and
-    everything is read."""
+    everything is read. Nothing before `offset` of the current file is read."""
     try:
         file: BufferedReader | None = path.open("rb")
     except FileNotFoundError:
         raise RuntimeFailure("NotFound", "there is no log of this container") from None
     while file is not None:
-        with file, closing(_Reader(file, Path(file.name), query)) as reader:
+        with file, closing(_Reader(file, Path(file.name), query, offset)) as reader:
             while True:
                 ending = not query.follow or not live() or not _is_at(file, path)
                 while chunk := reader.read(last=ending):
@@ -43,7 +43,7 @@ async def read_log(
                     break
                 await asyncio.sleep(poll)
             file = _successor(file, path) if query.follow else None
-        query = LogQuery(follow=True, timestamps=query.timestamps)
+        query, offset = LogQuery(follow=True, timestamps=query.timestamps), 0
 
 
 def _is_at(file: BufferedReader, path: Path) -> bool:
@@ -69,14 +69,14 @@ def _successor(file: BufferedReader, log: Path) -> BufferedReader | None:
 class _Reader:
     """Reads a log once, from where the query begins."""
 
-    def __init__(self, file: BufferedReader, path: Path, query: LogQuery) -> None:
+    def __init__(self, file: BufferedReader, path: Path, query: LogQuery, offset: int = 0) -> None:
         self._file = file
         self._line_times = _Times(path.with_name(path.name + TIMES))
         self._stamps = query.timestamps
         self._part = b""
         """The beginning of a line whose end or time is not known yet."""
         size = os.fstat(file.fileno()).st_size
-        start = max(size - query.limit, 0)
+        start = max(size - query.limit, offset if offset <= size else 0)
         if query.tail is not None:
             start = max(start, tail_start(path, query.tail))
         if query.since is not None:
