@@ -43,4 +43,5 @@ MOVED: dict[str, tuple[str, str]] = {
     "cluster.experiments.timeline": ("cluster.experiments._injector", ""),
     "cluster.testing.cluster": ("cluster._admin.blocking cluster._admin.handle", "PATIENCE=TIMEOUT DAY=@admin"),
     "cluster.testing.objects": ("cluster._admin.objects.access", ""),
+    "nodes.runtime.session": ("nodes.runtime.session", "ProcessSession.open=@old_session"),
 }  # fmt: skip

@@ -197,7 +197,7 @@ class ClusterSpec:
     engine: str = "raft"
     profile: str = "fast"
     runtime: str = "process"
-    """Of kubelets: `process` (real child processes) or `simulated` (a table of stages)."""
+    """Of kubelets: `container` (processes in namespaces), `process` (without) or `simulated` (a table of stages)."""
     timing: Timing = field(default_factory=lambda: PROFILES["fast"])
     zones: tuple[str, ...] = ()
     """Worker i is in zones[i % len]; empty: no zone labels."""
@@ -215,11 +215,11 @@ class ClusterSpec:
     strict_images: bool = False
     """An image or tag that is neither built in nor built fails to be pulled."""
     dns: bool = False
-    """`up` installs kube-dns, and pods ask it. With the runtime `process` only."""
+    """`up` installs kube-dns, and pods ask it. Not with the runtime `simulated`."""
     dns_upstream: str = ""
     """Servers for other names than the cluster's: IP[:PORT],... or the path of a resolv.conf."""
     ingress: bool = False
-    """`up` installs the controller for Ingresses and Gateways. With the runtime `process` only."""
+    """`up` installs the controller for Ingresses and Gateways. Not with the runtime `simulated`."""
     cloud: bool = False
     """There is a pretend cloud, and a cloud-controller-manager on each master."""
     replace: Mapping[str, str] = field(default_factory=dict)
@@ -247,7 +247,7 @@ class ClusterSpec:
             (not self.store_options or self.engine == "raft", "store_options", "none but with engine raft"),
             (self.engine in ENGINES, "engine", f"one of {', '.join(ENGINES)}"),
             (self.profile in PROFILES, "profile", f"one of {', '.join(PROFILES)}"),
-            (self.runtime in ("process", "simulated"), "runtime", "process or simulated"),
+            (self.runtime in ("container", "process", "simulated"), "runtime", "container, process or simulated"),
             (0 <= self.pack <= 1000, "pack", "0 to 1000"),
             (not self.pack or self.runtime == "simulated", "pack", "--pack 0, or --runtime simulated"),
             (1 <= self.subnet <= 254, "subnet", "1 to 254"),

@@ -222,7 +222,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
 def cloud_hosts(spec: ClusterSpec, folders: ClusterPaths | None) -> list[Placement]:
     if not spec.cloud:
         return []
-    socket = folders.container_socket if folders is not None and spec.runtime == "process" else ""
+    socket = folders.container_socket if folders is not None and spec.runtime != "simulated" else ""
     config = {"addresses": load_balancer_cidr(spec.subnet), "timing": asdict(spec.timing), "container_socket": socket}
     return _as_chosen(spec, [Placement(CLOUD_HOST, CLOUD, Spec("nodes.cloud.component:run", config))])
 
@@ -265,14 +265,14 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
     """A worker's two hosts; also for a worker that joins a running cluster."""
     _, i = split_machine(machine)
     timing = {each.name: getattr(spec.timing, each.name) for each in fields(spec.timing)}  # asdict is slow
-    real = folders is not None and spec.runtime == "process"
+    real = folders is not None and spec.runtime != "simulated"
     kubelet: dict[str, Any] = {
         "apiservers": apiservers(spec, i),
         "timing": timing,
         "node": machine,
         "node_ip": machine_ip(spec.subnet, machine),
         "pod_cidr": pod_cidr(spec.subnet, machine),
-        "runtime": "process" if real else "simulated",
+        "runtime": spec.runtime if real else "simulated",
         "zone": spec.zones[i % len(spec.zones)] if spec.zones else "",
         "images": {"registry": folders.registry if folders else "", "strict": spec.strict_images},
         "cluster_dns": dns_ip(spec.subnet) if real and spec.dns else "",

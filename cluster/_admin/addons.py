@@ -9,7 +9,7 @@ from cluster._admin.notices import notice
 from cluster.addons import kube_dns
 from cluster.addons.install import install
 from cluster.addons.workload import Object
-from cluster.addresses import name_servers
+from cluster.addresses import _as_pods_reach, name_servers
 from cluster.client.client import Client
 from cluster.config import ClusterSpec
 from cluster.errors import StatusError, UsageError
@@ -38,7 +38,10 @@ async def install_or_warn(client: Client, name: str, objects: list[Object]) -> N
 
 
 async def install_dns(client: Client, spec: ClusterSpec) -> None:
-    await install_or_warn(client, kube_dns.NAME, kube_dns.objects(spec, upstream_servers(spec.dns_upstream)))
+    upstream = upstream_servers(spec.dns_upstream)
+    if spec.runtime == "container":
+        upstream = ",".join(map(_as_pods_reach, upstream.split(",")))
+    await install_or_warn(client, kube_dns.NAME, kube_dns.objects(spec, upstream))
     if why := seccomp.unavailable():
         remedy = "use $NAME_SERVICE_HOST, or see docs/dns.md"
         notice(f"warning: in pods only nslookup finds the cluster's names: {why}; {remedy}")

@@ -125,7 +125,7 @@ async def up(where: Path, boot: Boot, *, stop_on_failure: bool = False) -> Boote
 
 async def _install_addons(session: Session) -> None:
     spec = session.spec
-    if spec.dns and spec.runtime == "process":
+    if spec.dns and spec.runtime != "simulated":
         await install_dns(await session.client(), spec)
     if spec.ingress:
         from cluster.addons import ingress

@@ -17,6 +17,7 @@ from cluster._admin.certificates import DAYS
 from cluster._admin.etcd import FLAGS, etcd_of, flags_of
 from cluster._admin.packs import with_packs
 from cluster._admin.replacements import DISPENSABLE, NONE, check_replacements, parse_replace
+from cluster._admin.runtime_choice import check_runtime, with_runtime
 from cluster._admin.session import (
     load_spec,
 )
@@ -41,7 +42,7 @@ def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> di
     if not (where / "cluster.json").exists():
         if "profile" not in given and flags["engine"] in ENGINES:
             flags = {**flags, "profile": engine(flags["engine"]).profile}
-        return with_packs(flags, given) if "pack" in flags else flags
+        return with_runtime(with_packs(flags, given) if "pack" in flags else flags, given)
     old = load_spec(where)
     before = {**asdict(old), "zones": ",".join(old.zones), **flags_of(old.etcd)}
     before["replace"] = [f"{name}={target}" for name, target in old.replace.items()]
@@ -88,10 +89,9 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         replace=parse_replace(flags.get("replace", ())),
         without=tuple(name for name in flags.get("without", ()) if name != NONE),
     )
-    if spec.ingress and spec.runtime != "process":
-        raise UsageError("simulated pods serve no requests", place="--ingress", remedy="--runtime process")
-    if spec.pull and spec.runtime == "simulated":
-        raise UsageError("simulated pods need no images", place="--pull", remedy="another --runtime, or --no-pull")
+    if spec.ingress and spec.runtime == "simulated":
+        raise UsageError("simulated pods serve no requests", place="--ingress", remedy="--runtime container")
+    check_runtime(spec)
     check_options(spec)
     check_replacements(spec)
     return spec
@@ -120,10 +120,12 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
 @click.option(
     "--profile", default="fast", help="Timing profile: fast or kubernetes.  [default: fast; raftos: kubernetes]"
 )
-@click.option("--runtime", default="process", show_default=True, help="What containers are: process or simulated.")
+@click.option(
+    "--runtime", default="container", help="container, process or simulated.  [default: container, where possible]"
+)
 @click.option("--strict-images/--no-strict-images", help="Fail to pull what `image ls` does not show.")
 @click.option("--pull/--no-pull", help="Let kubelets download the images that were neither loaded nor built.")
-@click.option("--dns/--no-dns", help="Install kube-dns, and let pods ask it.")
+@click.option("--dns/--no-dns", help="Install kube-dns, and let pods ask it.  [default: on for real pods]")
 @click.option("--dns-upstream", default="", help="For names outside of the cluster: IP[:PORT] or /etc/resolv.conf.")
 @click.option("--ingress/--no-ingress", help="Install a controller for Ingresses and the Gateway API.")
 @click.option("--cloud/--no-cloud", help="Run a pretend cloud, which gives LoadBalancer Services an address.")

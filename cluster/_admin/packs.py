@@ -13,7 +13,7 @@ from cluster.topology import Placement
 def with_packs(flags: dict[str, Any], given: Collection[str]) -> dict[str, Any]:
     """The options of a new cluster: those that were not given suit its size."""
     chosen: dict[str, Any] = {}
-    real = "runtime" in given and flags["runtime"] == "process"
+    real = "runtime" in given and flags["runtime"] != "simulated"
     pack = flags["pack"] if "pack" in given or real else default_pack(flags["workers"])
     if pack:
         chosen = {"pack": pack, "runtime": "simulated"}

@@ -15,6 +15,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from cluster._admin.results import Result
+from cluster._admin.runtime_choice import default_runtime
 from cluster._admin.session import load_spec
 from cluster.checkers.checker import Verdict
 from cluster.checkers.registry import CHECKS, evaluate
@@ -152,7 +153,7 @@ async def on_own_processes(
     with boot.temporary_processes(where, config) as world:
         try:
             await world.call("leash", end="down")
-            there = replace(environment, folders=boot.scenario_folders(where, world, spec))
+            there = replace(environment, folders=boot.scenario_folders(where, world, spec), runtime=default_runtime())
             return await carry_out(Runner(world, scenario, seed, there, on_progress), drive)
         finally:
             with contextlib.suppress(UsageError):

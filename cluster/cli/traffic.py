@@ -42,7 +42,7 @@ async def warn_of_unreached(session: Session) -> None:
 
 def explain_low_ports(session: Session) -> None:
     """At a terminal, for a user without the right to bind them."""
-    if local_port(80) != 80 and session.spec.runtime == "process" and sys.stdout.isatty():
+    if local_port(80) != 80 and session.spec.runtime != "simulated" and sys.stdout.isatty():
         where = "on this machine" if seccomp.unavailable() else f"outside of pods and `{program()} run-on`"
         shift = f"ports below {unprivileged_start()} are {PORT_SHIFT} higher (80 is {local_port(80)})"
         print(f"note: {where}, {shift}", file=sys.stderr)

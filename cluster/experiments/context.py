@@ -53,6 +53,8 @@ class RunEnvironment:
     started_at: str = ""
     """Wall time, ISO 8601."""
     schedule: str = ""
+    runtime: str = "process"
+    """Of real kubelets."""
 
 
 SIM = RunEnvironment()
@@ -71,7 +73,7 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
             workers=0 if shape.only == "store" else shape.workers,
             engine=shape.engine,
             profile=shape.profile,
-            runtime="process" if environment.folders is not None and not pack else "simulated",
+            runtime=environment.runtime if environment.folders is not None and not pack else "simulated",
             pack=pack,
             timing=PROFILES[shape.profile],
             zones=shape.zones,

@@ -21,6 +21,7 @@ from nodes.kubelet.port_forward import PortForwarder
 from nodes.kubelet.runtime import Container, Runtime, RuntimeFailure
 from nodes.kubelet.server import KubeletServer
 from nodes.kubelet.stats import StatsProvider
+from nodes.runtime._container_runtime import ContainerRuntime
 from nodes.runtime.process import ProcessRuntime
 from nodes.runtime.simulated import SimulatedRuntime
 from nodes.runtime.simulated_load import no_simulated_load, simulated_load
@@ -62,8 +63,9 @@ async def run(host: Host, config: Config) -> None:
 
 
 def _runtime(host: Host, config: Config) -> Runtime:
-    if config.runtime == "process":
-        return ProcessRuntime(host.machine, config.container_socket, config.root, config.images, config.node_ip)
+    if config.runtime != "simulated":
+        kind = ContainerRuntime if config.runtime == "container" else ProcessRuntime
+        return kind(host.machine, config.container_socket, config.root, config.images, config.node_ip)
     return SimulatedRuntime(host, parse_stages(config.stages), config.images)
 
 

@@ -10,7 +10,7 @@ from cluster.config import Timing
 from cluster.errors import UsageError
 from nodes.runtime.image_pull import ImageSource
 
-RUNTIMES = ("process", "simulated")
+RUNTIMES = ("container", "process", "simulated")
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,10 +44,10 @@ class Config:
     def __post_init__(self) -> None:
         if not self.version:
             # Digests cover the sizes of messages: recorded runs replay only while the simulated one has 14 characters.
-            object.__setattr__(self, "version", f"{RELEASE}+{'capstan' if self.runtime == 'process' else 'capsim'}")
+            object.__setattr__(self, "version", f"{RELEASE}+{'capsim' if self.runtime == 'simulated' else 'capstan'}")
         if self.runtime not in RUNTIMES:
-            raise UsageError(f"unknown runtime {self.runtime!r}", place="kubelet", remedy="process or simulated")
+            raise UsageError(f"unknown runtime {self.runtime!r}", place="kubelet", remedy=", ".join(RUNTIMES))
         if not self.apiservers:
             raise UsageError("apiservers is empty", place="kubelet")
-        if self.runtime == "process" and not (self.container_socket and self.root):
-            raise UsageError("the process runtime needs container_socket and root", place="kubelet")
+        if self.runtime != "simulated" and not (self.container_socket and self.root):
+            raise UsageError(f"the {self.runtime} runtime needs container_socket and root", place="kubelet")

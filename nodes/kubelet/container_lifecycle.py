@@ -13,6 +13,7 @@ from cluster.api import meta, quantity
 from cluster.api._placeholders import PLACEHOLDER_ID
 from cluster.errors import StatusError
 from nodes.kubelet import env_file
+from nodes.kubelet._isolation import isolation_of
 from nodes.kubelet.context import KubeletContext
 from nodes.kubelet.environment import (
     MissingReference,
@@ -147,6 +148,7 @@ async def _spec(
         bool(container.get("stdinOnce")),
         bool(container.get("tty")),
         _exec_commands(container, env),
+        isolation_of(pod, container, context.config.node, context.config.cluster_dns),
     )
 
 

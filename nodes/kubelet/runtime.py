@@ -51,6 +51,32 @@ class Mount:
 
 
 @dataclass(frozen=True, slots=True)
+class _Isolation:
+    """A container's names, user and rights, which only a runtime with namespaces can give it.
+
+    `hosts` has the lines that the pod adds to /etc/hosts, each an address or "" for its own, and names. Without
+    `name_servers` the machine's resolv.conf is used, with `search` and `options` added. `pids_of` is the name of the
+    container whose processes this one sees."""
+
+    hostname: str = ""
+    hosts: tuple[tuple[str, tuple[str, ...]], ...] = ()
+    name_servers: tuple[str, ...] = ()
+    search: str = ""
+    options: str = ""
+    user: int | None = None
+    group: int | None = None
+    non_root: bool = False
+    read_only_root: bool = False
+    add: tuple[str, ...] = ()
+    drop: tuple[str, ...] = ()
+    share_pids: bool = False
+    pids_of: str = ""
+    stop_signal: str = ""
+    message_path: str = ""
+    message_from_log: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class ContainerSpec:
     """Everything that is needed to start one container, with references resolved and $(VAR) expanded.
 
@@ -74,6 +100,7 @@ class ContainerSpec:
     tty: bool = False
     exec_commands: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """What its probes and hooks will run in it, by their names: "livenessProbe", "preStop hook"."""
+    isolation: _Isolation = _Isolation()
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from pathlib import Path
 
@@ -14,15 +14,15 @@ TICK = os.sysconf("SC_CLK_TCK")
 PAGE = os.sysconf("SC_PAGE_SIZE")
 
 
-def used_by(sessions: Collection[int]) -> dict[int, ResourceUsage]:
-    """The CPU time, ended children included, and the resident memory of each session."""
+def used_by(sessions: Collection[int], members: Mapping[int, int] | None = None) -> dict[int, ResourceUsage]:
+    """The CPU time, ended children included, and the resident memory of each session. `members` has processes of other
+    sessions, each with the one to which it counts."""
     cpu = dict.fromkeys(sessions, 0.0)
     memory = dict.fromkeys(sessions, 0)
     for pid in _pids():
         fields = _stat(pid)
-        if len(fields) < 22 or int(fields[3]) not in cpu:
+        if len(fields) < 22 or (session := (members or {}).get(pid, int(fields[3]))) not in cpu:
             continue
-        session = int(fields[3])
         cpu[session] += sum(int(ticks) for ticks in fields[11:15]) / TICK
         memory[session] += int(fields[21]) * PAGE
     return {session: ResourceUsage(cpu[session], memory[session]) for session in sessions}

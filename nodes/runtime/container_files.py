@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import shutil
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -40,18 +41,17 @@ class ContainerFiles:
         home = self.home(spec.key)
         try:
             home.mkdir(parents=True, exist_ok=True)
-            volumes = {volume.name: volume for volume in spec.volumes}
-            for volume in spec.volumes:
-                if volume.files is not None or not self._volumes.place(spec.key.pod, volume).exists():
-                    self._volumes.set_up(spec.key.pod, volume)
-            for mount in sorted(spec.mounts, key=lambda mount: len(path_inside(home, mount.path).parts)):
-                self._mount(spec.key, volumes.get(mount.volume) or Volume(mount.volume), mount)
+            for mount, source in self._sources(spec):
+                self._link(spec.key, mount, source)
             work = path_inside(home, spec.working_dir) if spec.working_dir else home
             work.mkdir(parents=True, exist_ok=True)
-            (self.of(spec.key) / "spec").write_bytes(pack(program))
+            self._keep(spec.key, program)
         except OSError as error:
             raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename}") from error
         return work
+
+    def _keep(self, key: ContainerKey, program: dict[str, Any]) -> None:
+        (self.of(key) / "spec").write_bytes(pack(program))
 
     def read_program(self, key: ContainerKey) -> dict[str, Any]:
         """The `program` that was given to `prepare`; {} if it cannot be read."""
@@ -83,8 +83,21 @@ class ContainerFiles:
         except FileNotFoundError:
             return []
 
-    def _mount(self, key: ContainerKey, volume: Volume, mount: Mount) -> None:
-        source = path_inside(self._volumes.place(key.pod, volume), mount.sub_path)
+    def _sources(self, spec: ContainerSpec) -> Iterator[tuple[Mount, Path]]:
+        """Sets up the volumes, and yields each mount with what it shows; outer mounts come first. Raises OSError."""
+        volumes = {volume.name: volume for volume in spec.volumes}
+        for volume in spec.volumes:
+            if volume.files is not None or not self._volumes.place(spec.key.pod, volume).exists():
+                self._volumes.set_up(spec.key.pod, volume)
+        for mount in sorted(spec.mounts, key=lambda mount: len(path_inside(Path(), mount.path).parts)):
+            yield mount, self._source(spec.key, volumes.get(mount.volume) or Volume(mount.volume), mount)
+
+    def _source(self, key: ContainerKey, volume: Volume, mount: Mount) -> Path:
+        place = self._volumes.place(key.pod, volume)
+        source = path_inside(place, mount.sub_path)
+        if not Path(os.path.realpath(source)).is_relative_to(os.path.realpath(place)):  # a container made that link
+            text = f'a link leads the subPath "{mount.sub_path}" out of the volume "{volume.name}"'
+            raise RuntimeFailure("CreateContainerConfigError", text)
         if mount.sub_path and volume.files is not None:  # Kubernetes: a subPath keeps what it had at the start
             part, source = source, path_inside(self.of(key) / "parts" / volume.name, mount.sub_path)
             source.parent.mkdir(parents=True, exist_ok=True)
@@ -94,9 +107,12 @@ class ContainerFiles:
                 shutil.copy(part, source)
         if not source.exists():
             source.mkdir(parents=True)
+        return source
+
+    def _link(self, key: ContainerKey, mount: Mount, source: Path) -> None:
         target = path_inside(self.home(key), mount.path)
         target.parent.mkdir(parents=True, exist_ok=True)
         if target.exists() and not target.is_symlink():
-            text = f"cannot mount {volume.name} at {mount.path}: it would replace data; choose another mountPath"
+            text = f"cannot mount {mount.volume} at {mount.path}: it would replace data; choose another mountPath"
             raise RuntimeFailure("CreateContainerError", text)
         replace_link(target, source)  # inside a disk there may be the link of an earlier pod

@@ -80,12 +80,13 @@ def program(image: str, command: Sequence[str], args: Sequence[str]) -> ImagePro
     return ImageProgram((image, *args), PLACEHOLDER, warning)
 
 
-def built_program(image: StoredImage, command: Sequence[str], args: Sequence[str], home: Path) -> ImageProgram:
-    """Of an image that was built. Its files are below `home`, so words that name one by its full path are changed."""
+def built_program(image: StoredImage, command: Sequence[str], args: Sequence[str], home: Path | None) -> ImageProgram:
+    """Of an image that was built. If its files are below a `home`, words that name one by its full path are changed."""
     config = image.config
     line = [*command, *args] if command else [*config.entrypoint, *(args or config.cmd)]
     line = [
-        f"{home}{word}" if word.startswith("/") and os.path.isfile(f"{image.files}{word}") else word for word in line
+        f"{home}{word}" if home and word.startswith("/") and os.path.isfile(f"{image.files}{word}") else word
+        for word in line
     ]
     only_options = not line or line[0].startswith("-")
     chosen = program(config.base, (), line) if only_options else program(config.base, line, ())

@@ -3,8 +3,8 @@
 Containers survive their kubelet; `open` finds them again. A manifest's command runs with the rights of the user who
 started the cluster. `container_files.py` explains volumes.
 
-Limits: memory is RLIMIT_DATA plus room for an interpreter (a container over it gets ENOMEM and is not OOMKilled); cpu
-is not limited; no core dumps, 1024 open files. The environment has only PATH, HOME, HOSTNAME, LANG, POD_IP and what the
+Limits: a container above its memory limit is OOMKilled, and one allocation far beyond it fails (RLIMIT_DATA); cpu is
+not limited; no core dumps, 1024 open files. The environment has only PATH, HOME, HOSTNAME, LANG, POD_IP and what the
 manifest sets.
 """
 
@@ -12,20 +12,23 @@ from __future__ import annotations
 
 import asyncio
 import os
+import pty
 import resource
 import signal as signals
 from collections.abc import AsyncIterator, Mapping
 from contextlib import aclosing, suppress
-from dataclasses import replace
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any, Literal
+from weakref import WeakValueDictionary
 
 from cluster.api._placeholders import PLACEHOLDER_ID
 from cluster.images.catalogue import CATALOGUE, PATH
+from cluster.images.registry import StoredImage
 from cluster.world._container_rules import KEPT_DOWN
 from cluster.world.proc.layout import NETWORK_SOCKET
 from cluster.world.proc.network import seccomp
-from cluster.world.proc.network.interceptor import join_network
+from cluster.world.proc.network.interceptor import Origin
 from cluster.world.proc.supervisor.strays import MARK
 from nodes.kubelet.runtime import (
     EXEC_LIMIT,
@@ -38,18 +41,18 @@ from nodes.kubelet.runtime import (
     NodeUsage,
     OnExit,
     ProbeResult,
-    ResourceUsage,
     RuntimeFailure,
 )
 from nodes.runtime import accounting
 from nodes.runtime._absent_image import why_not_found
+from nodes.runtime._command import Command
 from nodes.runtime._exits import keep_exit, kept_exits
 from nodes.runtime._mount_guard import refuse_machine_paths
 from nodes.runtime.attachment import Attachment
 from nodes.runtime.container_files import ContainerFiles, path_inside
 from nodes.runtime.dns_hint import HINT, DnsHint
 from nodes.runtime.image_pull import ImageSource, NodeImages, unpack
-from nodes.runtime.images import BUILTINS, PLACEHOLDER, built_program, program
+from nodes.runtime.images import BUILTINS, PLACEHOLDER, ImageProgram, built_program, program
 from nodes.runtime.logfile import read_log
 from nodes.runtime.network_probes import SocketPipe, probe
 from nodes.runtime.runtime_client import Message, RuntimeClient
@@ -72,6 +75,8 @@ GONE_WITHIN = 5.0
 class ProcessRuntime:
     """See `nodes.kubelet.runtime.Runtime`."""
 
+    _contained = False
+
     def __init__(
         self, machine: str, socket: str, root: str, source: ImageSource | None = None, node_ip: str = ""
     ) -> None:
@@ -87,6 +92,7 @@ class ProcessRuntime:
         self._tools = Path(root) / ".bin"
         self._path = f"{self._tools}:{PATH}"
         self._on_exit: OnExit | None = None
+        self._starts: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
 
     async def open(self, on_exit: OnExit) -> list[Container]:
         self._on_exit = None
@@ -123,13 +129,54 @@ class ProcessRuntime:
         return Image(built.id if built else image_id(image), self._images[image], present)
 
     async def start(self, spec: ContainerSpec) -> Container:
-        known = self._containers.get(spec.key)
-        if known is not None:
-            return known
-        built, home = self._built.find(spec.image), self._files.home(spec.key)
+        # One container of a pod at a time, since a later one joins namespaces of the first.
+        async with self._starts.setdefault(spec.key.pod, asyncio.Lock()):
+            return self._containers.get(spec.key) or await self._start(spec)
+
+    async def _start(self, spec: ContainerSpec) -> Container:
+        built = self._built.find(spec.image)
+        kept: dict[str, Any] = {"image": spec.image, "ip": spec.ip, "typed": spec.stdin or spec.tty, "tty": spec.tty}
+        kept["once"] = spec.stdin and spec.stdin_once
+        chosen, request = await self._describe(spec, built, kept)
+        id = built.id if built else image_id(spec.image)
+        kept["id"] = id = PLACEHOLDER_ID + short_name(spec.image) if chosen.builtin == PLACEHOLDER else id
+        kept["room"] = HEADROOM if request.get("builtin") else 0
+        try:
+            self._files._keep(spec.key, kept)
+        except OSError as error:
+            raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename}") from error
+        name_server = "" if self._contained else spec.env.get("CAPSTAN_NAMESERVER", "")
+        origin = Origin(spec.ip, self._machine, f"{spec.namespace}/{spec.pod_name}", name_server, "", self._contained)
+        request |= {"op": "start", "id": spec.key.id, "machine": self._machine, "log": str(self._files.log(spec.key))}
+        request |= {"origin": asdict(origin) if spec.ip else None, "memory": _memory(spec.limits, kept)}
+        try:
+            answer = await self._client.call(request)
+        except RuntimeFailure as failure:
+            if failure.reason == "EEXIST":
+                return await self._find(spec.key)
+            self._files.remove(spec.key)
+            if failure.reason in ("Unreachable", KEPT_DOWN):
+                raise
+            why = f": {why_not_found(spec.image)}" if _is_missing(failure, chosen.argv) and built is None else ""
+            raise RuntimeFailure("RunContainerError", _start_error(failure, chosen.argv) + why) from failure
+        container = Container(spec.key, "running", answer["started"], spec.image, id, spec.ip, message=chosen.warning)
+        container = self._containers.setdefault(spec.key, container)
+        if chosen.builtin in BUILTINS.values():
+            await self._first_line(spec.key)
+        return container
+
+    async def _describe(
+        self, spec: ContainerSpec, built: StoredImage | None, kept: dict[str, Any]
+    ) -> tuple[ImageProgram, Message]:
+        """Makes the container's files. Returns what runs in it, and those fields of the start request that depend on
+        the runtime. `kept` gets what later commands in the container need."""
+        home = self._files.home(spec.key)
         if built is None:
             chosen = program(spec.image, spec.command, spec.args)
             refuse_machine_paths(spec, chosen.argv, spec.env)
+        elif built.layers:
+            text = f'image "{spec.image}" needs the runtime `container`, and this cluster has `process`'
+            raise RuntimeFailure("CreateContainerError", f"{text}; `capstan doctor` says why, and what to do")
         else:
             chosen = built_program(built, spec.command, spec.args, home)
             given = [word for word in chosen.argv if not word.startswith(f"{home}/")]  # those are the image's files
@@ -141,50 +188,18 @@ class ProcessRuntime:
                 working_dir=folder,
             )
         env = self._environment(spec)
-        kept = {"image": spec.image, "ip": spec.ip, "env": env, "typed": spec.stdin or spec.tty}
-        kept["tty"] = spec.tty
-        kept["once"] = spec.stdin and spec.stdin_once
-        id = built.id if built else image_id(spec.image)
-        kept["id"] = id = PLACEHOLDER_ID + short_name(spec.image) if chosen.builtin == PLACEHOLDER else id
-        kept["work"] = spec.working_dir if built else ""
-        work = self._files.prepare(spec, kept)
+        kept |= {"env": dict(env), "work": spec.working_dir if built else ""}
+        env["PWD"] = work = str(self._files.prepare(spec, kept))
         if built is not None:
             await asyncio.to_thread(unpack, built.files, home)
-        env["PWD"] = str(work)
-        request: Message = {
-            "op": "start",
-            "id": spec.key.id,
-            "machine": self._machine,
-            "argv": list(chosen.argv),
-            "env": env,
-            "cwd": str(work),
-            "log": str(self._files.log(spec.key)),
-            "rlimits": _limits(spec.limits),
-            "pod": f"{spec.namespace}/{spec.pod_name}",
-            "name": spec.key.name,
-            "mounts": {mount.path: str(path_inside(home, mount.path)) for mount in spec.mounts},
-        }
+        request: Message = {"argv": list(chosen.argv), "env": env, "cwd": work, "rlimits": _limits(spec.limits)}
+        request["mounts"] = {mount.path: str(path_inside(home, mount.path)) for mount in spec.mounts}
         if chosen.builtin:
             request["builtin"] = chosen.builtin
         elif spec.stdin or spec.tty:
-            how = ("1" if spec.stdin_once or not spec.stdin else "0", "1" if spec.tty else "0")
             request["builtin"] = SHIM
-            request["argv"] = [str(self._files.of(spec.key)), *how, *chosen.argv]
-        try:
-            answer = await self._client.call(request)
-        except RuntimeFailure as failure:
-            if failure.reason == "EEXIST":
-                return await self._find(spec.key)
-            self._files.remove(spec.key)
-            if failure.reason in ("Unreachable", KEPT_DOWN):
-                raise
-            why = f": {why_not_found(spec.image)}" if failure.reason == "ENOENT" and built is None else ""
-            raise RuntimeFailure("RunContainerError", _start_error(failure, chosen.argv) + why) from failure
-        container = Container(spec.key, "running", answer["started"], spec.image, id, spec.ip, message=chosen.warning)
-        container = self._containers.setdefault(spec.key, container)
-        if chosen.builtin in BUILTINS.values():
-            await self._first_line(spec.key)
-        return container
+            request["argv"] = [str(self._files.of(spec.key)), *_console_words(spec), *chosen.argv]
+        return chosen, request
 
     async def _first_line(self, key: ContainerKey) -> None:
         """A built-in server prints it when it listens. A probe that came earlier would cost the pod a whole period."""
@@ -197,7 +212,11 @@ class ProcessRuntime:
         data = _limits(limits).get("RLIMIT_DATA")
         answer = await self._client.call({"op": "list", "machine": self._machine})
         found = [entry for entry in answer["containers"] if entry["id"] == key.id and not entry.get("exit")]
-        if data is None or not found:
+        if found:
+            with suppress(RuntimeFailure):  # it has just ended
+                memory = _memory(limits, self._files.read_program(key))
+                await self._client.call({"op": "limit", "id": key.id, "memory": memory})
+        if data is None or not found or self._contained:
             return
         for pid in await asyncio.to_thread(accounting.processes_of, int(found[0]["pid"])):
             try:
@@ -211,7 +230,7 @@ class ProcessRuntime:
         container = self._containers.get(key)
         if container is None or container.state == "exited":
             return
-        number = signals.SIGKILL if name == "KILL" else signals.SIGTERM
+        number = signals.SIGKILL if name == "KILL" else self._files.read_program(key).get("stop") or signals.SIGTERM
         try:
             await self._client.call({"op": "signal", "id": key.id, "signal": int(number)})
         except RuntimeFailure as failure:
@@ -219,12 +238,38 @@ class ProcessRuntime:
                 raise
 
     async def session(self, key: ContainerKey, argv: tuple[str, ...], *, stdin: bool, tty: bool) -> ProcessSession:
-        env, home = self._inside(key)
+        env, _ = self._inside(key)
+        ours = theirs = -1
         try:
-            return await ProcessSession.open(argv, env, home, stdin=stdin, tty=tty)
-        except (OSError, ValueError) as error:
-            text = f'exec: "{argv[0]}": {_reason(error)}'
-            raise RuntimeFailure("CannotStart", text) from None
+            if tty:
+                ours, theirs = await self._terminal(key)
+                os.set_blocking(ours, False)
+            session = ProcessSession(await self._command(key, argv, stdin=stdin, terminal=theirs), ours, DnsHint(env))
+            ours = -1
+        except OSError as error:
+            raise RuntimeFailure("CannotStart", f"cannot open a terminal: {_reason(error)}") from None
+        finally:
+            for fd in {ours, theirs} - {-1}:
+                os.close(fd)
+        return session
+
+    async def _terminal(self, key: ContainerKey) -> tuple[int, int]:
+        """Returns our end of a new terminal, and the command's."""
+        return pty.openpty()
+
+    async def _command(self, key: ContainerKey, argv: tuple[str, ...], *, stdin: bool, terminal: int = -1) -> Command:
+        """Raises RuntimeFailure NotFound, NotRunning, Unreachable or CannotStart."""
+        env, cwd = self._inside(key)
+        request = {"id": key.id, "argv": list(argv), "env": {"TERM": "xterm", **env} if terminal >= 0 else env}
+        try:
+            return await Command.start(self._socket, {**request, "cwd": str(cwd)}, stdin=stdin, terminal=terminal)
+        except RuntimeFailure as failure:
+            if failure.reason == "Unreachable":
+                raise
+            if failure.reason == "ESRCH":
+                raise RuntimeFailure("NotRunning", f"container {key.name} does not run") from None
+            text = failure.message.removesuffix(f": {argv[0]}") if argv else failure.message
+            raise RuntimeFailure("CannotStart", f'exec: "{argv[0] if argv else ""}": {text}') from None
 
     async def attach(self, key: ContainerKey) -> Attachment:
         env, _ = self._inside(key)
@@ -250,23 +295,18 @@ class ProcessRuntime:
             raise RuntimeFailure("NotRunning", f"container {key.name} does not run")
         kept = self._files.read_program(key)
         env = {str(k): str(v) for k, v in (kept.get("env") or {}).items()}
-        return env or {"PATH": PATH}, self._files.home(key) / kept.get("work", "").lstrip("/")
+        return env or {"PATH": PATH}, self._working_dir(key, kept)
+
+    def _working_dir(self, key: ContainerKey, kept: Mapping[str, Any]) -> Path:
+        return self._files.home(key) / str(kept.get("work", "")).lstrip("/")
 
     async def execute(self, key: ContainerKey, argv: tuple[str, ...], timeout: float) -> ExecResult:
-        env, home = self._inside(key)
         try:
-            process = await asyncio.create_subprocess_exec(
-                *argv,
-                stdin=asyncio.subprocess.DEVNULL,
-                stdout=asyncio.subprocess.PIPE,
-                stderr=asyncio.subprocess.PIPE,
-                env=env,
-                cwd=home,
-                start_new_session=True,
-                preexec_fn=lambda: join_network(env),
-            )
-        except (OSError, ValueError) as error:
-            return ExecResult(b"", f"exec: {argv[0]!r}: {_reason(error)}\n".encode(), 127)
+            process = await self._command(key, argv, stdin=False)
+        except RuntimeFailure as failure:
+            if failure.reason != "CannotStart":
+                raise
+            return ExecResult(b"", f"{failure.message}\n".encode(), 127)
         assert process.stdout is not None  # both are pipes
         assert process.stderr is not None
         try:
@@ -276,9 +316,8 @@ class ProcessRuntime:
         except TimeoutError:
             raise RuntimeFailure("DeadlineExceeded", f"{argv[0]} did not end within {timeout:g} s") from None
         finally:
-            _kill_group(process.pid)
-            await process.wait()
-        return ExecResult(out, err, code if code >= 0 else 128 - code)
+            await process.end()
+        return ExecResult(out, err, code)
 
     async def probe(self, key: ContainerKey, action: Mapping[str, Any], timeout: float) -> ProbeResult:
         if "exec" not in action:
@@ -304,17 +343,15 @@ class ProcessRuntime:
             yield chunk
 
     async def usage(self) -> NodeUsage:
-        answer = await self._client.call({"op": "list", "machine": self._machine})
-        pids: dict[int, ContainerKey] = {}
+        answer = await self._client.call({"op": "list", "machine": self._machine, "processes": True})
+        keys: dict[int, ContainerKey] = {}
+        members: dict[int, int] = {}
         for entry in answer["containers"]:
-            container = self._parse_container(entry)
-            if container is not None and container.state == "running":
-                pids |= dict.fromkeys((entry["pid"], *entry.get("stress", ())), container.key)
-        totals: dict[ContainerKey, ResourceUsage] = {}
-        for pid, used in (await asyncio.to_thread(accounting.used_by, pids)).items():
-            before = totals.get(pids[pid], ResourceUsage(0.0, 0))
-            totals[pids[pid]] = ResourceUsage(before.cpu + used.cpu, before.memory + used.memory)
-        return NodeUsage(totals, accounting.own())
+            if (container := self._parse_container(entry)) is not None:
+                keys[entry["pid"]] = container.key
+                members |= dict.fromkeys(entry["processes"], entry["pid"])
+        used = await asyncio.to_thread(accounting.used_by, keys, members)
+        return NodeUsage({key: used[pid] for pid, key in keys.items()}, accounting.own())
 
     async def remove(self, key: ContainerKey) -> None:
         if key in self._containers:
@@ -341,8 +378,8 @@ class ProcessRuntime:
 
     # ── helpers ──────────────────────────────────────────────────────────────────────────────────────────────
 
-    def _environment(self, spec: ContainerSpec) -> dict[str, str]:
-        own = {
+    def _own_variables(self, spec: ContainerSpec) -> dict[str, str]:
+        return {
             "PATH": self._path,
             "CAPSTAN_NODE": self._machine,
             "CAPSTAN_IMAGE": spec.image,
@@ -352,10 +389,12 @@ class ProcessRuntime:
             "POD_IP": spec.ip,
             "POD_NAME": spec.pod_name,
             "POD_NAMESPACE": spec.namespace,
-            "CAPSTAN_NETWORK": self._socket,
             "CAPSTAN_MACHINE": self._machine,
             "CAPSTAN_POD": f"{spec.namespace}/{spec.pod_name}",
         }
+
+    def _environment(self, spec: ContainerSpec) -> dict[str, str]:
+        own = self._own_variables(spec)
         if "CAPSTAN_NAMESERVER" not in spec.env or not seccomp.unavailable():  # or the machine's server would be asked
             own |= {name: spec.env[ours] for name, ours in RESOLVER.items() if ours in spec.env}
         return {**own, **spec.env, "CAPSTAN_POD_IP": spec.ip, MARK: str(self._files.of(spec.key))}
@@ -378,12 +417,16 @@ class ProcessRuntime:
                 container, message=f"127 means that a command was not found: {why_not_found(container.image)}"
             )
         if container.exit_code:
-            with suppress(OSError), self._files.log(container.key).open("rb") as log:
-                log.seek(max(0, os.fstat(log.fileno()).st_size - LAST_WORDS))
-                words = log.read(LAST_WORDS)
-                if DnsHint(self._files.read_program(container.key).get("env") or {}).add_to(words) != words:
-                    return replace(container, message=HINT)
+            words = self._last_words(container.key, LAST_WORDS)
+            if DnsHint(self._files.read_program(container.key).get("env") or {}).add_to(words) != words:
+                return replace(container, message=HINT)
         return container
+
+    def _last_words(self, key: ContainerKey, size: int) -> bytes:
+        with suppress(OSError), self._files.log(key).open("rb") as log:
+            log.seek(max(0, os.fstat(log.fileno()).st_size - size))
+            return log.read(size)
+        return b""
 
     def _event(self, message: Message) -> None:
         if message.get("event") != "exited":
@@ -444,7 +487,7 @@ def _ended(container: Container, end: Mapping[str, Any]) -> Container:
         float(end["at"]),
         code,
         number,
-        "Completed" if code == 0 else "Error",
+        "OOMKilled" if end.get("oom") else "Completed" if code == 0 else "Error",
     )
 
 
@@ -461,10 +504,25 @@ def _limits(limits: Mapping[str, int]) -> dict[str, list[int]]:
     return rlimits
 
 
+def _memory(limits: Mapping[str, int], kept: Mapping[str, Any]) -> int:
+    """Returns the bytes above which the container is killed. Capstan's own interpreter is not held against it."""
+    return limits["memory"] + int(kept.get("room", 0)) if limits.get("memory") else 0
+
+
+def _console_words(spec: ContainerSpec) -> tuple[str, str]:
+    """Returns the shim's arguments ONCE and TTY."""
+    return "1" if spec.stdin_once or not spec.stdin else "0", "1" if spec.tty else "0"
+
+
+def _is_missing(failure: RuntimeFailure, argv: tuple[str, ...]) -> bool:
+    return failure.reason == "ENOENT" and failure.message.endswith(f": {argv[0]}")
+
+
 def _start_error(failure: RuntimeFailure, argv: tuple[str, ...]) -> str:
-    if failure.reason == "ENOENT":
+    if _is_missing(failure, argv):
         return f'exec: "{argv[0]}": executable file not found in $PATH'
-    return f'exec: "{argv[0]}": {failure.message}'
+    why, _, step = failure.message.partition(": cannot ")
+    return f"cannot {step}: {why}" if step else f'exec: "{argv[0]}": {failure.message}'
 
 
 async def _read_limited(stream: asyncio.StreamReader) -> bytes:
@@ -473,10 +531,3 @@ async def _read_limited(stream: asyncio.StreamReader) -> bytes:
     while chunk := await stream.read(65536):
         kept += chunk[: EXEC_LIMIT - len(kept)]
     return bytes(kept)
-
-
-def _kill_group(pid: int) -> None:
-    try:
-        os.killpg(pid, signals.SIGKILL)
-    except ProcessLookupError:
-        return

@@ -5,82 +5,27 @@ from __future__ import annotations
 import asyncio
 import fcntl
 import os
-import pty
 import signal as signals
 import struct
-import sys
 import termios
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator
 from contextlib import suppress
-from pathlib import Path
 
-from cluster.world.proc.network.interceptor import join_network
 from nodes.kubelet.runtime import STDERR, STDOUT
+from nodes.runtime._command import Command
 from nodes.runtime.dns_hint import DnsHint
 
 CHUNK = 64 * 1024
-_TAKE_TERMINAL = """
-import fcntl, os, signal, sys, termios
-os.setsid()
-fcntl.ioctl(0, termios.TIOCSCTTY, 0)
-signal.signal(signal.SIGPIPE, signal.SIG_DFL)
-signal.signal(signal.SIGXFSZ, signal.SIG_DFL)
-try:
-    os.execvp(sys.argv[1], sys.argv[1:])
-except OSError as error:
-    sys.exit(f'exec: "{sys.argv[1]}": {error.strerror}')
-"""
-"""Takes standard input as its controlling terminal and becomes the command. A program of its own, because event loops
-differ in what they run between fork and exec."""
 
 
 class ProcessSession:
-    def __init__(self, process: asyncio.subprocess.Process, terminal: int = -1, hint: DnsHint | None = None) -> None:
+    def __init__(
+        self, process: Command | asyncio.subprocess.Process, terminal: int = -1, hint: DnsHint | None = None
+    ) -> None:
         """`terminal`: the other end of the command's terminal, or -1."""
         self._process = process
         self._terminal = terminal
         self._hint = hint or DnsHint({})
-
-    @classmethod
-    async def open(
-        cls, argv: Sequence[str], env: Mapping[str, str], folder: Path, *, stdin: bool, tty: bool
-    ) -> ProcessSession:
-        """OSError if the command cannot be started."""
-        if tty:
-            return await cls._on_terminal(argv, env, folder)
-        pipe = asyncio.subprocess.PIPE
-        process = await asyncio.create_subprocess_exec(
-            *argv,
-            stdin=pipe if stdin else asyncio.subprocess.DEVNULL,
-            stdout=pipe,
-            stderr=pipe,
-            env=dict(env),
-            cwd=folder,
-            start_new_session=True,
-            preexec_fn=lambda: join_network(env),
-        )
-        return cls(process, hint=DnsHint(env))
-
-    @classmethod
-    async def _on_terminal(cls, argv: Sequence[str], env: Mapping[str, str], folder: Path) -> ProcessSession:
-        ours, theirs = pty.openpty()
-        try:
-            process = await asyncio.create_subprocess_exec(
-                *(sys.executable, "-I", "-S", "-c", _TAKE_TERMINAL, *argv),
-                stdin=theirs,
-                stdout=theirs,
-                stderr=theirs,
-                env={"TERM": "xterm", **env},
-                cwd=folder,
-                preexec_fn=lambda: join_network(env),
-            )
-        except BaseException:
-            os.close(ours)
-            raise
-        finally:
-            os.close(theirs)
-        os.set_blocking(ours, False)
-        return cls(process, ours, DnsHint(env))
 
     async def output(self) -> AsyncIterator[tuple[int, bytes]]:
         if self._terminal >= 0:
@@ -131,9 +76,12 @@ class ProcessSession:
         return code if code >= 0 else 128 - code
 
     async def close(self) -> None:
-        with suppress(ProcessLookupError, PermissionError):
-            os.killpg(self._process.pid, signals.SIGKILL)
-        await self._process.wait()
+        if isinstance(self._process, Command):
+            await self._process.end()
+        else:
+            with suppress(ProcessLookupError, PermissionError):
+                os.killpg(self._process.pid, signals.SIGKILL)
+            await self._process.wait()
         if self._terminal >= 0:
             os.close(self._terminal)
             self._terminal = -1

@@ -9,6 +9,8 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
 
+from cluster.world.proc.network.ports import _CONTAINED
+
 Main = Callable[[list[str]], int]
 
 
@@ -26,7 +28,7 @@ def lacks(image: str, what: str) -> str:
 
 def image_path(path: str) -> Path:
     """Where the container has the image's absolute `path`: below $HOME with the runtime `process`, else at itself."""
-    return Path(os.environ.get("HOME", ".")) / path.lstrip("/")
+    return Path("/" if _CONTAINED in os.environ else os.environ.get("HOME", ".")) / path.lstrip("/")
 
 
 def named_file(path: str) -> Path:

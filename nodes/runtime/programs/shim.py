@@ -39,7 +39,13 @@ def main(argv: list[str]) -> int:
     if child == 0:
         _become(command, theirs, ours, terminal=tty == "1")
     os.close(theirs)
-    shim = Shim(child, ours, once=once == "1", terminal=tty == "1")
+    return _keep([folder, once, tty, str(child), str(ours)])
+
+
+def _keep(argv: list[str]) -> int:
+    """As `main`, for a command that runs already. argv: FOLDER ONCE TTY, its pid, and the other end of its input."""
+    folder, once, tty, child, ours = argv
+    shim = Shim(int(child), int(ours), once=once == "1", terminal=tty == "1")
     status = shim.run(_listen(folder))
     if os.WIFSIGNALED(status):
         number = os.WTERMSIG(status)
@@ -47,6 +53,13 @@ def main(argv: list[str]) -> int:
             signal.signal(number, signal.SIG_DFL)
         os.kill(os.getpid(), number)
     return os.waitstatus_to_exitcode(status)
+
+
+def _pause(argv: list[str]) -> int:
+    """Is PID 1 of a pod whose containers share their processes: it does nothing but reap their orphans."""
+    signal.signal(signal.SIGCHLD, signal.SIG_IGN)
+    while True:
+        signal.pause()
 
 
 def _pipe() -> tuple[int, int]:

@@ -11,6 +11,8 @@ from cluster.addresses import real_port
 
 _LIMIT = Path("/proc/sys/net/ipv4/ip_unprivileged_port_start")
 USUAL_LIMIT = 1024
+_CONTAINED = "CAPSTAN_CONTAINED"
+"""Set for Capstan's own programs in a container. Their uid is not the real one, and the interceptor shifts for them."""
 _IP_BIND_ADDRESS_NO_PORT = 24
 
 
@@ -35,6 +37,8 @@ def _ephemeral_ports() -> range:
 
 def local_port(port: int) -> int:
     """The port to bind or dial on this machine for a pod's `port` (see `addresses.real_port`)."""
+    if _CONTAINED in os.environ:
+        return port
     return real_port(port, unprivileged_start(), os.geteuid())
 
 

@@ -61,7 +61,7 @@ class ForkServer:
         self._listener = listener
         self._timestamps = LogTimestamps(self._selector)
         self._interceptor = Interceptor(self._selector, context.layout.network)
-        self._containers = Containers(self._in_child, self._report, self._timestamps)
+        self._containers = Containers(self._in_child, self._report, self._timestamps, self._interceptor)
         self._supervisor = SelectorConnection(self._selector, context.link, self._handle, self._on_supervisor_end)
 
     def run(self) -> NoReturn:
@@ -75,7 +75,8 @@ class ForkServer:
         self._selector.register(self._woken, selectors.EVENT_READ, self._on_child_signal)
         self._selector.register(self._listener, selectors.EVENT_READ, self._accept)
         while not self._ending:
-            for key, events in self._selector.select(self._timestamps.pause()):
+            pauses = (self._timestamps.pause(), self._containers.watch_memory())
+            for key, events in self._selector.select(min((each for each in pauses if each is not None), default=None)):
                 key.data(events)
         self._teardown(spare=0)
         self._context.layout.clear_own()
@@ -211,6 +212,8 @@ class ForkServer:
                 cpu = usage.ru_utime + usage.ru_stime
                 event = {"event": "exited", "pid": pid, "code": code, "signal": number, "at": time.time()}
                 self._report({**event, "cpu": cpu, "maxrss": usage.ru_maxrss * 1024})
+            else:
+                self._containers.command_reaped(pid, 128 + number if number else code)
 
     def _wait(self) -> tuple[int, int, Any] | None:
         """Reap one child: (pid, status, rusage). A container's process group is killed before, while the zombie of its

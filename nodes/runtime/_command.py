@@ -1,0 +1,124 @@
+"""A command that the fork server starts in a running container, for `exec`, probes and hooks."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import signal
+import socket
+from collections.abc import Sequence
+from contextlib import ExitStack, suppress
+
+from cluster.world.proc.supervisor.control_protocol import FrameProtocol, Message, encode_frame
+from nodes.kubelet.runtime import RuntimeFailure
+from nodes.runtime.runtime_client import TIMEOUT
+
+KILLED = 128 + signal.SIGKILL
+
+
+class Command:
+    """Has the members of asyncio's Process that a session needs. It has a connection of its own to the fork server,
+    which kills the command if that ends, as it does with the kubelet."""
+
+    def __init__(self) -> None:
+        self.pid = 0
+        self.stdin: asyncio.StreamWriter | None = None
+        self.stdout: asyncio.StreamReader | None = None
+        self.stderr: asyncio.StreamReader | None = None
+        loop = asyncio.get_running_loop()
+        self._answer: asyncio.Future[Message] = loop.create_future()
+        self._code: asyncio.Future[int] = loop.create_future()
+        self._connection = FrameProtocol(self._receive, self._ended)
+        self._pipes: list[asyncio.BaseTransport] = []
+
+    @classmethod
+    async def start(cls, path: str, request: Message, *, stdin: bool = False, terminal: int = -1) -> Command:
+        """Starts it with pipes, or on `terminal`. Raises RuntimeFailure, with the errno's name or "Unreachable"."""
+        command = cls()
+        try:
+            with ExitStack() as theirs:
+                stdio = [terminal] * 3 if terminal >= 0 else await command._open_pipes(theirs, stdin=stdin)
+                await command._ask(path, {**request, "op": "exec", "terminal": terminal >= 0}, stdio)
+            answer = await asyncio.wait_for(command._answer, TIMEOUT)
+            if "error" in answer:
+                raise RuntimeFailure(*str(answer["error"]).split(": ", 1))
+        except BaseException as error:
+            command.release()
+            if isinstance(error, OSError):
+                raise RuntimeFailure("Unreachable", f"{path}: {error.strerror or 'no answer'}") from error
+            raise
+        command.pid = answer["pid"]
+        return command
+
+    async def _open_pipes(self, theirs: ExitStack, *, stdin: bool) -> list[int]:
+        loop, stdio = asyncio.get_running_loop(), []
+        if stdin:
+            reading, writing = os.pipe()
+            theirs.callback(os.close, reading)
+            protocol = asyncio.StreamReaderProtocol(asyncio.StreamReader())
+            transport, _ = await loop.connect_write_pipe(lambda: protocol, open(writing, "wb", 0))  # noqa: ASYNC230
+            self.stdin = asyncio.StreamWriter(transport, protocol, None, loop)
+            self._pipes.append(transport)
+            stdio.append(reading)
+        else:
+            stdio.append(os.open(os.devnull, os.O_RDONLY))
+            theirs.callback(os.close, stdio[0])
+        self.stdout, self.stderr = asyncio.StreamReader(), asyncio.StreamReader()
+        for stream in (self.stdout, self.stderr):
+            reading, writing = os.pipe()
+            theirs.callback(os.close, writing)
+            stdio.append(writing)
+            await self._read_pipe(reading, stream)
+        return stdio
+
+    async def _read_pipe(self, fd: int, stream: asyncio.StreamReader) -> None:
+        loop, file = asyncio.get_running_loop(), open(fd, "rb", 0)  # noqa: ASYNC230
+        self._pipes.append((await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(stream), file))[0])
+
+    async def _ask(self, path: str, request: Message, stdio: Sequence[int]) -> None:
+        loop, sock, frame = asyncio.get_running_loop(), socket.socket(socket.AF_UNIX), encode_frame(request)
+        try:
+            sock.settimeout(TIMEOUT)
+            sock.connect(path)
+            sock.setblocking(False)
+            sent = socket.send_fds(sock, [frame[:1]], stdio)
+            transport, _ = await loop.create_unix_connection(lambda: self._connection, sock=sock)
+        except BaseException:
+            sock.close()
+            raise
+        transport.write(frame[sent:])
+
+    def _receive(self, message: Message) -> None:
+        if "event" in message:
+            self._code.set_result(message["code"])
+        elif not self._answer.done():
+            self._answer.set_result(message)
+
+    def _ended(self) -> None:
+        if not self._answer.done():
+            self._answer.set_result({"error": "Unreachable: the containers' parent has gone"})
+        if not self._code.done():
+            self._code.set_result(KILLED)
+
+    async def wait(self) -> int:
+        """Returns its exit code, or 128 + the signal that ended it."""
+        return await asyncio.shield(self._code)
+
+    async def end(self) -> None:
+        """Kills its process group if it still runs. What a command that has ended left in the background stays."""
+        try:
+            if not self._code.done():
+                with suppress(ProcessLookupError, PermissionError):
+                    os.killpg(self.pid, signal.SIGKILL)
+                await self.wait()
+        finally:
+            self.release()
+
+    def release(self) -> None:
+        self._connection.close()
+        while self._pipes:
+            pipe = self._pipes.pop()
+            if isinstance(pipe, asyncio.WriteTransport) and not pipe.is_closing():
+                pipe.abort()
+            else:
+                pipe.close()
