@@ -146,6 +146,8 @@ async def on_own_processes(
     where = (place / "cluster").absolute()
     environment = replace(environment, subnet=free_subnet(str(where)))
     spec = cluster_spec(scenario, environment)
+    if spec.workers and not spec.pack:
+        environment = replace(environment, runtime=default_runtime())
     drifting = any(step.action == "clockDrift" for step in walk_steps(scenario.timeline))
     config = replace(
         boot.proc_config(spec), seed=str(seed), journal=scenario.shape.journal, journal_bytes=LARGE, drifting=drifting
@@ -153,7 +155,7 @@ async def on_own_processes(
     with boot.temporary_processes(where, config) as world:
         try:
             await world.call("leash", end="down")
-            there = replace(environment, folders=boot.scenario_folders(where, world, spec), runtime=default_runtime())
+            there = replace(environment, folders=boot.scenario_folders(where, world, spec))
             return await carry_out(Runner(world, scenario, seed, there, on_progress), drive)
         finally:
             with contextlib.suppress(UsageError):

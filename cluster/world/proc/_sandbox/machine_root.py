@@ -55,10 +55,11 @@ class _MachineRoot:
         os.chmod(f"{self._root}/tmp", 0o1777)
         shown = [path for path in sorted(self._sandbox.shown) if _below(path, self._hidden) and os.path.exists(path)]
         trees = [(kernel.clone_tree(path, read_only=True), path) for path in shown if not _below(path, shown)]
-        kernel.attach(kernel.clone_tree(self._root), self._root)
         # Trees are cloned before the first is attached: the machine's folder with this root in it would bring them all.
         for tree, path in (*self._split(""), *trees):
             self._attach(tree, path)
+        # A root has to be a mount. It becomes one last, since an overlay's two folders must lie in the same one.
+        kernel.attach(kernel.clone_tree(self._root), self._root)
         return self._writable
 
     def _make_own(self, folder: str) -> None:
