@@ -21,8 +21,10 @@ from tests.subnets import SUBNET
 
 PATIENCE = 120.0
 """Seconds after which something hangs. No test passes or fails because of a shorter wait."""
-SMALL = ("--masters", "1", "--workers", "1", "--profile", "kubernetes")
-"""The profile `fast` costs seven times the CPU at idle, and takes a second of a busy machine for a lost node."""
+SMALL = ("--masters", "1", "--workers", "1", "--profile", "kubernetes", "--no-dns")
+"""The profile `fast` costs seven times the CPU at idle, and takes a second of a busy machine for a lost node.
+
+A test that needs names adds `--dns`, with which kube-dns forwards no query to the machine's resolver."""
 
 
 def until(holds, what=None):
