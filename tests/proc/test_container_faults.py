@@ -95,6 +95,7 @@ def test_a_pause_stops_the_program_and_its_children(shell, cluster):
         before = app.lines()
         time.sleep(0.3)
         assert app.lines() == before
+        assert "paused container" in shell.attempt("exec", app.name, "-c", "app", "--", "true").text
         shell.run("resume", app.target)
         until(lambda: len(app.lines()) > len(before))
         assert "was not paused" in shell.run("resume", app.target, status=1)
@@ -117,6 +118,9 @@ def test_the_clock_is_wrong_for_new_programs_and_after_a_restart(shell, cluster)
         with cluster.fault("clockJump", app.target, by="-48h") as fault:
             app.is_ahead_by(-2)
             assert fault.hits >= 3
+            assert (
+                round((int(shell.run("exec", app.name, "-c", "side", "--", "date", "+%s")) - time.time()) / DAY) == -2
+            )
             cluster.strike({"restart": app.target})
             until(lambda: app.status()["restartCount"] and app.status()["ready"])
             app.is_ahead_by(-2)
@@ -135,6 +139,18 @@ def test_a_thread_that_waits_for_a_wrong_time_wakes_when_it_should(shell, cluste
             pass
         count = len(app.lines())
         until(lambda: len(app.lines()) > count + 3)
+
+
+@needs_tracing
+def test_a_traced_program_can_change_its_user(shell, cluster):
+    script = "setpriv --reuid 7 --regid 7 --clear-groups sh -c 'while sleep 0.05; do echo $(date +%s) $(id -u); done'"
+    command = ("sh", "-c", f"while [ ! -e data/go ]; do echo 0 waits; sleep 0.05; done; {script}")
+    with App(shell, cluster, "user", command) as app, cluster.fault("clockJump", app.target, by="24h"):
+        if cluster.spec.runtime != "container":
+            pytest.skip("only the runtime container has users")
+        shell.run("exec", app.name, "-c", "app", "--", "touch", "data/go")
+        app.says(" 7")
+        app.is_ahead_by(1)
 
 
 @needs_tracing
@@ -175,6 +191,15 @@ def test_the_end_of_the_runner_or_of_the_tracer_leaves_no_fault(shell, cluster):
             os.kill(int(tracer), signal.SIGKILL)
             assert "its tracer has ended" in shell.shows("out of reach", "faults")
         app.is_ahead_by(0)
+
+
+def test_stress_above_the_limit_gets_the_container_oomkilled(shell, cluster):
+    with App(shell, cluster, "limited", resources={"limits": {"memory": "64Mi"}}) as app:
+        with cluster.fault("stress", app.target, memory="256Mi") as fault:
+            ended = until(lambda: app.status()["lastState"].get("terminated"))
+            assert (ended["reason"], ended["exitCode"]) == ("OOMKilled", 137)
+            assert fault.hits
+        assert app.status("side")["restartCount"] == 0
 
 
 def test_stress_counts_as_the_containers_usage(shell, cluster):
