@@ -108,7 +108,7 @@ class ContainerRuntime(ProcessRuntime):
         """Returns the folders of Capstan, of its Python and of the user's project, which may lie below /tmp."""
         root = self._files.root
         project = next((each.parent for each in root.parents if each.name == ".capstan"), self._tools)
-        folders = (
+        folders: tuple[Path | str, ...] = (
             Path(__file__).parents[2],
             sys.prefix,
             sys.base_prefix,

@@ -15,12 +15,14 @@ from typing import Any, Literal
 import pytest
 
 from cluster.errors import UsageError
+from cluster.images.registry import REGISTRY
 from cluster.world.interface import eventually
 from cluster.world.proc.launch import down, launch
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.supervisor.control_protocol import call_blocking
 from cluster.world.proc.supervisor.os_process import is_alive
 from nodes.kubelet.runtime import Container, ContainerKey, ContainerSpec, LogQuery, Mount, RuntimeFailure, Volume
+from nodes.runtime.image_pull import ImageSource
 from nodes.runtime.process import ProcessRuntime
 from tests.proc.harness import PATIENCE
 from tests.subnets import OTHER_SUBNET, SUBNET
@@ -42,14 +44,16 @@ def tree(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 class Bench:
     """One kubelet's runtime. `boot` is a restart of the kubelet."""
 
-    def __init__(self, tree: Path, machine: str) -> None:
+    def __init__(self, tree: Path, machine: str, kind: type[ProcessRuntime] = ProcessRuntime) -> None:
+        self.kind = kind
         self.machine = machine
         self.socket = str(Layout.of(tree).containers)
         self.root = tree / "pods" / machine
         self.exits: asyncio.Queue[Container] = asyncio.Queue()
 
     async def boot(self) -> list[Container]:
-        self.runtime = ProcessRuntime(self.machine, self.socket, str(self.root))
+        images = ImageSource(str(self.root.parents[1] / ".capstan" / REGISTRY))
+        self.runtime = self.kind(self.machine, self.socket, str(self.root), images)
         return await self.runtime.open(self.exits.put_nowait)
 
     async def start(self, name: str, image: str, *command: str, **more: Any) -> ContainerKey:
@@ -80,9 +84,9 @@ class Bench:
         await eventually(succeeds, within=PATIENCE)
 
 
-def play(tree: Path, machine: str, scenario: Callable[[Bench], Awaitable[None]]) -> None:
+def play(tree: Path, machine: str, scenario: Callable[[Bench], Awaitable[None]], kind=ProcessRuntime) -> None:
     async def body() -> None:
-        bench = Bench(tree, machine)
+        bench = Bench(tree, machine, kind)
         await bench.boot()
         try:
             await scenario(bench)

@@ -255,7 +255,7 @@ class _Child:
         listener, text = None, seccomp.unavailable()
         if self._program.intercept and not text:
             try:
-                listener = seccomp.install(identity.CALLS if capabilities else ())
+                listener = seccomp.install(identity.CALLS if required else ())
             except OSError as error:
                 text = seccomp._explain_refusal(error.errno or errno.EINVAL)
         if listener is None and required and self._program.intercept:

@@ -40,8 +40,8 @@ def run_in_layers(
             (scratch / f"base{name}").touch()
             binds.append(Bind(str(shutil.copy(name, scratch)), name))
         stack = tuple(str(path.absolute()) for path in (scratch / "base", *layers))
-        folders = (str(path.absolute()) for path in (upper, scratch / "work"))
-        sandbox = Sandbox(*folders, stack, binds=tuple(binds), hostname=socket.gethostname(), user=user or "0")
+        own, work = (str(path.absolute()) for path in (upper, scratch / "work"))
+        sandbox = Sandbox(own, work, stack, binds=tuple(binds), hostname=socket.gethostname(), user=user or "0")
         return _in_child(Program(argv, env, cwd or "/"), sandbox)
     finally:
         remove_tree(scratch)

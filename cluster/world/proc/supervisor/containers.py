@@ -270,7 +270,8 @@ class Containers:
     def _start(self, peer: SelectorConnection, message: Message) -> Message | None:
         start = StartRequest.parse(message)
         if start.id in self._starting:
-            return self._starting[start.id].then.append((peer, message))
+            self._starting[start.id].then.append((peer, message))
+            return None
         if start.id in self._by_id:
             raise OSError(errno.EEXIST, "there is a container with this id", start.id)
         if refusal := self._faults.refuses_start(*start.names):
@@ -421,7 +422,8 @@ class Containers:
         for starting in self._starting.values():
             # A new kubelet removes the files of pods that it is not shown, also if the last one has just started them.
             if starting.request.machine == machine and starting.peer is not peer:
-                return starting.then.append((peer, message))
+                starting.then.append((peer, message))
+                return None
         found = [c for c in self._by_id.values() if not machine or c.machine == machine]
         if message.get("processes"):
             return {"containers": [{**c.to_data(), "processes": self._counted(c)} for c in found if c.exit is None]}

@@ -1,0 +1,227 @@
+"""The runtime `container` without a cluster: what a container sees, what it can change, and who it is."""
+
+import itertools
+import os
+import socket
+
+import pytest
+
+from cluster.world.interface import eventually
+from cluster.world.proc._sandbox import support
+from nodes.kubelet.runtime import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume, _Isolation
+from nodes.runtime._container_runtime import ContainerRuntime
+from tests import debian_images
+from tests.proc import test_containers
+from tests.proc.harness import PATIENCE
+from tests.proc.test_containers import IP
+from tests.proc.test_containers import tree as tree
+
+pytestmark = pytest.mark.proc
+machines = (f"worker-{number}" for number in itertools.count())
+REAL = "redis:debian"
+BOTH = pytest.mark.parametrize("image", ["busybox", REAL])
+
+
+@pytest.fixture(scope="module")
+def play(tree):
+    if why := support.unavailable():
+        debian_images.missing(f"namespaces: {why}")
+    debian_images.load_into(tree, "redis")
+
+    def run(scenario):
+        async def with_image(bench):
+            await bench.runtime.pull(REAL)
+            await scenario(bench)
+
+        test_containers.play(tree, next(machines), with_image, ContainerRuntime)
+
+    return run
+
+
+@pytest.fixture
+def prints(play):
+    """Returns what a script prints in a container, in which it has to end with `code`."""
+
+    def run(image, script, code=0, **more):
+        logs = []
+
+        async def scenario(bench):
+            ended, log = await bench.run("one", image, "sh", "-c", script, **more)
+            assert ended.exit_code == code, log
+            logs.append(log)
+
+        play(scenario)
+        return logs[0]
+
+    return run
+
+
+@BOTH
+def test_it_has_its_own_name_processes_and_temporary_files(prints, image, tmp_path):
+    (tmp_path / "mine").touch()
+    isolation = _Isolation("db-0", (("", ("db-0.db", "db-0")), ("127.9.9.9", ("alias",))), ("127.8.8.8",), "a.b")
+    script = f"hostname; echo $$ /proc/[0-9]*; test -e {tmp_path} || echo hidden; cat /etc/hosts /etc/resolv.conf"
+    lines = prints(image, script, isolation=isolation).splitlines()
+    assert lines[:3] == ["db-0", "1 /proc/1", "hidden"]
+    assert {f"{IP}\tdb-0.db\tdb-0", "127.9.9.9\talias", "nameserver 127.8.8.8", "search a.b"} <= set(lines)
+    assert socket.gethostname() != "db-0"
+
+
+@BOTH
+def test_volumes_are_at_their_paths(prints, image):
+    volumes = (Volume("data"), Volume("conf", {"a": b"A", "b": b"B"}))
+    mounts = (
+        Mount("data", "/data"),
+        Mount("data", "/usr/share/new/copy", read_only=True),
+        Mount("conf", "/etc/app"),
+        Mount("conf", "/etc/app/deep/b.conf", "b"),
+    )
+    script = """echo x > /data/f; cat /usr/share/new/copy/f /etc/app/a /etc/app/deep/b.conf; echo
+        for f in /usr/share/new/copy/g /etc/app/g /etc/g /g /tmp/g; do touch $f 2>/dev/null && echo $f; done"""
+    assert prints(image, script, volumes=volumes, mounts=mounts).split() == ["x", "AB", "/etc/g", "/g", "/tmp/g"]
+    assert not os.path.exists("/etc/g")
+
+
+@BOTH
+def test_a_read_only_root_leaves_only_volumes(prints, image):
+    script = "for f in /g /etc/g /tmp/g /data/g /dev/shm/g; do touch $f 2>/dev/null && echo $f; done"
+    more = {"volumes": (Volume("data"),), "mounts": (Mount("data", "/data"),)}
+    assert prints(image, script, isolation=_Isolation(read_only_root=True), **more).split() == ["/data/g", "/dev/shm/g"]
+
+
+def test_what_worked_below_home_still_does(prints):
+    more = {"volumes": (Volume("data"),), "mounts": (Mount("data", "/data"),)}
+    assert prints("busybox", "echo a > data/f; echo b > own; cat $HOME/data/f /data/f $HOME/own", **more) == "a\na\nb\n"
+
+
+def test_a_built_in_image_sees_the_machines_files_and_cannot_change_them(prints):
+    script = f"head -c 3 {__file__}; test -w {__file__} || echo; mount -o remount,rw /sys 2>/dev/null || echo locked"
+    assert prints("busybox", script) == '"""\nlocked\n'
+
+
+def test_a_link_does_not_lead_a_sub_path_to_the_machine(play, tmp_path):
+    async def scenario(bench):
+        more = {"volumes": (Volume("data"),), "mounts": (Mount("data", "/data"),)}
+        ended, _ = await bench.run("pod", "busybox", "ln", "-s", str(tmp_path), "/data/out", **more)
+        more["mounts"] = (Mount("data", "/data", "out"),)
+        spec = ContainerSpec(ContainerKey(ended.key.pod, "next", 0), "default", "pod", "busybox", ("true",), **more)
+        with pytest.raises(RuntimeFailure, match='a link leads the subPath "out" out of the volume "data"'):
+            await bench.runtime.start(spec)
+
+    play(scenario)
+
+
+@BOTH
+def test_it_runs_as_the_user_that_is_asked_for(prints, image):
+    script = "id -u; id -g; pwd; touch f; stat -c %u f; grep CapEff /proc/1/status"
+    found = prints(image, script, working_dir="/new/place", isolation=_Isolation(user=1234, group=56))
+    assert found.split() == ["1234", "56", "/new/place", "1234", "CapEff:", "0" * 16]
+
+
+def test_root_changes_owners_and_drops_to_a_user_for_good(prints):
+    inner = "id -u; id -g; stat -c %u /data; /usr/bin/setpriv --reuid 0 true 2>/dev/null || echo refused"
+    script = f"chown redis /data && /usr/bin/setpriv --reuid redis --regid redis --clear-groups sh -c '{inner}'; id -u"
+    assert prints(REAL, script).split() == ["999", "999", "999", "refused", "0"]
+
+
+def test_a_program_with_threads_has_its_new_user_after_exec(prints):
+    program = """import os, threading, time
+threading.Thread(target=time.sleep, args=[100], daemon=True).start()
+os.setgroups([]); os.setgid(7); os.setuid(8); os.execvp("sh", ["sh", "-c", "id -u; id -g"])"""
+    assert prints("python", 'exec python3 -c "$PROGRAM"', env={"PROGRAM": program}).split() == ["8", "7"]
+
+
+def test_without_the_capability_root_stays_root(prints):
+    found = prints(REAL, "/usr/bin/setpriv --reuid redis true", code=127, isolation=_Isolation(drop=("ALL",)))
+    assert "Operation not permitted" in found
+
+
+def test_run_as_non_root(play, prints):
+    assert prints("busybox", "id -u", isolation=_Isolation(non_root=True)) == "65534\n"
+
+    async def scenario(bench):
+        with pytest.raises(RuntimeFailure, match="runAsNonRoot and image will run as root"):
+            await bench.start("root", REAL, isolation=_Isolation(non_root=True))
+
+    play(scenario)
+
+
+def test_a_container_above_its_memory_limit_is_killed(play):
+    async def scenario(bench):
+        hog = "import sys, time; x = b'x' * (int(sys.argv[1]) << 20); time.sleep(float(sys.argv[2]))"
+        limits = {"memory": 50 << 20}
+        ended, _ = await bench.run("hog", "python", "python3", "-c", hog, "200", "1000", limits=limits)
+        assert (ended.exit_code, ended.reason) == (137, "OOMKilled")
+        ended, _ = await bench.run("modest", "python", "python3", "-c", hog, "20", "0.1", limits=limits)
+        assert (ended.exit_code, ended.reason) == (0, "Completed")
+
+    play(scenario)
+
+
+def test_the_stop_signal_reaches_process_one(play):
+    async def scenario(bench):
+        key = await bench.start("gentle", "busybox", "sleep", "1000")
+        await bench.runtime.signal(key, "TERM")
+        assert (await bench.ended(key)).exit_code == 143
+        script = "trap 'exit 7' USR1; echo up; while sleep 0.02; do :; done"
+        key = await bench.start("own", REAL, "sh", "-c", script, isolation=_Isolation(stop_signal="SIGUSR1"))
+        await eventually(lambda: bench.log(key), within=PATIENCE)
+        await bench.runtime.signal(key, "TERM")
+        assert (await bench.ended(key)).exit_code == 7
+
+    play(scenario)
+
+
+def test_termination_messages(play):
+    async def scenario(bench):
+        isolation = _Isolation(message_path="/dev/termination-log", message_from_log=True)
+        for name, script in (("file", "echo log; echo why > /dev/termination-log"), ("log", "echo why; false")):
+            ended, _ = await bench.run(name, REAL, "sh", "-c", script, isolation=isolation)
+            assert ended.message == "why\n"
+
+    play(scenario)
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "seen"),
+    [({}, {}, False), ({}, {"pids_of": "main"}, True), ({"share_pids": True}, {"share_pids": True}, True)],
+)
+def test_containers_of_a_pod_share_memory_and_on_request_processes(play, first, second, seen):
+    async def scenario(bench):
+        script = "readlink /proc/self/ns/ipc > /dev/shm/ipc; echo up; sleep 4321; :"
+        key = await bench.start("pod", "busybox", "sh", "-c", script, isolation=_Isolation(**first))
+        await eventually(lambda: bench.log(key), within=PATIENCE)
+        script = "readlink /proc/self/ns/ipc | cmp - /dev/shm/ipc && cat /proc/[0-9]*/cmdline"
+        other = ContainerKey(key.pod, "other", 0)
+        spec = ContainerSpec(other, "default", "pod", REAL, ("sh", "-c", script), ip=IP, isolation=_Isolation(**second))
+        await bench.runtime.start(spec)
+        assert (await bench.ended(other)).exit_code == 0
+        assert ("sleep 4321" in await bench.log(other)) == seen
+        await bench.runtime.remove_pod(key.pod)
+        await eventually(lambda: not test_containers.processes("sleep 4321"), within=PATIENCE)
+
+    play(scenario)
+
+
+@BOTH
+def test_an_attached_session_has_the_containers_terminal(play, image):
+    async def scenario(bench):
+        key = await bench.start("terminal", image, "sh", stdin=True, tty=True)
+        session = await bench.runtime.attach(key)
+        session.resize(101, 43)
+        await session.write(b"stty size; tty; exit 4\n")
+        shown = b"".join([data async for _, data in session.output()])
+        assert b"43 101" in shown
+        assert b"/dev/pts/0" in shown
+        assert (await bench.ended(key)).exit_code == 4
+        await session.close()
+
+    play(scenario)
+
+
+def test_a_real_image_has_none_of_the_machines_commands(play):
+    async def scenario(bench):
+        with pytest.raises(RuntimeFailure, match=r'exec: "python3": executable file not found in \$PATH$'):
+            await bench.start("none", REAL, "python3")
+
+    play(scenario)
