@@ -156,7 +156,7 @@ def test_every_way_to_send_a_datagram_has_its_sender(cluster, how, target):
     assert cluster.do("a", "batch", how, cluster.ip[target], timeout=NEVER) == "TimeoutError"
 
 
-@pytest.mark.parametrize("server", [NAMESERVER, "127.0.251.1"])
+@pytest.mark.parametrize("server", [NAMESERVER, "127.0.251.1"], ids=["its-own", "localhost"])
 def test_musl_gets_its_answers_from_where_it_has_asked(cluster, server):
     assert cluster.do("a", "batch", "musl", server, 53) == [f"c {cluster.ip['a']} xy"] * 2
 
