@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from cluster.world.proc._sandbox import support
 from tests.kubectl.kubectl import cluster, found, minor_of
 from tests.kubectl.row import row, until
 from tests.zoo.workloads.volumes import mounting
@@ -18,21 +19,21 @@ ROOT = Path(__file__).resolve().parents[2]
 SITE = (row("apply -f scenarios/manifests/claim-and-pod.yaml"), row("wait --for=condition=Ready pod/site"))
 WALK_THROUGH = (
     *SITE,
-    row("exec site -- sh -c 'echo hello > usr/share/nginx/html/index.html'"),
+    row("exec site -- sh -c 'echo hello > /usr/share/nginx/html/index.html'"),
     row("delete pod site"),
     *SITE,
-    row("exec site -- cat usr/share/nginx/html/index.html", "^hello$"),
+    row("exec site -- cat /usr/share/nginx/html/index.html", "^hello$"),
     row("delete pvc pages --wait=false"),
     row("get pvc", r"^pages +Terminating +pvc-\S+ +1Gi +RWO +standard"),
     row("delete pod site"),
     row("cordon worker-1"),
     row("apply -f scenarios/manifests/statefulset-notes.yaml"),
     row("rollout status statefulset/notes"),
-    until("exec notes-0 -- uniq data/log", "worker-0"),
+    until("exec notes-0 -- uniq /data/log", "worker-0"),
     row("uncordon worker-1"),
     row("drain worker-0"),
     row("rollout status statefulset/notes"),
-    until("exec notes-0 -- uniq data/log", r"\Anotes-0 on worker-0\nnotes-0 on worker-1\n\Z"),
+    until("exec notes-0 -- uniq /data/log", r"\Anotes-0 on worker-0\nnotes-0 on worker-1\n\Z"),
     row("uncordon worker-0"),
     row("""patch pvc data-notes-0 -p '{"spec":{"resources":{"requests":{"storage":"2Gi"}}}}'"""),
     until("get pvc", r"^data-notes-0 +Bound +\S+ +2Gi"),
@@ -52,7 +53,8 @@ def kubectl(request, tmp_path):
         yield one
 
 
-@pytest.mark.parametrize("kubectl", ["--workers 2"], indirect=True)
+@pytest.mark.skipif(bool(support.unavailable()), reason="without containers its absolute paths are the machine's")
+@pytest.mark.parametrize("kubectl", ["--workers 2 --runtime container"], indirect=True)
 def test_the_walk_through_of_the_documentation(kubectl):
     shown = re.findall("^    kubectl (.*?)(?:  +#.*)?$", (ROOT / "docs/volumes.md").read_text(), re.M)
     commands = iter(each.command for each in WALK_THROUGH)
