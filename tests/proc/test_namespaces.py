@@ -99,6 +99,11 @@ def test_a_built_in_image_sees_the_machines_files_and_cannot_change_them(prints)
     assert prints("busybox", script) == '"""\nlocked\n'
 
 
+def test_devices_can_be_written_but_not_changed(prints):
+    script = "echo x > /dev/null && echo written; chmod 666 /dev/null 2>/dev/null || echo refused"
+    assert prints(REAL, script) == "written\nrefused\n"
+
+
 def test_a_link_does_not_lead_a_sub_path_to_the_machine(play, tmp_path):
     async def scenario(bench):
         more = {"volumes": (Volume("data"),), "mounts": (Mount("data", "/data"),)}

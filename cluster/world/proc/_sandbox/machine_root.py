@@ -50,8 +50,8 @@ class _MachineRoot:
 
     def build(self, cwd: str) -> list[str]:
         parents = (os.path.dirname(path) for path in (*self._hidden, *(bind.target for bind in self._sandbox.binds)))
-        for folder in {*OWN, *WRITABLE, cwd, *parents}:
-            self._make_own(os.path.realpath(folder))
+        for folder in {*OWN, *map(os.path.realpath, (*WRITABLE, cwd, *parents))}:
+            self._make_own(folder)
         os.chmod(f"{self._root}/tmp", 0o1777)
         shown = [path for path in sorted(self._sandbox.shown) if _below(path, self._hidden) and os.path.exists(path)]
         trees = [(kernel.clone_tree(path, read_only=True), path) for path in shown if not _below(path, shown)]

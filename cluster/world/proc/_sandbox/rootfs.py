@@ -37,8 +37,10 @@ def enter_root(sandbox: Sandbox, cwd: str, terminals: int) -> None:
         kernel.make_mounts_private()
     # Sources are taken while the machine's files are in sight, and mounted when they are not any more. Then no link in
     # an image or a volume can lead a mount, or the folder made for it, out of the container.
-    devices = [_take(Bind(f"/dev/{name}", f"/dev/{name}")) for name in DEVICES if os.path.exists(f"/dev/{name}")]
-    system = [_take(Bind("/sys", "/sys", read_only=True))] if os.path.isdir("/sys") else []
+    # A device can be written on a read-only mount, but the mode of the machine's file cannot be changed.
+    nodes = (f"/dev/{name}" for name in DEVICES)
+    devices = [_take(Bind(path, path), read_only=True) for path in nodes if os.path.exists(path)]
+    system = [_take(Bind("/sys", "/sys"), read_only=True)] if os.path.isdir("/sys") else []
     binds = [_take(bind) for bind in sorted(sandbox.binds, key=lambda bind: bind.target.rstrip("/").count("/"))]
     with kernel.doing("mount /proc"):
         system += [(kernel.new_mount("proc"), "/proc"), (kernel.new_mount("tmpfs", mode="755", size="64m"), "/dev")]
@@ -50,7 +52,7 @@ def enter_root(sandbox: Sandbox, cwd: str, terminals: int) -> None:
     for name, target in LINKS.items():
         os.symlink(target, f"/dev/{name}")
     os.mkdir("/dev/shm")
-    _mount_all([_take(Bind(path, path, read_only=True)) for path in KERNEL_SETTINGS if os.path.exists(path)])
+    _mount_all([_take(Bind(path, path), read_only=True) for path in KERNEL_SETTINGS if os.path.exists(path)])
     # A volume becomes read-only last, since another one may need a mount point in it.
     sealed = _mount_all(binds, seal={bind.target for bind in sandbox.binds if bind.read_only})
     with kernel.doing(f"make the working directory {cwd}"):
@@ -71,10 +73,9 @@ def _stack(sandbox: Sandbox) -> list[str]:
     return ["/"]
 
 
-def _take(bind: Bind) -> tuple[int, str]:
-    whole = bind.read_only and bind.source == bind.target
+def _take(bind: Bind, *, read_only: bool = False) -> tuple[int, str]:
     with kernel.doing(f"mount {bind.source} at {bind.target}"):
-        return kernel.clone_tree(bind.source, read_only=whole), bind.target
+        return kernel.clone_tree(bind.source, read_only=read_only), bind.target
 
 
 def _mount_all(trees: Sequence[tuple[int, str]], seal: frozenset[str] | set[str] = frozenset()) -> list[int]:
