@@ -162,15 +162,13 @@ class ContainerRuntime(ProcessRuntime):
     async def _pause(self, spec: ContainerSpec) -> str:
         """Starts the process that is PID 1 of a pod whose containers share their processes, unless it runs."""
         id, folder = f"{spec.key.pod}/pause", self._files.root / spec.key.pod / ".pause"
-        try:
-            await self._client.call({"op": "forget", "id": id})
-        except RuntimeFailure as failure:
-            if failure.reason == "EBUSY":
-                return id
+        listed = await self._client.call({"op": "list", "machine": self._machine})
+        if any(entry["id"] == id for entry in listed["containers"]):
+            return id
         await asyncio.to_thread(_make_layer, folder, None)
         sandbox = asdict(Sandbox(str(folder / "layer"), str(folder / "work"), capabilities=()))
         request = {"op": "start", "id": id, "machine": self._machine, "builtin": PAUSE, "sandbox": sandbox}
-        await self._client.call(request)
+        await self._client.call({**request, "transient": True})
         return id
 
     async def remove_pod(self, pod: str) -> None:

@@ -79,6 +79,8 @@ class StartRequest:
     terminal: bool = False
     mounts: Mapping[str, str] = field(default_factory=dict)
     """For each mountPath, the path by which its processes reach it."""
+    transient: bool = False
+    """It is forgotten as soon as it has ended."""
 
     @property
     def names(self) -> tuple[str, str]:
@@ -105,6 +107,7 @@ class StartRequest:
             pids_of=str(message.get("pids_of") or ""),
             keeper=Keeper(**message["keeper"]) if message.get("keeper") else None,
             terminal=bool(message.get("terminal")),
+            transient=bool(message.get("transient")),
             mounts=dict(message.get("mounts") or {}),
         )
 
@@ -488,6 +491,8 @@ class Containers:
             number = container.ended_by
         code = 128 + number if number else code
         container.exit = {"code": code, "signal": number, "at": time.time(), "oom": container.oom and code != 0}
+        if container.request is not None and container.request.transient:
+            self._by_id.pop(container.id, None)
         event = {"event": "exited", "id": container.id, "machine": container.machine, **container.exit}
         self._changed({"event": "container-exited", "id": container.id, "machine": container.machine, "pid": pid})
         for peer in list(self._peers):
