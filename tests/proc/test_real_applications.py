@@ -1,0 +1,196 @@
+"""Debian's nginx, Redis and PostgreSQL as pods, from the manifests in `applications`, which would suit any cluster."""
+
+import json
+import stat
+from pathlib import Path
+
+import pytest
+
+from cluster.world.proc._sandbox import support
+from tests import debian_images
+from tests.proc.harness import Shell, shows, until
+
+pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(support.unavailable()), reason=support.unavailable())]
+
+APPLICATIONS = Path(__file__).with_name("applications")
+OPTIONS = ("--workers", "2", "--dns")
+"""With `--dns` given, kube-dns asks no server outside of the cluster."""
+
+
+def contents(folder):
+    """Returns the mode, the time of the last change and the bytes of everything in a folder."""
+    found = {path: path.lstat() for path in (folder, *folder.rglob("*"))}
+    return {
+        path: (s.st_mode, s.st_ctime_ns, stat.S_ISREG(s.st_mode) and path.read_bytes()) for path, s in found.items()
+    }
+
+
+@pytest.fixture(scope="module")
+def shell(tmp_path_factory):
+    """A cluster with all applications. Its folder also has the user's own files, which nothing may change."""
+    shell = Shell(tmp_path_factory.mktemp("applications"))
+    (shell.folder / "mine" / "letters").mkdir(parents=True)
+    for name in ("notes.txt", ".hidden", "letters/first.txt"):
+        shell.file(f"mine/{name}", "the user's own\n")
+    shell.before = contents(shell.folder / "mine")
+    for name in debian_images.NAMES:
+        shell.run("image", "load", debian_images.archive(name))
+    with shell.up(*OPTIONS):
+        shell.run("apply", "-f", APPLICATIONS)
+        ready(shell, "client")
+        yield shell
+    assert contents(shell.folder / "mine") == shell.before
+
+
+def ready(shell, prefix, count=1):
+    """Waits for so many pods whose names begin with `prefix`, and returns them. None may have needed a restart."""
+
+    def found():
+        pods = [pod for pod in shell.data("get", "pods")["items"] if pod["metadata"]["name"].startswith(prefix)]
+        statuses = [each for pod in pods for each in pod["status"].get("containerStatuses", [{"ready": False}])]
+        assert not any(each.get("restartCount") for each in statuses), shell.run("describe", "pods")
+        return len(pods) == count and all(each["ready"] for each in statuses) and pods
+
+    return until(found, lambda: shell.run("describe", "pods"))
+
+
+def inside(shell, pod, *command):
+    return shell.run("exec", pod, "--", *command).strip()
+
+
+def fetch(shell, url):
+    """Returns a page. A pod is ready a moment before its Service leads to it."""
+    return until(lambda: shell.attempt("exec", "client", "--", "wget", "-qO-", url).out.strip(), url)
+
+
+def redis(shell, *words):
+    shell.shows("PONG", "exec", "client", "--", "redis-cli", "-h", "cache", "ping")
+    return inside(shell, "client", "redis-cli", "-h", "cache", *words)
+
+
+def sql(shell, pod, query):
+    return shell.attempt("exec", pod, "-c", "postgres", "--", "psql", "-U", "postgres", "-qtAc", query).text.strip()
+
+
+def check_nginx(shell):
+    [pod] = ready(shell, "web-")
+    assert fetch(shell, "http://web") == "Welcome to the shop."
+    assert fetch(shell, "http://web.default.svc.cluster.local/host") == pod["metadata"]["name"]
+    shell.shows('"GET /host HTTP/1.1" 200', "logs", "deployment/web")  # the image's log is a link to /dev/stdout
+
+
+def check_redis(shell):
+    [old] = ready(shell, "cache-0")
+    assert redis(shell, "set", "basket", "three apples") == "OK"
+    inside(shell, "cache-0", "touch", "/scratch")
+    shell.run("delete", "pod", "cache-0")
+    [new] = ready(shell, "cache-0")
+    assert new["metadata"]["uid"] != old["metadata"]["uid"]
+    assert redis(shell, "get", "basket") == "three apples"
+    assert "No such file" in shell.run("exec", "cache-0", "--", "ls", "/scratch", status=1)
+
+
+def check_postgres(shell):
+    _, replica = ready(shell, "db-", 2)
+    assert sql(shell, "db-0", "create table fruit as select 'quince' as name") == ""
+    shows("quince", lambda: sql(shell, "db-1", "select name from fruit"))
+    assert sql(shell, "db-1", "select sender_host, sender_port from pg_stat_wal_receiver") == "db-0.db|5432"
+    assert sql(shell, "db-0", "select client_addr from pg_stat_replication") == replica["status"]["podIP"]
+    assert "read-only transaction" in sql(shell, "db-1", "delete from fruit")
+
+
+def test_the_manifests_do_not_know_where_they_run():
+    texts = [file.read_text().lower() for file in APPLICATIONS.iterdir()]
+    assert texts
+    assert not [text for text in texts if "capstan" in text or "$home" in text]
+
+
+def test_nginx_is_configured_by_a_config_map(shell):
+    check_nginx(shell)
+
+
+def test_the_data_of_redis_outlives_its_pod(shell):
+    check_redis(shell)
+
+
+def test_each_replica_reaches_its_own_sidecar_on_localhost(shell):
+    for pod in ready(shell, "app-", 2):
+        ip = pod["status"]["podIP"]
+        assert fetch(shell, f"http://{ip}") == pod["metadata"]["name"]
+        for address in (ip, "127.0.0.1"):
+            assert "refused" in shell.run("exec", "client", "--", "wget", "-qO-", f"http://{address}:8080", status=1)
+
+
+def test_an_init_container_takes_its_ordinal_from_hostname(shell):
+    ready(shell, "db-", 2)
+    for ordinal in range(2):
+        assert f"my ordinal is {ordinal}\n" in shell.run("logs", f"db-{ordinal}", "-c", "role")
+    assert [sql(shell, pod, "select pg_is_in_recovery()") for pod in ("db-0", "db-1")] == ["f", "t"]
+
+
+def test_a_replica_of_postgres_finds_its_primary_by_name(shell):
+    check_postgres(shell)
+
+
+def test_entry_points_drop_from_root(shell):
+    # `ps` shows every process as that of the user who looks. The map says which user a process is to the kernel.
+    users = "for p in $(pidof {}); do awk '{{ print $1 }}' /proc/$p/uid_map /proc/$p/gid_map | xargs; done | sort -u"
+    ready(shell, "", 7)
+    assert inside(shell, "cache-0", "id", "-u") == "0"
+    assert inside(shell, "cache-0", "sh", "-c", users.format("redis-server")) == "999 999"
+    assert inside(shell, "deployment/web", "sh", "-c", users.format("nginx")).splitlines() == ["0 0", "101 101"]
+    assert inside(shell, "cache-0", "awk", "/^CapEff/ { print $2 }", "/proc/1/status") == "0" * 16
+    of_the_server = "create temp table t (line text); copy t from program 'id; ps -o pid,user,comm'; table t"
+    identity, _, first, *_ = sql(shell, "db-0", of_the_server).splitlines()
+    assert identity.startswith("uid=999(postgres) gid=999(postgres)")
+    assert first.split() == ["1", "postgres", "postgres"]
+
+
+def test_a_replica_falls_behind_in_a_partition_and_catches_up(shell):
+    ready(shell, "db-", 2)
+    assert sql(shell, "db-0", "create table orders as select 'before' as name") == ""
+    shows("before", lambda: sql(shell, "db-1", "table orders"))
+    shell.run("partition", "pod:db-0 | pod:db-1")
+    try:
+        assert sql(shell, "db-0", "insert into orders values ('during')") == ""
+        ask = ("pg_isready", "--host", "db-0.db", "--timeout", "2")
+        assert "no response" in shell.run("exec", "db-1", "-c", "postgres", "--", *ask, status=2)
+        assert sql(shell, "db-1", "table orders") == "before"
+        assert inside(shell, "client", "nc", "db-0.db", "5432", "-e", "echo") == ""  # others still reach it
+        [fault] = shell.data("faults")
+        assert fault["connections"]["hit"] >= 2  # the replica's stream, and pg_isready
+        assert fault["connections"]["passed"] == 0
+    finally:
+        shell.run("heal")
+    shows("during", lambda: sql(shell, "db-1", "table orders"))
+
+
+@pytest.mark.parametrize(
+    ("image", "volume", "sees"),
+    [
+        ("busybox", False, True),
+        ("busybox", True, False),
+        ("busybox:debian", False, False),
+        ("busybox:debian", True, False),
+    ],
+)
+def test_a_pod_that_deletes_all_it_sees_leaves_the_users_folder_alone(shell, image, volume, sees):
+    mine, name = shell.folder / "mine", f"sweeper-{image.replace(':', '-')}-{int(volume)}"
+    script = f"""
+        find {mine} -type f 2>/dev/null | sed 's/^/sees /'
+        chmod -R a+rwx {mine}; echo page >{mine}/notes.txt; find {mine} -mindepth 1 -delete
+        mkdir -p {mine} && echo page >{mine}/index.html && echo "wrote $(ls -A {mine})"; true
+    """
+    container = {"name": "sweeper", "image": image, "command": ["sh", "-c", script]}
+    spec = {"restartPolicy": "Never", "containers": [container]}
+    if volume:
+        container["volumeMounts"] = [{"name": "pages", "mountPath": str(mine)}]
+        spec["volumes"] = [{"name": "pages", "emptyDir": {}}]
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}
+    shell.run("apply", "-f", "-", stdin=json.dumps(pod))
+    shell.shows("Completed", "get", "pod", name)
+    log = shell.run("logs", name)
+    shell.run("delete", "pod", name)
+    assert contents(mine) == shell.before
+    assert log.count("sees ") == (3 if sees else 0), log
+    assert ("Read-only file system" if sees else "wrote index.html\n") in log
