@@ -8,6 +8,7 @@ import signal
 import socket
 from collections.abc import Sequence
 from contextlib import ExitStack, suppress
+from io import FileIO
 
 from cluster.world.proc.supervisor.control_protocol import FrameProtocol, Message, encode_frame
 from nodes.kubelet.runtime import RuntimeFailure
@@ -56,7 +57,7 @@ class Command:
             reading, writing = os.pipe()
             theirs.callback(os.close, reading)
             protocol = asyncio.StreamReaderProtocol(asyncio.StreamReader())
-            transport, _ = await loop.connect_write_pipe(lambda: protocol, open(writing, "wb", 0))  # noqa: ASYNC230
+            transport, _ = await loop.connect_write_pipe(lambda: protocol, _for_loop(writing, "wb"))
             self.stdin = asyncio.StreamWriter(transport, protocol, None, loop)
             self._pipes.append(transport)
             stdio.append(reading)
@@ -72,7 +73,7 @@ class Command:
         return stdio
 
     async def _read_pipe(self, fd: int, stream: asyncio.StreamReader) -> None:
-        loop, file = asyncio.get_running_loop(), open(fd, "rb", 0)  # noqa: ASYNC230
+        loop, file = asyncio.get_running_loop(), _for_loop(fd, "rb")
         self._pipes.append((await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(stream), file))[0])
 
     async def _ask(self, path: str, request: Message, stdio: Sequence[int]) -> None:
@@ -122,3 +123,10 @@ class Command:
                 pipe.abort()
             else:
                 pipe.close()
+
+
+def _for_loop(fd: int, mode: str) -> FileIO:
+    """Returns a pipe's end as a file that the event loop will close.
+
+    uvloop closes the descriptor and then the file. In between, a thread of ZeroMQ may have got the same number."""
+    return FileIO(fd, mode, closefd=isinstance(asyncio.get_running_loop(), asyncio.BaseEventLoop))
