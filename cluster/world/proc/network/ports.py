@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import errno
+import fcntl
 import os
+import re
 import socket
 from functools import cache
 from pathlib import Path
@@ -14,6 +17,7 @@ USUAL_LIMIT = 1024
 _CONTAINED = "CAPSTAN_CONTAINED"
 """Set for Capstan's own programs in a container. Their uid is not the real one, and the interceptor shifts for them."""
 _IP_BIND_ADDRESS_NO_PORT = 24
+_CAP_NET_BIND_SERVICE, _NS_GET_USERNS, _NOBODY = 10, 0xB701, 65534
 
 
 @cache
@@ -35,11 +39,23 @@ def _ephemeral_ports() -> range:
     return range(first, last + 1)
 
 
+@cache
+def _root_binds_low_ports() -> bool:
+    """Root does not if it has lost the capability, or is root only in a user namespace on the machine's network."""
+    try:
+        with open("/proc/self/ns/net", "rb") as network:
+            os.close(fcntl.ioctl(network, _NS_GET_USERNS))
+        [capabilities] = re.findall(rb"^CapEff:\s*(\w+)", Path("/proc/self/status").read_bytes(), re.MULTILINE)
+    except OSError as error:
+        return error.errno != errno.EPERM  # the network's owner is out of this namespace's sight
+    return bool(int(capabilities, 16) >> _CAP_NET_BIND_SERVICE & 1)
+
+
 def local_port(port: int) -> int:
     """The port to bind or dial on this machine for a pod's `port` (see `addresses.real_port`)."""
     if _CONTAINED in os.environ:
         return port
-    return real_port(port, unprivileged_start(), os.geteuid())
+    return real_port(port, unprivileged_start(), os.geteuid() or (0 if _root_binds_low_ports() else _NOBODY))
 
 
 def bind_source(sock: socket.socket, ip: str) -> None:
