@@ -1,20 +1,59 @@
 """Debian's nginx, Redis and PostgreSQL as pods, from the manifests in `applications`, which would suit any cluster."""
 
 import json
+import os
 import stat
+import subprocess
+import sys
+import tempfile
 from pathlib import Path
 
 import pytest
 
 from cluster.world.proc._sandbox import support
 from tests import debian_images
-from tests.proc.harness import Shell, shows, until
+from tests.proc.harness import LAUNCH, PATIENCE, Done, Shell, shows, until
+from tests.subnets import OTHER_SUBNET
 
-pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(support.unavailable()), reason=support.unavailable())]
+pytestmark = pytest.mark.proc
 
 APPLICATIONS = Path(__file__).with_name("applications")
 OPTIONS = ("--workers", "2", "--dns")
 """With `--dns` given, kube-dns asks no server outside of the cluster."""
+AS_NOBODY = ("setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups")
+FORBID = 'echo 0 >/proc/sys/user/max_user_namespaces && exec "$@"'
+WITHOUT_NAMESPACES = ("unshare", "--user", "--map-root-user", "sh", "-c", FORBID, "sh")
+"""Each user namespace has this setting for itself, so that of the machine stays as it is."""
+
+
+class Wrapped(Shell):
+    """A shell whose commands are started by another program, such as one that changes the user."""
+
+    def __init__(self, folder, wrapper):
+        super().__init__(folder)
+        self.wrapper = wrapper
+
+    def attempt(self, *words, stdin=""):
+        done = subprocess.run(
+            [*self.wrapper, sys.executable, LAUNCH, *map(str, words)],
+            cwd=self.folder,
+            env={**os.environ, "HOME": str(self.folder), "TMPDIR": str(self.folder)},
+            input=stdin,
+            capture_output=True,
+            text=True,
+            timeout=2 * PATIENCE,
+        )
+        return Done(done.returncode, done.stdout, done.stderr)
+
+    def run(self, *words, status=0, stdin=""):
+        done = self.attempt(*words, stdin=stdin)
+        assert done.status == status, f"{words}: exit status {done.status}\n{done.text}"
+        return done.text
+
+
+def need_containers():
+    if why := support.unavailable():
+        pytest.skip(f"namespaces are forbidden: {why}")
 
 
 def contents(folder):
@@ -28,6 +67,7 @@ def contents(folder):
 @pytest.fixture(scope="module")
 def shell(tmp_path_factory):
     """A cluster with all applications. Its folder also has the user's own files, which nothing may change."""
+    need_containers()
     shell = Shell(tmp_path_factory.mktemp("applications"))
     (shell.folder / "mine" / "letters").mkdir(parents=True)
     for name in ("notes.txt", ".hidden", "letters/first.txt"):
@@ -194,3 +234,43 @@ def test_a_pod_that_deletes_all_it_sees_leaves_the_users_folder_alone(shell, ima
     assert contents(mine) == shell.before
     assert log.count("sees ") == (3 if sees else 0), log
     assert ("Read-only file system" if sees else "wrote index.html\n") in log
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="all of these tests run as an ordinary user")
+def test_an_ordinary_user_runs_them_too():
+    need_containers()
+    with tempfile.TemporaryDirectory() as folder:  # only root can enter pytest's folders
+        os.chown(folder, 65534, 65534)
+        nobody = Wrapped(Path(folder), AS_NOBODY)
+        if nobody.attempt("--help").status:
+            pytest.skip("only root can read this checkout or its Python")
+        for name in debian_images.NAMES:
+            nobody.run("image", "load", debian_images.archive(name))
+        with nobody.up(*OPTIONS, "--subnet", OTHER_SUBNET):
+            shell = Shell(nobody.folder)  # its commands cost less, and the containers are the cluster's all the same
+            shell.run("apply", "-f", APPLICATIONS)
+            ready(shell, "client")
+            for check in (check_nginx, check_redis, check_postgres):
+                check(shell)
+            assert inside(shell, "cache-0", "cat", "/proc/1/uid_map").split()[0] == "999"
+            assert {path.lstat().st_uid for path in shell.home.rglob("dump.rdb")} == {65534}
+        assert not nobody.home.exists()
+
+
+def test_without_namespaces_up_falls_back_and_a_real_image_waits(tmp_path):
+    shell = Wrapped(tmp_path, () if support.unavailable() else WITHOUT_NAMESPACES)
+    debian_images.load_into(tmp_path, "nginx")
+    assert "namespaces are forbidden" in shell.run("up", "--runtime", "container", status=1)
+    assert not shell.home.exists()
+    with shell.up("--dns", "--subnet", OTHER_SUBNET) as printed:
+        *_, lost, remedy = printed.splitlines()
+        assert "plain processes here (--runtime process): no real images, and pods see and can change" in lost
+        assert remedy.startswith("Namespaces are forbidden (")
+        assert not shell.wrapper or "`sudo sysctl user.max_user_namespaces=15000` allows them" in remedy
+        shell.run("apply", "-f", APPLICATIONS / "nginx.yaml")
+        shell.shows("CreateContainerError", "get", "pods")
+        [pod] = shell.data("get", "pods")["items"]
+        waiting = pod["status"]["containerStatuses"][0]["state"]["waiting"]
+        assert 'image "nginx:debian" needs the runtime `container`' in waiting["message"]
+        # Built-in images still run, also on a port below 1024, which root of a user namespace may not bind.
+        shell.shows("1/1", "get", "pods", "-n", "kube-system", "-l", "k8s-app=kube-dns")
