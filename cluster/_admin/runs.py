@@ -53,7 +53,7 @@ def load_run(folder: Path) -> tuple[Run, Verdict, list[str]]:
         missing.append(f"no {run_directory.VERDICT}: it has not been checked")
         verdict = Verdict("unknown", "this run has not been checked")
     if missing and verdict.outcome == "holds":
-        verdict = Verdict("unknown", f"the run is incomplete: {missing[0]}", verdict.results)
+        verdict = replace(verdict, outcome="unknown", reason=f"the run is incomplete: {missing[0]}")
     return run, verdict, missing
 
 

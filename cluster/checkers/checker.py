@@ -91,6 +91,8 @@ class Verdict:
     outcome: Literal["holds", "violated", "unknown"]
     reason: str
     results: tuple[CheckResult, ...] = ()
+    runtime: str = ""
+    """The runtime under which pods ran, `container` or `process`. It is empty if no real pod ran."""
 
     @property
     def status(self) -> int:

@@ -122,6 +122,21 @@ def evaluate(run: Run, checks: Sequence[CheckRequest], clock: Clock | None = Non
 
 def verdict_of(run: Run, results: tuple[CheckResult, ...]) -> Verdict:
     """What the results of checks add up to."""
+    return replace(_add_up(run, results), runtime=run.meta.runtime if run.meta.runtime and _pods_ran(run) else "")
+
+
+def _pods_ran(run: Run) -> bool:
+    statuses = (event.object.get("status") or {} for event in run.events if event.kind == "Pod")
+    return any(
+        "running" in state or "terminated" in state
+        for status in statuses
+        for part in ("initContainerStatuses", "containerStatuses")
+        for container in status.get(part) or ()
+        for state in (container.get("state") or {}, container.get("lastState") or {})
+    )
+
+
+def _add_up(run: Run, results: tuple[CheckResult, ...]) -> Verdict:
     wrong = [r for r in results if not r.as_expected and r.finding.outcome != "unknown"]
     if wrong:
         return Verdict("violated", _failure_reason(wrong), results)

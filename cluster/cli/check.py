@@ -25,7 +25,7 @@ from cluster.history import formats
 from cluster.history.record import Operation
 from cluster.history.run import Meta, Run
 from cluster.program import _command_line
-from cluster.report.verdict import headline, to_data
+from cluster.report.verdict import _runtime_text, headline, to_data
 
 ALL_MODELS = (*KINDS, *MODELS)
 PARTS = ("history.msgpack", "journal.msgpack", "events.msgpack", "run.json", "verdict.json")
@@ -251,5 +251,7 @@ def _print_verdict(verdict: Verdict, output: str, torn: str) -> int:
         print(f"cut off: {torn}; the part before it:")
     for result in verdict.results:
         print("\n".join(describe(result)))
+    if verdict.runtime == "process":
+        print(f"runtime {_runtime_text(verdict)}")
     print(f"{WORDS[verdict.outcome]}: {headline(verdict)}")
     return verdict.status

@@ -199,6 +199,7 @@ class Runner:
             complete=self._complete,
             problem=self.log.problem,
             schedule=context.environment.schedule,
+            runtime="" if context.spec.runtime == "simulated" else context.spec.runtime,
         )
 
 

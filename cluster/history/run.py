@@ -43,6 +43,8 @@ class Meta:
     problem: str = ""
     schedule: str = ""
     """The sim's message latencies: "" random, "pct:3" by priority (`cluster.world.sim.schedule`)."""
+    runtime: str = ""
+    """The kubelets' runtime, `container` or `process`. It is empty if their containers are simulated."""
 
 
 @dataclass(frozen=True, slots=True)

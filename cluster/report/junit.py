@@ -51,7 +51,7 @@ def _properties(run: Run, verdict: Verdict) -> dict[str, str]:
         "outcome": verdict.outcome,
         "reason": verdict.reason,
         "complete": "true" if meta.complete else "false",
-    }
+    } | ({"runtime": verdict.runtime} if verdict.runtime else {})
     for judged in verdict.results:
         for name, value in judged.finding.figures.items():
             found[f"{judged.finding.check}.{name}"] = f"{value:g}"

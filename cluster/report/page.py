@@ -31,7 +31,7 @@ from cluster.report import (
 )
 from cluster.report import fault_bands as faults
 from cluster.report.counterexample import Limits
-from cluster.report.verdict import headline
+from cluster.report.verdict import _runtime_text, headline
 
 __all__ = ["Limits", "render_report"]
 
@@ -64,7 +64,7 @@ def render_report(run: Run, verdict: Verdict, limits: Limits | None = None) -> s
         "outcome": verdict.outcome,
         "reason": headline(verdict) if len(verdict.results) == 1 else verdict.reason,
         "teaches": scenario_description(run),
-        "facts": run_facts(run),
+        "facts": [*run_facts(run), *([("Runtime", _runtime_text(verdict))] if verdict.runtime else [])],
         "judged": verdict.results,
         "violated": any(j.finding.outcome == "violated" for j in verdict.results),
         "drawn": drawn,

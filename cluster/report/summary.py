@@ -10,7 +10,7 @@ from cluster.history.run import Run
 from cluster.report import latency, templates
 from cluster.report.fault_bands import fault_bands
 from cluster.report.page import downgrade_incomplete
-from cluster.report.verdict import headline
+from cluster.report.verdict import _runtime_text, headline
 
 _COLOURS = {"holds": "32", "ok": "32", "violated": "31", "unknown": "33"}
 SENTENCES = 4
@@ -30,6 +30,8 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
         f"{painted(verdict.outcome, verdict.outcome.upper())}  {meta.title or meta.scenario}: {reason}",
         f"{meta.world}, seed {meta.seed}, engine {meta.engine}, {meta.seconds:.1f} s, {len(run.records):,} records",
     ]
+    if verdict.runtime == "process":
+        lines.append(f"runtime {_runtime_text(verdict)}")
     if not meta.complete:
         lines.append(f"the run did not finish: {meta.problem or 'it was interrupted'}")
     lines += _checks(verdict.results, painted)

@@ -17,11 +17,13 @@ CHECK_OUTCOMES = ("ok", "violated", "unknown")
 
 _FINDING = ("check", "said", "summary", "looked_at", "because", "evidence", "figures", "revision")
 _JUDGED = (*_FINDING, "expected", "reason", "as_expected")
-_VERDICT = ("format", "outcome", "status", "reason", "checks", "run")
+_VERDICT = ("format", "outcome", "status", "reason", "checks", "run", "runtime")
+_WITHOUT_CONTAINERS = "pods were plain processes, without real images or files of their own (docs/containers.md)"
 
 
 def to_data(verdict: Verdict) -> dict[str, Any]:
-    """{"format": 1, "outcome", "status" (0, 1, 2), "reason", "checks": [one object for each check]}.
+    """{"format": 1, "outcome", "status" (0, 1, 2), "reason", "checks": [one object for each check]}, and "runtime" if
+    real pods ran.
 
     Tuples become lists, infinite numbers and NaN become null, and values without a JSON type become text."""
     return {
@@ -30,7 +32,12 @@ def to_data(verdict: Verdict) -> dict[str, Any]:
         "status": verdict.status,
         "reason": verdict.reason,
         "checks": [_judged(judged) for judged in verdict.results],
-    }
+    } | ({"runtime": verdict.runtime} if verdict.runtime else {})
+
+
+def _runtime_text(verdict: Verdict) -> str:
+    """Returns the runtime under which pods ran, with what the runtime `process` lacks."""
+    return f"process: {_WITHOUT_CONTAINERS}" if verdict.runtime == "process" else verdict.runtime
 
 
 def headline(verdict: Verdict) -> str:
@@ -93,7 +100,8 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
             place=place,
             remedy=f"evaluate the run again: {_command_line('check', Path(place).parent)}",
         )
-    return Verdict(outcome, str(fields.get("reason", "")), judged)  # type: ignore[arg-type]
+    reason, runtime = (str(fields.get(name, "")) for name in ("reason", "runtime"))
+    return Verdict(outcome, reason, judged, runtime)  # type: ignore[arg-type]
 
 
 def _read_judged(data: Any, place: str) -> CheckResult:

@@ -49,7 +49,7 @@ def until(line, wanted):
 def findings(status, options=""):
     """But for those about the machine that runs the tests."""
     found = json.loads(run(f"doctor -o json {options}", status))["findings"]
-    return [" | ".join(one.values()) for one in found if one["area"] not in ("machine", "disk")]
+    return [" | ".join(one.values()) for one in found if one["area"] not in ("machine", "disk", "runtime")]
 
 
 @pytest.fixture(scope="module")

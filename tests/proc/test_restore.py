@@ -57,7 +57,11 @@ def ingress_answers(shell, subnet):
 
 
 def problems(shell, status=0):
-    return [one for one in shell.data("doctor", status=status)["findings"] if one["area"] not in ("machine", "disk")]
+    return [
+        one
+        for one in shell.data("doctor", status=status)["findings"]
+        if one["area"] not in ("machine", "disk", "runtime")
+    ]
 
 
 def test_a_backup_gives_its_cluster_back_in_another_subnet(tmp_path):

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from cluster._admin.disks import take_census
 from cluster._admin.doctor import running
+from cluster._admin.doctor._runtime import check_namespaces, check_runtime
 from cluster._admin.doctor.finding import Finding
 from cluster._admin.doctor.folder import check_audit_policy, check_leftovers, check_private, check_spec, check_writable
 from cluster._admin.doctor.keys import check_issued, check_keys
@@ -47,7 +48,7 @@ async def examine(layout: Layout) -> list[Finding]:
         found.append(Finding("error", "leftovers", text, suggest(where, "down"), fix=partial(end_orphans, layout)))
     found += check_writable(layout)
     if not _exists(layout):
-        return [*found, *check_limits(ClusterSpec())]
+        return [*found, *check_limits(ClusterSpec()), *check_namespaces()]
     with looking_at("folder"):
         found += check_private(where)
         layout.check_version()
@@ -55,6 +56,8 @@ async def examine(layout: Layout) -> list[Finding]:
     if unknown := list(check_spec(where)):
         return unknown + found
     spec = load_spec(where)
+    with looking_at("runtime"):
+        found += check_runtime(where, spec)
     with looking_at("keys"):
         found += check_keys(where, spec)
         if layout.boots("apiserver-0").exists():  # a restored cluster has only its authority until the first `up`

@@ -118,7 +118,9 @@ def restore(file, where, **options):
 
 
 def findings(where):
-    return [found for found in asyncio.run(examine(Layout.of(where))) if found.area not in ("machine", "disk")]
+    return [
+        found for found in asyncio.run(examine(Layout.of(where))) if found.area not in ("machine", "disk", "runtime")
+    ]
 
 
 def before_start(where):
