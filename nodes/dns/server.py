@@ -9,7 +9,7 @@ from contextlib import closing, suppress
 from typing import Any
 
 from dns.exception import DNSException
-from dns.message import from_wire, make_query
+from dns.message import Message, Truncated, from_wire, make_query
 
 from cluster.world.proc.network.seccomp import _UNINTERCEPTED
 from nodes.dns.api_watch import ApiWatch
@@ -99,15 +99,31 @@ class NameServer:
     async def _forward(self, outside: OutsideName) -> bytes:
         if not self._upstreams:
             return outside.refuse()
-        from dns.asyncquery import udp_with_fallback  # a long import, which few clusters need
-
         query = make_query(outside.name, outside.response.question[0].rdtype, use_edns=0)
         for ip, port in self._upstreams:
             with suppress(DNSException, OSError, EOFError):
-                return outside.complete((await udp_with_fallback(query, ip, UPSTREAM_TIMEOUT, port))[0])
+                return outside.complete(await _ask(query, ip, port))
         return outside.complete(None)
 
     def _note(self, answer: bytes, client: Any) -> None:
         if self._log:
             message = from_wire(answer, question_only=True)
             print(client[0], *message.question, message.rcode().name)
+
+
+async def _ask(query: Message, ip: str, port: int) -> Message:
+    """Returns an upstream server's answer, for which it is asked again over TCP if a datagram is too small."""
+    loop = asyncio.get_running_loop()
+    with socket.socket(type=socket.SOCK_DGRAM) as sock, suppress(Truncated):
+        sock.setblocking(False)
+        # The kernel checks who answers. dnspython's own check would reject a server on the machine's localhost, which
+        # answers from another address than the one at which a pod reaches it.
+        sock.connect((ip, port))
+        async with asyncio.timeout(UPSTREAM_TIMEOUT):
+            await loop.sock_sendall(sock, query.to_wire())
+            while True:
+                if query.is_response(answer := from_wire(await loop.sock_recv(sock, 65535), raise_on_truncation=True)):
+                    return answer
+    from dns.asyncquery import tcp  # a long import, which few clusters need
+
+    return await tcp(query, ip, UPSTREAM_TIMEOUT, port)
