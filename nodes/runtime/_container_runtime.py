@@ -73,6 +73,8 @@ class ContainerRuntime(ProcessRuntime):
         except OSError as error:
             raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename}") from error
         cwd = os.path.join("/", spec.working_dir or (built.config.working_dir if built else ""))
+        if "\0" in cwd:
+            raise RuntimeFailure(CONFIG_ERROR, f"workingDir {cwd!r} contains a zero byte")
         stop = isolation.stop_signal or (built.config.stop_signal if built else "")
         kept |= {"env": env, "work": cwd, "stop": _signal_number(stop), "message_from_log": isolation.message_from_log}
         request: Message = {"argv": list(chosen.argv), "builtin": chosen.builtin, "env": env, "cwd": cwd}
