@@ -53,6 +53,8 @@ NEW_KINDS = """
 """
 RESIZE = '{"spec":{"containers":[{"name":"main","resources":{"requests":{"cpu":"20m"}}}]}}'
 MORE_MEMORY = '{"spec":{"containers":[{"name":"main","resources":{"limits":{"memory":"256Mi"}}}]}}'
+HOLD = "python -ISc 'import sys, time; n, s = map(int, sys.argv[1:]); a = b\"x\" * (n << 20); time.sleep(s); print(n)'"
+"""Takes so many MiB for so many seconds."""
 RUNNING = """
 apiVersion: v1
 kind: Pod
@@ -94,10 +96,12 @@ CURRENT: dict[str, tuple[Row, ...]] = {
         row(f"patch pod a --subresource resize -p '{RESIZE}' -o yaml", "cpu: 20m"),
         row("delete -f -", '"example.com:s:a" deleted', stdin=NEW_KINDS),
         row("apply -f -", "pod/b created", stdin=RUNNING, hides="Warning"),
-        until("logs b", "^other.example from a file 327680$"),
+        until("logs b", "^other.example from a file "),
         row(f"patch pod b --subresource resize -p '{MORE_MEMORY}'", "patched", hides="Warning"),
-        until("logs b", " 327680$", " 524288$"),
         until("get pod b -o jsonpath={.status.containerStatuses[0].resources.limits.memory}", "256Mi"),
+        row(f"exec b -- {HOLD} 128 1", "^128$"),
+        row(f"exec b -- {HOLD} 300 600", status=137),
+        until("get pod b", "OOMKilled"),
         row("delete pod b --wait=false", "deleted"),
     ),
 }  # fmt: skip

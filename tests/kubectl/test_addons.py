@@ -69,7 +69,7 @@ class User:
 def user(kubectl, monkeypatch):
     monkeypatch.chdir(kubectl.folder)
     one = User(kubectl.shell)
-    one.in_pod(f'python -ISc "{NAME_SERVER}"', dns_ip(SUBNET))
+    one.in_pod("echo [$(grep ^nameserver /etc/resolv.conf)]", f"[nameserver {dns_ip(SUBNET)}]")
     yield one
     one.run("heal")
 

@@ -64,9 +64,8 @@ def client(kubectl, monkeypatch):
         kubectl.shell.shows(text, "exec", "client", "--", "sh", "-c", command)
 
     monkeypatch.chdir(kubectl.folder)
-    # This sends nothing. It makes sure that no query will reach the machine's own server.
-    code = "import socket; s = socket.socket(2, 2); s.connect(('127.0.0.1', 53)); print(s.getpeername())"
-    run(f'python -c "{code}"', dns_ip(SUBNET))
+    # This makes sure that no query will reach the machine's own server.
+    run("echo [$(grep ^nameserver /etc/resolv.conf)]", f"[nameserver {dns_ip(SUBNET)}]")
     run("curl -sm 5 http://web", "pod: web")
     return run
 

@@ -13,6 +13,7 @@ import pytest
 from nodes.network.ports import local_port
 from tests.kubectl.kubectl import cluster, minor_of
 from tests.kubectl.row import row, until
+from tests.subnets import OTHER_SUBNET
 
 pytestmark = pytest.mark.proc
 ROOT = Path(__file__).resolve().parents[2]
@@ -158,7 +159,7 @@ def test_postgres(server):
 @pytest.fixture
 def lenient(tmp_path):
     """A cluster without --strict-images."""
-    with cluster(tmp_path, "--profile", "fast") as one:
+    with cluster(tmp_path, "--profile", "fast", "--subnet", OTHER_SUBNET) as one:
         yield one
 
 

@@ -24,7 +24,7 @@ from cluster.world.proc.supervisor.control_protocol import call_blocking
 from nodes.network.ports import local_port
 from nodes.runtime.process import ProcessRuntime
 from tests.proc.harness import Shell, until
-from tests.subnets import OTHER_SUBNET, SUBNET, free_ports
+from tests.subnets import OTHER_SUBNET, SUBNET, free_ports, free_subnet
 
 pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason=seccomp.unavailable())]
 
@@ -34,12 +34,12 @@ WORKERS = [machine_ip(SUBNET, f"worker-{i}") for i in range(2)]
 NAMESERVER = f"127.{SUBNET}.240.53"
 
 
-def pod(name, node, app):
+def pod(name, node, app, **env):
     container = {
         "name": "main",
         "image": "python",
         "command": [sys.executable, "-IS", "-c", Path(__file__).with_name("traffic_agent.py").read_text()],
-        "env": [{"name": "CAPSTAN_NAMESERVER", "value": NAMESERVER}],
+        "env": [{"name": key, "value": value} for key, value in env.items()],
         "startupProbe": {"tcpSocket": {"port": 80}, "periodSeconds": 1, "failureThreshold": 100},
     }
     metadata = {"name": name, "labels": {"app": app, "name": name}}
@@ -130,9 +130,24 @@ def test_a_server_on_port_80_sees_the_clients_pod(cluster, target):
     assert cluster.do("a", "udp", ip) == cluster.do("a", "udp", ip, connected=True) == f"{expected} x"
 
 
-def test_localhost_is_the_own_pod_and_port_53_its_name_server(cluster):
+def test_localhost_is_the_own_pod(cluster):
     assert [cluster.do(name, "ask", "127.0.0.1")[0] for name in "ab"] == ["a", "b"]
-    assert cluster.do("a", "udp", "127.0.251.1", 53, connected=True) == f"c {cluster.ip['a']} x"
+
+
+def test_a_plain_process_has_its_localhost_and_port_53_is_its_name_server(tmp_path):
+    """Under the runtime `process` a pod reads the machine's resolv.conf, so its queries are diverted."""
+    cluster = Cluster(tmp_path)
+    with free_subnet() as subnet, cluster.up("--runtime", "process", "--subnet", subnet):
+        server = f"127.{subnet}.240.53"
+        cluster.apply(service("dns", 53, selector={"name": "c"}, clusterIP=server))
+        cluster.apply(pod("a", "worker-0", "client", CAPSTAN_NAMESERVER=server), pod("c", "worker-0", "web"))
+        until(cluster.learn_addresses)
+        seen = f"c {cluster.ip['a']}"
+        until(lambda: cluster.do("a", "ask", server, 53) == seen)
+        assert [cluster.do(name, "ask", "127.0.0.1")[0] for name in "ac"] == ["a", "c"]
+        assert cluster.do("a", "udp", "127.0.251.1", 53, connected=True) == f"{seen} x"
+        for asked in (server, "127.0.251.1"):
+            assert cluster.do("a", "batch", "musl", asked, 53) == [f"{seen} xy"] * 2
 
 
 def test_port_forward_reaches_a_pods_localhost(cluster):
@@ -156,9 +171,8 @@ def test_every_way_to_send_a_datagram_has_its_sender(cluster, how, target):
     assert cluster.do("a", "batch", how, cluster.ip[target], timeout=NEVER) == "TimeoutError"
 
 
-@pytest.mark.parametrize("server", [NAMESERVER, "127.0.251.1"], ids=["its-own", "localhost"])
-def test_musl_gets_its_answers_from_where_it_has_asked(cluster, server):
-    assert cluster.do("a", "batch", "musl", server, 53) == [f"c {cluster.ip['a']} xy"] * 2
+def test_musl_gets_its_answers_from_where_it_has_asked(cluster):
+    assert cluster.do("a", "batch", "musl", NAMESERVER, 53) == [f"c {cluster.ip['a']} xy"] * 2
 
 
 def test_egress_policies_hold_for_what_leaves_the_cluster(cluster):
