@@ -1,12 +1,11 @@
 """A restored cluster is the one that was saved, and a folder whose cluster.json is behind its store opens again."""
 
 import http.client
-import os
 import shutil
 
 import pytest
 
-from cluster.addresses import real_port
+from cluster.world.proc.network.ports import local_port
 from tests.proc.harness import Shell, running, until
 from tests.subnets import OTHER_SUBNET, SUBNET
 
@@ -44,9 +43,7 @@ def ingress_answers(shell, subnet):
     if not found:
         return False
     assert found[0]["ip"].startswith(f"127.{subnet}.")
-    with open("/proc/sys/net/ipv4/ip_unprivileged_port_start") as file:
-        port = real_port(80, int(file.read()), os.geteuid())
-    connection = http.client.HTTPConnection(found[0]["ip"], port, timeout=5)
+    connection = http.client.HTTPConnection(found[0]["ip"], local_port(80), timeout=5)
     try:
         connection.request("GET", "/")
         return connection.getresponse().status == 200
