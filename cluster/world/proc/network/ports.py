@@ -17,7 +17,7 @@ USUAL_LIMIT = 1024
 _CONTAINED = "CAPSTAN_CONTAINED"
 """Set for Capstan's own programs in a container. Their uid is not the real one, and the interceptor shifts for them."""
 _IP_BIND_ADDRESS_NO_PORT = 24
-_CAP_NET_BIND_SERVICE, _NS_GET_USERNS, _NOBODY = 10, 0xB701, 65534
+_CAP_NET_BIND_SERVICE, _NS_GET_USERNS = 10, 0xB701
 
 
 @cache
@@ -55,7 +55,8 @@ def local_port(port: int) -> int:
     """The port to bind or dial on this machine for a pod's `port` (see `addresses.real_port`)."""
     if _CONTAINED in os.environ:
         return port
-    return real_port(port, unprivileged_start(), os.geteuid() or (0 if _root_binds_low_ports() else _NOBODY))
+    privileged = os.geteuid() == 0 and _root_binds_low_ports()
+    return real_port(port, unprivileged_start(), euid=0 if privileged else 1)
 
 
 def bind_source(sock: socket.socket, ip: str) -> None:
