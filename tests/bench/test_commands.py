@@ -7,6 +7,7 @@ import pytest
 import bench.api
 import bench.boot
 import bench.check
+import bench.containers
 import bench.failover
 import bench.links
 import bench.memory
@@ -20,12 +21,15 @@ import bench.workloads
 from bench.boot import NAME, launch
 from cluster.cli.bench import NAMES
 from cluster.cli.main import main
+from cluster.world.proc._sandbox import support
+from tests import debian_images
 from tests.proc import harness
 from tests.subnets import SUBNET
 
 SMALL = {
     bench.api: {"PODS": 20, "WATCHERS": 5, "CONNECTIONS": 4, "KEYS": 5000, "SCHEMA_FIELDS": (200,)},
     bench.check: {"MANY": 400, "FEW": 100, "READ": 200},
+    bench.containers: {"_PODS": 3, "_REQUESTS": 500},
     bench.memory: {"KEYS": 200, "MEMBER_OPTIONS": {"snapshot_entries": 100, "retain_entries": 10}},
     bench.workloads: {"SET_PODS": 4, "JOB_PODS": 6, "JOB_PARALLELISM": 3, "CRON_JOBS": 2},
     bench.ui: {"PODS": 4, "HISTORY_SECONDS": 30.0},
@@ -47,6 +51,7 @@ OPTIONS = {
 SMALL_UP = {
     bench.failover: ("--workers", "1", "--profile", "kubernetes"),
     bench.links: ("--workers", "1", "--profile", "kubernetes"),
+    bench.containers: ("--workers", "2"),
     bench.scale: (),
     bench.traffic: (),
     bench.workloads: ("--masters", "1", "--profile", "kubernetes"),
@@ -71,6 +76,10 @@ def small_launch(*words):
 
 @pytest.mark.parametrize("name", [n if n in IN_PROCESS else pytest.param(n, marks=pytest.mark.proc) for n in NAMES])
 def test_a_benchmark_gives_rows_with_figures(name, tmp_path, monkeypatch, capsys):
+    if name == "containers":
+        debian_images.program("redis-server", "redis-server")
+        if why := support.unavailable():
+            pytest.skip(why)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(bench.store, "on_disk", lambda path: "a test's")
     monkeypatch.setattr(bench.api, "on_disk", lambda path: "a test's")
