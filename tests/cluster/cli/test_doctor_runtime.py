@@ -37,7 +37,7 @@ def test_a_fallback_is_explained_with_the_setting_that_ends_it(forbidden, tmp_pa
     assert found.remedy.index(SWITCH) < found.remedy.index(" down") < found.remedy.index("up --runtime container")
 
 
-def test_a_cluster_of_processes_is_told_that_it_could_have_containers(allowed, tmp_path, capsys):
+def test_a_cluster_of_processes_gets_the_commands_that_give_it_containers(allowed, tmp_path, capsys):
     where = tmp_path / ".capstan" / "dev"
     where.mkdir(parents=True)
     save_spec(where, ClusterSpec(runtime="process"))
