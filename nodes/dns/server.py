@@ -116,7 +116,7 @@ async def _ask(query: Message, ip: str, port: int) -> Message:
     loop = asyncio.get_running_loop()
     with socket.socket(type=socket.SOCK_DGRAM) as sock, suppress(Truncated):
         sock.setblocking(False)
-        # The kernel checks who answers. dnspython's own check would reject a server on the machine's localhost, which
+        # The kernel checks the sender. dnspython's own check would reject a server on the machine's localhost, which
         # answers from another address than the one at which a pod reaches it.
         sock.connect((ip, port))
         async with asyncio.timeout(UPSTREAM_TIMEOUT):
