@@ -20,7 +20,7 @@ pytestmark = pytest.mark.proc
 APPLICATIONS = Path(__file__).with_name("applications")
 OPTIONS = ("--workers", "2", "--dns")
 """With `--dns` given, kube-dns asks no server outside of the cluster."""
-AS_NOBODY = ("setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups")
+UNPRIVILEGED = ("setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups")
 FORBID = 'echo 0 >/proc/sys/user/max_user_namespaces && exec "$@"'
 WITHOUT_NAMESPACES = ("unshare", "--user", "--map-root-user", "sh", "-c", FORBID, "sh")
 """Each user namespace has this setting for itself, so that of the machine stays as it is."""
@@ -241,32 +241,33 @@ def test_an_ordinary_user_runs_them_too():
     need_containers()
     with tempfile.TemporaryDirectory() as folder:  # only root can enter pytest's folders
         os.chown(folder, 65534, 65534)
-        nobody = Wrapped(Path(folder), AS_NOBODY)
-        if nobody.attempt("--help").status:
+        user = Wrapped(Path(folder), UNPRIVILEGED)
+        if user.attempt("--help").status:
             pytest.skip("only root can read this checkout or its Python")
         for name in debian_images.NAMES:
-            nobody.run("image", "load", debian_images.archive(name))
-        with nobody.up(*OPTIONS, "--subnet", OTHER_SUBNET):
-            shell = Shell(nobody.folder)  # its commands cost less, and the containers are the cluster's all the same
+            user.run("image", "load", debian_images.archive(name))
+        with user.up(*OPTIONS, "--subnet", OTHER_SUBNET):
+            shell = Shell(user.folder)  # its commands cost less, and the containers are the cluster's all the same
             shell.run("apply", "-f", APPLICATIONS)
             ready(shell, "client")
             for check in (check_nginx, check_redis, check_postgres):
                 check(shell)
             assert inside(shell, "cache-0", "cat", "/proc/1/uid_map").split()[0] == "999"
             assert {path.lstat().st_uid for path in shell.home.rglob("dump.rdb")} == {65534}
-        assert not nobody.home.exists()
+        assert not user.home.exists()
 
 
 def test_without_namespaces_up_falls_back_and_a_real_image_waits(tmp_path):
-    shell = Wrapped(tmp_path, () if support.unavailable() else WITHOUT_NAMESPACES)
+    user = Wrapped(tmp_path, () if support.unavailable() else WITHOUT_NAMESPACES)
     debian_images.load_into(tmp_path, "nginx")
-    assert "namespaces are forbidden" in shell.run("up", "--runtime", "container", status=1)
-    assert not shell.home.exists()
-    with shell.up("--dns", "--subnet", OTHER_SUBNET) as printed:
+    assert "namespaces are forbidden" in user.run("up", "--runtime", "container", status=1)
+    assert not user.home.exists()
+    with user.up("--dns", "--subnet", OTHER_SUBNET) as printed:
         *_, lost, remedy = printed.splitlines()
         assert "plain processes here (--runtime process): no real images, and pods see and can change" in lost
         assert remedy.startswith("Namespaces are forbidden (")
-        assert not shell.wrapper or "`sudo sysctl user.max_user_namespaces=15000` allows them" in remedy
+        assert not user.wrapper or "`sudo sysctl user.max_user_namespaces=15000` allows them" in remedy
+        shell = Shell(tmp_path)
         shell.run("apply", "-f", APPLICATIONS / "nginx.yaml")
         shell.shows("CreateContainerError", "get", "pods")
         [pod] = shell.data("get", "pods")["items"]
