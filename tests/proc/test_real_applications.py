@@ -239,7 +239,8 @@ def test_a_pod_that_deletes_all_it_sees_leaves_the_users_folder_alone(shell, ima
 @pytest.mark.skipif(os.geteuid() != 0, reason="all of these tests run as an ordinary user")
 def test_an_ordinary_user_runs_them_too():
     need_containers()
-    with tempfile.TemporaryDirectory() as folder:  # only root can enter pytest's folders
+    # Only root can enter pytest's folders. In a long path the cluster's sockets would be in a folder for each user.
+    with tempfile.TemporaryDirectory(dir="/tmp") as folder:
         os.chown(folder, 65534, 65534)
         user = Wrapped(Path(folder), UNPRIVILEGED)
         if user.attempt("--help").status:
@@ -258,20 +259,20 @@ def test_an_ordinary_user_runs_them_too():
 
 
 def test_without_namespaces_up_falls_back_and_a_real_image_waits(tmp_path):
-    user = Wrapped(tmp_path, () if support.unavailable() else WITHOUT_NAMESPACES)
+    shell = Wrapped(tmp_path, () if support.unavailable() else WITHOUT_NAMESPACES)
     debian_images.load_into(tmp_path, "nginx")
-    assert "namespaces are forbidden" in user.run("up", "--runtime", "container", status=1)
-    assert not user.home.exists()
-    with user.up("--dns", "--subnet", OTHER_SUBNET) as printed:
+    assert "namespaces are forbidden" in shell.run("up", "--runtime", "container", status=1)
+    assert not shell.home.exists()
+    with shell.up("--dns", "--subnet", OTHER_SUBNET) as printed:
         *_, lost, remedy = printed.splitlines()
         assert "plain processes here (--runtime process): no real images, and pods see and can change" in lost
         assert remedy.startswith("Namespaces are forbidden (")
-        assert not user.wrapper or "`sudo sysctl user.max_user_namespaces=15000` allows them" in remedy
-        shell = Shell(tmp_path)
+        assert not shell.wrapper or "`sudo sysctl user.max_user_namespaces=15000` allows them" in remedy
         shell.run("apply", "-f", APPLICATIONS / "nginx.yaml")
         shell.shows("CreateContainerError", "get", "pods")
         [pod] = shell.data("get", "pods")["items"]
         waiting = pod["status"]["containerStatuses"][0]["state"]["waiting"]
         assert 'image "nginx:debian" needs the runtime `container`' in waiting["message"]
+        assert "namespaces are forbidden" in shell.attempt("doctor").text.lower()
         # Built-in images still run, also on a port below 1024, which root of a user namespace may not bind.
         shell.shows("1/1", "get", "pods", "-n", "kube-system", "-l", "k8s-app=kube-dns")
