@@ -25,7 +25,7 @@ def default_runtime() -> str:
 def with_runtime(flags: dict[str, Any], given: Collection[str]) -> dict[str, Any]:
     """Returns the options of a new cluster, with a runtime and names that suit this machine unless they were given."""
     chosen: dict[str, Any] = {}
-    if flags["runtime"] == "container" and "runtime" not in given:
+    if flags.get("runtime") == "container" and "runtime" not in given:
         chosen["runtime"] = default_runtime()
     if "dns" in flags and "dns" not in given:
         chosen["dns"] = flags["runtime"] != "simulated" and flags["workers"] > 0

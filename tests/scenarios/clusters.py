@@ -189,7 +189,7 @@ class Cluster:
         found = []
         for name, file in files.items():
             if name.startswith("containers/"):
-                id, _, _, _, _, termed, killed = unpack(bytes(file.data))
+                id, _, _, _, _, termed, killed, *_ = unpack(bytes(file.data))
                 if termed is None and killed is None:
                     found.append(ContainerKey.parse(id).pod)
         return sorted(found)

@@ -76,7 +76,7 @@ def _value(action: str, name: str, spec: FieldSpec) -> st.SearchStrategy[Any]:
     simple: dict[str, st.SearchStrategy[Any]] = {
         "duration": signed if spec.signed else SECONDS,
         "share": SHARES,
-        "number": st.floats(0.01, 100, allow_nan=False),
+        "number": st.floats(0.01, min(spec.most or 100, 100) if spec.type == "number" else 100, allow_nan=False),
         "integer": st.integers(1, 9),
         "flag": st.booleans(),
         "word": st.sampled_from(spec.choices) if spec.choices else WORDS,
