@@ -64,6 +64,9 @@ async def start_container(
     if started.state == "running":
         context.host.note("container", {"id": started.key.id, "state": "running", "pod": meta.key_of(pod), "ip": ip})
     context.emit(pod, "Normal", "Created", f"Created container: {name}")
+    if started.reason == "StartError":
+        context.emit(pod, "Warning", "Failed", f"Error: {started.message}")
+        return started
     context.emit(pod, "Normal", "Started", f"Started container {name}")
     if started.state == "running" and started.message:
         reason = "PlaceholderImage" if started.image_id.startswith(PLACEHOLDER_ID) else "ImageAbsent"
@@ -149,6 +152,7 @@ async def _spec(
         bool(container.get("tty")),
         _exec_commands(container, env),
         isolation_of(pod, container, context.config.node, context.config.cluster_dns),
+        (container.get("restartPolicy") or pod["spec"].get("restartPolicy")) == "Never",
     )
 
 

@@ -101,6 +101,8 @@ class ContainerSpec:
     exec_commands: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """What its probes and hooks will run in it, by their names: "livenessProbe", "preStop hook"."""
     isolation: _Isolation = _Isolation()
+    once: bool = False
+    """It is never restarted. If its program cannot begin, that is its end, with the reason StartError."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ def is_absent(image: str) -> bool:
 
 
 def how_to_load(image: str) -> str:
-    return f"to run the real image: `capstan image pull {image}`, or `capstan image load FILE`"
+    return f"to run the real image: `capstan image pull {image}`, or `capstan image load FILE`; then delete the pod"
 
 
 def absent_warning(image: str, what_runs: str) -> str:

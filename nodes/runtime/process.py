@@ -15,6 +15,7 @@ import os
 import pty
 import resource
 import signal as signals
+import time
 from collections.abc import AsyncIterator, Mapping
 from contextlib import aclosing, suppress
 from dataclasses import asdict, replace
@@ -154,16 +155,27 @@ class ProcessRuntime:
         except RuntimeFailure as failure:
             if failure.reason == "EEXIST":
                 return await self._find(spec.key)
-            self._files.remove(spec.key)
             if failure.reason in ("Unreachable", KEPT_DOWN):
+                self._files.remove(spec.key)
                 raise
             why = f": {why_not_found(spec.image)}" if _is_missing(failure, chosen.argv) and built is None else ""
-            raise RuntimeFailure("RunContainerError", _start_error(failure, chosen.argv) + why) from failure
+            text = _start_error(failure, chosen.argv) + why
+            if spec.once and failure.reason != "ESRCH":  # that is the machine's doing, and not the program's
+                return self._could_not_start(spec, id, text)
+            self._files.remove(spec.key)
+            raise RuntimeFailure("RunContainerError", text) from failure
         container = Container(spec.key, "running", answer["started"], spec.image, id, spec.ip, message=chosen.warning)
         container = self._containers.setdefault(spec.key, container)
         if chosen.builtin in BUILTINS.values():
             await self._first_line(spec.key)
         return container
+
+    def _could_not_start(self, spec: ContainerSpec, id: str, text: str) -> Container:
+        now = time.time()
+        ended = Container(spec.key, "exited", now, spec.image, id, spec.ip, now, 128, 0, "StartError", text)
+        self._containers[spec.key] = ended
+        keep_exit(self._files, ended)
+        return ended
 
     async def _describe(
         self, spec: ContainerSpec, built: StoredImage | None, kept: dict[str, Any]
@@ -519,6 +531,8 @@ def _is_missing(failure: RuntimeFailure, argv: tuple[str, ...]) -> bool:
 
 
 def _start_error(failure: RuntimeFailure, argv: tuple[str, ...]) -> str:
+    if _is_missing(failure, argv) and "/" in argv[0]:
+        return f'exec: "{argv[0]}": no such file or directory (or the interpreter or loader that it names is missing)'
     if _is_missing(failure, argv):
         return f'exec: "{argv[0]}": executable file not found in $PATH'
     why, _, step = failure.message.partition(": cannot ")

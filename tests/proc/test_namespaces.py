@@ -230,3 +230,15 @@ def test_a_real_image_has_none_of_the_machines_commands(play):
             await bench.start("none", REAL, "python3")
 
     play(scenario)
+
+
+def test_a_container_that_runs_once_ends_if_it_cannot_start(play):
+    async def scenario(bench):
+        spec = ContainerSpec(ContainerKey("uid", "job", 0), "default", "job", REAL, ("/bin/migrat",), once=True)
+        ended = await bench.runtime.start(spec)
+        assert (ended.state, ended.exit_code, ended.reason) == ("exited", 128, "StartError")
+        assert ended.message.startswith('exec: "/bin/migrat": no such file or directory')
+        await bench.runtime.close()
+        assert await bench.boot() == [ended]
+
+    play(scenario)
