@@ -17,6 +17,7 @@ import click
 
 from cluster._admin import boot
 from cluster._admin.handle import AsyncCluster, opened
+from cluster._admin.runtime_choice import default_runtime
 from cluster._admin.session import Session, folder, suggest
 from cluster._admin.subnets import free_subnet
 from cluster.cli import output as out
@@ -111,7 +112,7 @@ async def start_command(cluster: str, output: str, seed: int | None, calm: str, 
 
 
 async def _boot(where: Path) -> None:
-    spec = replace(shop.SPEC, subnet=free_subnet(str(where)))
+    spec = replace(shop.SPEC, subnet=free_subnet(str(where)), runtime=default_runtime())
     try:
         await boot.up(where, boot.Boot(spec, wait=False), stop_on_failure=True)
     finally:
