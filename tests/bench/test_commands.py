@@ -49,11 +49,11 @@ OPTIONS = {
     "day": ("--minutes", "6"),
 }
 SMALL_UP = {
-    bench.failover: ("--workers", "1", "--profile", "kubernetes"),
-    bench.links: ("--workers", "1", "--profile", "kubernetes"),
+    bench.failover: ("--workers", "1", "--profile", "kubernetes", "--no-dns"),
+    bench.links: ("--workers", "1", "--profile", "kubernetes", "--no-dns"),
     bench.containers: ("--workers", "2"),
     bench.scale: (),
-    bench.traffic: (),
+    bench.traffic: ("--no-dns",),
     bench.workloads: ("--masters", "1", "--profile", "kubernetes"),
 }
 """What is added to the `up` of each."""

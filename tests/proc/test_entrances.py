@@ -99,7 +99,7 @@ class Rig:
 def rig(tmp_path_factory):
     """Has what the entrances once disagreed on: a cloud, zones, and a worker that a command has added."""
     folder = tmp_path_factory.mktemp("entrances")
-    options = f"--workers 2 --profile kubernetes --runtime process --cloud --zones a,b --subnet {SUBNET}"
+    options = f"--workers 2 --profile kubernetes --runtime process --no-dns --cloud --zones a,b --subnet {SUBNET}"
     with Cluster(folder, options.split()) as cluster, pytest.MonkeyPatch.context() as patch:
         patch.chdir(folder)
         Shell(folder).run("node", "add", "worker-4")
