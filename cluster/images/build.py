@@ -115,6 +115,10 @@ class _Builder:
     def begins_real_image(self, text: str) -> bool:
         """Returns whether this FROM is the first, and names a real image."""
         names = [word for word in self._words(text) if not word.startswith("--")]
+        if names[:1] == ["scratch"] and not self.config.base:
+            from cluster.world.proc._sandbox import support
+
+            return not support.unavailable()  # without namespaces an image can only stand on the machine's files
         found = self._registry.find(Reference.parse(names[0])) if names and not self.config.base else None
         return found is not None and bool(found.config.layers)
 
@@ -161,6 +165,9 @@ class _Builder:
         # A zero byte stands in for each $ that is quoted.
         quoted = re.sub(r"""("(?:[^"\\]|\\.)*")|'[^']*'""", lambda m: m[1] or m[0].replace("$", "\0"), text)
         words = _json_words(text) or shlex.split(quoted.replace("\\$", "\0"))
+        for word in words:
+            if other := re.search(r"\$\{[^}]*\}?", _VARIABLE.sub("", word)):
+                raise UsageError(f"{other[0]} is not supported", remedy="$NAME, ${NAME} or ${NAME:-default}")
         return [_VARIABLE.sub(value, word).replace("\0", "$") for word in words]
 
     def _pairs(self, text: str) -> dict[str, str]:

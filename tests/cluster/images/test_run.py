@@ -60,3 +60,17 @@ def test_without_namespaces_run_is_refused(monkeypatch, capsys):
     monkeypatch.setattr(support, "unavailable", lambda: "user namespaces are forbidden")
     assert build("RUN true") == 2
     assert "allows no containers: user namespaces are forbidden" in capsys.readouterr().err
+
+
+@pytest.mark.usefixtures("containers")
+def test_an_image_from_scratch_is_a_real_one():
+    Path("tool").write_text("x")
+    Path("Dockerfile").write_text("FROM scratch\nCOPY tool /tool\nUSER 65532\n")
+    assert main(["image", "build", "-t", "new", "."]) == 0
+    config = local_registry().find(Reference.parse("new")).config
+    assert (bool(config.layers), config.user) == (True, "65532")
+
+
+def test_an_unknown_form_of_a_variable_stops_the_build(capsys):
+    assert build("ARG N=3\nENV R=${N:+set}") == 2
+    assert "${N:+set} is not supported" in capsys.readouterr().err
