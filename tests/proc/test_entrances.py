@@ -99,7 +99,7 @@ class Rig:
 def rig(tmp_path_factory):
     """Has what the entrances once disagreed on: a cloud, zones, and a worker that a command has added."""
     folder = tmp_path_factory.mktemp("entrances")
-    options = f"--workers 2 --profile kubernetes --runtime process --no-dns --cloud --zones a,b --subnet {SUBNET}"
+    options = f"--workers 2 --profile kubernetes --runtime container --no-dns --cloud --zones a,b --subnet {SUBNET}"
     with Cluster(folder, options.split()) as cluster, pytest.MonkeyPatch.context() as patch:
         patch.chdir(folder)
         Shell(folder).run("node", "add", "worker-4")
@@ -268,7 +268,7 @@ def changes(rig):
     def joined():
         new = [node for node in cluster.list("nodes") if node["metadata"]["name"] == saved()[1][-1] != "worker-4"]
         reported = [node["status"] for node in new if "status" in node]  # a kubelet creates its node, then reports
-        return reported and reported[0]["nodeInfo"]["containerRuntimeVersion"].startswith("capstan-process")
+        return reported and reported[0]["nodeInfo"]["containerRuntimeVersion"].startswith("capstan-container")
 
     yield "join", 1, "node add worker-5", joined
     worker, three = saved()[1][-1], ("worker-0", "worker-1", "worker-4")
