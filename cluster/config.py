@@ -197,7 +197,7 @@ class ClusterSpec:
     engine: str = "raft"
     profile: str = "fast"
     runtime: str = "process"
-    """Of kubelets: `container` (processes in namespaces), `process` (without) or `simulated` (a table of stages)."""
+    """What kubelets run: `container` (processes in namespaces), `process` (plain ones) or `simulated` (stages)."""
     timing: Timing = field(default_factory=lambda: PROFILES["fast"])
     zones: tuple[str, ...] = ()
     """Worker i is in zones[i % len]; empty: no zone labels."""
@@ -215,11 +215,11 @@ class ClusterSpec:
     strict_images: bool = False
     """An image or tag that is neither built in nor built fails to be pulled."""
     dns: bool = False
-    """`up` installs kube-dns, and pods ask it. Not with the runtime `simulated`."""
+    """`up` installs kube-dns, and pods ask it. Simulated pods do not."""
     dns_upstream: str = ""
     """Servers for other names than the cluster's: IP[:PORT],... or the path of a resolv.conf."""
     ingress: bool = False
-    """`up` installs the controller for Ingresses and Gateways. Not with the runtime `simulated`."""
+    """`up` installs the controller for Ingresses and Gateways. It needs real pods."""
     cloud: bool = False
     """There is a pretend cloud, and a cloud-controller-manager on each master."""
     replace: Mapping[str, str] = field(default_factory=dict)

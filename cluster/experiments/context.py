@@ -54,7 +54,7 @@ class RunEnvironment:
     """Wall time, ISO 8601."""
     schedule: str = ""
     runtime: str = "process"
-    """Of real kubelets."""
+    """The runtime that kubelets get if they start real processes."""
 
 
 SIM = RunEnvironment()
