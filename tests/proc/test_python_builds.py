@@ -10,9 +10,9 @@ import pytest
 pytestmark = pytest.mark.proc
 
 ROOT = Path(__file__).resolve().parents[2]
-# Python offers these only if the headers that it was built against had them.
+# Python offers these only if the headers that it was built against had them; without them, closerange takes minutes.
 OPTIONAL = (
-    r"os\.(memfd_create|MFD_\w+|pidfd_open|P_PIDFD|copy_file_range|RWF_\w+|eventfd\w*|getrandom|setns|timerfd_\w+)"
+    r"os\.(closerange|unshare)|os\.(memfd_create|MFD_\w+|pidfd_open|P_PIDFD|copy_file_range|RWF_\w+|eventfd\w*|getrandom|setns|timerfd_\w+)"
     r"|signal\.pidfd_send_signal|select\.EPOLLEXCLUSIVE|fcntl\.F_\w*SEAL\w*"
     r"|socket\.(IPPROTO_MPTCP|SO_INCOMING_CPU|TCP_NOTSENT_LOWAT)"
 )
@@ -39,6 +39,19 @@ def test_the_source_uses_no_optional_name():
         for found in re.finditer(rf"\b({OPTIONAL})\b", path.read_text())
     ]
     assert used == [], "call it through cluster/world/proc/_syscalls.py"
+
+
+@pytest.mark.parametrize("kernel", ["", "_syscalls._CLOSE_RANGE = -1"], ids=["recent", "without close_range"])
+def test_all_descriptors_are_closed_but_those_that_are_kept(kernel):
+    code = f"""
+from cluster.world.proc import _syscalls
+{kernel}
+for fd in (3, 4, 5, 6, 100, 900):
+    os.dup2(1, fd)
+_syscalls.close_all_but([100, 4, 5, 1])
+print([fd for fd in range(1000) if os.path.lexists(f"/proc/self/fd/{{fd}}")])
+"""
+    assert without_optional_names(code).stdout == "[0, 1, 2, 4, 5, 100]\n"
 
 
 def test_the_ingress_loads_its_certificate():

@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import ctypes
 import os
+from collections.abc import Collection
+from contextlib import suppress
 
-_PIDFD_OPEN = 434
-"""The number is the same on all architectures; glibc has had a function for it only since 2.36."""
+_PIDFD_OPEN, _CLOSE_RANGE = 434, 436
+"""The numbers are the same on all architectures; glibc has had functions for both only since 2.36."""
 _MFD_CLOEXEC = 1
 _CLOCK_MONOTONIC = 1
 
@@ -24,6 +26,22 @@ def syscall(*arguments: int | bytes) -> int:
 def pidfd_open(pid: int) -> int:
     """Returns a descriptor that becomes readable when the process ends."""
     return syscall(_PIDFD_OPEN, pid, 0)
+
+
+def close_all_but(kept: Collection[int]) -> None:
+    """Closes every descriptor but these and the three standard ones.
+
+    A Python that was built without this call closes a range number by number, which takes minutes."""
+    first = 3
+    try:
+        for fd in (*sorted(kept), 2**31):
+            if fd > first:
+                syscall(_CLOSE_RANGE, first, fd - 1, 0)
+            first = max(first, fd + 1)
+    except OSError:  # before Linux 5.9
+        for fd in {*map(int, os.listdir("/proc/self/fd"))} - {0, 1, 2, *kept}:
+            with suppress(OSError):  # the one that listed the folder is closed already
+                os.close(fd)
 
 
 def memfd_create(name: str) -> int:

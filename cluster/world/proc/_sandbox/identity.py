@@ -26,7 +26,7 @@ from pathlib import Path
 from cluster.world.proc._sandbox import kernel, ptrace
 from cluster.world.proc._sandbox.namespaces import map_ids
 from cluster.world.proc._sandbox.spec import CAPABILITIES
-from cluster.world.proc._syscalls import syscall
+from cluster.world.proc._syscalls import close_all_but, syscall
 from cluster.world.proc.network.seccomp import SystemCall
 
 PATIENCE = 30
@@ -37,10 +37,10 @@ _IDS = struct.Struct("II")
 
 # Each call that sets ids, with the kind of id and how many it takes: real, effective, saved.
 _KINDS = ((USER, 1), (USER, 2), (USER, 3), (GROUP, 1), (GROUP, 2), (GROUP, 3))
-_SETTERS = dict(
+SETTERS = dict(
     zip((146, 145, 147, 144, 143, 149) if kernel.ARM else (105, 113, 117, 106, 114, 119), _KINDS, strict=True)
 )
-CALLS = tuple(_SETTERS)
+CALLS = tuple(SETTERS)
 """The numbers of the system calls that `Identities.answer` takes."""
 _CHOWN, _SETGROUPS = ((54, 55), 159) if kernel.ARM else ((92, 93, 94, 260), 116)
 _SECCOMP, _ARCHITECTURE = (277, 0xC00000B7) if kernel.ARM else (317, 0xC000003E)
@@ -96,7 +96,7 @@ class Identities:
             call.answer(-errno.EPERM)
 
     def _answer(self, call: SystemCall, caller: _Caller) -> None:
-        kind, count = _SETTERS[call.number]
+        kind, count = SETTERS[call.number]
         asked = [argument & _KEEP for argument in call.arguments[:count]]
         if set(asked) <= {_KEEP, caller.ids[kind]}:
             return call.answer(0)
@@ -124,8 +124,7 @@ def _in_tracer(call: SystemCall, work: Callable[[], None]) -> None:
         return
     try:
         signal.set_wakeup_fd(-1)
-        os.closerange(3, call.listener)
-        os.closerange(call.listener + 1, 2**31 - 1)
+        close_all_but([call.listener])
         work()
     except OSError:
         call.answer(-errno.EPERM)

@@ -30,7 +30,7 @@ from typing import NoReturn
 
 from cluster.world.proc._sandbox import identity, kernel, namespaces, rootfs
 from cluster.world.proc._sandbox.spec import Sandbox
-from cluster.world.proc._syscalls import pidfd_open, syscall
+from cluster.world.proc._syscalls import close_all_but, pidfd_open, syscall
 from cluster.world.proc.network import seccomp
 from cluster.world.proc.supervisor.os_process import command_signals, default_signals, die_with, set_process_name
 
@@ -188,7 +188,7 @@ class _Child:
             in_child()
             for number, fd in enumerate(stdio):
                 os.dup2(fd, number)
-            close_all_but([self._channel])
+            close_all_but([self._channel])  # a built-in program makes no exec that would close them
             function = _import(program.builtin) if program.builtin else None
             capabilities = self._enter(place, keeper) if place is not None else ()
             if program.terminal:
@@ -278,14 +278,6 @@ def open_terminal(ptmx: str, folder: int | None = None) -> tuple[int, int]:
     except OSError:
         os.close(ours)
         raise
-
-
-def close_all_but(kept: Collection[int]) -> None:
-    """Closes every descriptor but these and the three standard ones. A built-in program makes no exec that would."""
-    first = 3
-    for fd in (*sorted(kept), 2**31 - 1):
-        os.closerange(first, fd)
-        first = fd + 1
 
 
 def describe(error: BaseException, what: str = "") -> str:

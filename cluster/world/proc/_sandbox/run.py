@@ -8,16 +8,16 @@ import shutil
 import signal
 import socket
 import tempfile
-import warnings
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
 from cluster.world.proc._remove_tree import remove_tree
 from cluster.world.proc._sandbox.identity import Identities
-from cluster.world.proc._sandbox.launch import Keeper, Launch, Place, Program, close_all_but
+from cluster.world.proc._sandbox.launch import Keeper, Launch, Place, Program
 from cluster.world.proc._sandbox.spec import Bind, Sandbox
-from cluster.world.proc._syscalls import pidfd_open
+from cluster.world.proc._syscalls import close_all_but, pidfd_open
+from cluster.world.proc._trial import fork_among_threads
 from cluster.world.proc.network import seccomp
 from cluster.world.proc.supervisor.os_process import default_signals, die_with
 
@@ -50,9 +50,7 @@ def run_in_layers(
 def _in_child(program: Program, sandbox: Sandbox) -> int:
     """The caller may have threads and children of its own; the process that serves the container must not."""
     parent = os.getpid()
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", DeprecationWarning)
-        pid = os.fork()
+    pid = fork_among_threads()
     if pid == 0:
         status = 127
         try:

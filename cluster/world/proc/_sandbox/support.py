@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import os
 import sys
-import warnings
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
+from cluster.world.proc._trial import try_in_child
 from cluster.world.proc.network import seccomp
 
 APPARMOR = "kernel.apparmor_restrict_unprivileged_userns"
@@ -64,20 +64,11 @@ def _try() -> str:
 
 
 def _in_child(trial: Callable[[], str]) -> str:
-    readable, writable = os.pipe()
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", DeprecationWarning)  # about threads; the child only makes system calls
-        pid = os.fork()
-    if pid == 0:
+    def explained() -> str:
         try:
-            os.write(writable, f"={trial()}".encode())
+            return trial()
         except OSError as error:
-            os.write(writable, f"={error.filename or sys.platform}: {error.strerror}".encode())
-        finally:
-            os._exit(0)
-    os.close(writable)
-    with suppress(ChildProcessError):  # an event loop has reaped it
-        os.waitpid(pid, 0)
-    with open(readable, "rb", buffering=0) as pipe:
-        answer = pipe.read(4096).decode()
-    return answer[1:] if answer else "a process that makes namespaces is killed"
+            return f"{error.filename or sys.platform}: {error.strerror}"
+
+    answer = try_in_child(explained)
+    return "a process that makes namespaces is killed" if answer is None else answer

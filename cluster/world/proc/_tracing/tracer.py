@@ -23,7 +23,8 @@ from random import Random
 
 from cluster.world._container_rules import OUT_OF_REACH, ContainerClock, VolumeFault, any_rule_from_data
 from cluster.world.faults import Rule
-from cluster.world.proc._sandbox import ptrace
+from cluster.world.proc._sandbox import identity, ptrace
+from cluster.world.proc._syscalls import close_all_but
 from cluster.world.proc._tracing import clock, volumes
 from cluster.world.proc._tracing.calls import ENTRY, X86_64, Call
 from cluster.world.proc.supervisor.control_protocol import FrameReader, Message, encode_frame
@@ -32,8 +33,6 @@ from cluster.world.proc.supervisor.os_process import default_signals, die_with, 
 _FOLLOW = 2 | 4 | ptrace.TRACE_CLONE | ptrace.TRACE_EXEC
 """Children by fork and vfork, threads, and exec."""
 _DETACH, _UNTIL_SYSCALL, _GET_EVENT_MESSAGE, _LISTEN = 17, 24, 0x4201, 0x4208
-_SET_ID = {105: ("uid", 1), 113: ("uid", 2), 117: ("uid", 3), 106: ("gid", 1), 114: ("gid", 2), 119: ("gid", 3)}
-"""The calls that set ids, each with the kind of id and how many it takes."""
 _WAKE = {signal.SIGCHLD, signal.SIGIO}
 _HALT_WITHIN = 1.0
 _REPORT_EVERY = 0.5
@@ -51,8 +50,7 @@ def start_tracer(mounts: Mapping[str, str], contained: bool) -> socket.socket:
             die_with(parent)
             default_signals()
             set_process_name("tracer")
-            os.closerange(3, theirs.fileno())
-            os.closerange(theirs.fileno() + 1, 2**31 - 1)
+            close_all_but([theirs.fileno()])
             _Tracer(theirs, volumes.Volumes(mounts), contained).run()
         except BaseException:
             traceback.print_exc()
@@ -279,7 +277,7 @@ class _Tracer:
                 with suppress(OSError):
                     calls.add(Path(f"/proc/{each}/syscall").read_text().partition(" ")[0])
             has_waited = int(_status(thread).get("voluntary_ctxt_switches", slept + 1)) > slept
-            if has_waited and _status(pid).get("TracerPid", "0") == "0" and not calls & set(map(str, _SET_ID)):
+            if has_waited and _status(pid).get("TracerPid", "0") == "0" and not calls & set(map(str, identity.CALLS)):
                 del self._lent[pid]
                 self._adopt([pid])
 
@@ -311,7 +309,7 @@ class _Tracer:
             return self._apply_volume_faults(call)
         elif call.number == volumes.IO_URING_ENTER:
             self._out_of_reach(self._faults, "a program uses io_uring")
-        elif call.number in _SET_ID and self._contained and _asks_for_another_id(call):
+        elif call.number in identity.CALLS and self._contained and _asks_for_another_id(call):
             self._lend(call.thread)
             return False
         return True
@@ -353,9 +351,10 @@ class _Tracer:
 
 def _asks_for_another_id(call: Call) -> bool:
     """Shells set the ids that they have already. Letting go of them for that would miss their first calls."""
-    kind, count = _SET_ID[call.number]
+    kind, count = identity.SETTERS[call.number]
+    ids = "uid_map" if kind == identity.USER else "gid_map"
     try:
-        present = int(Path(f"/proc/{call.thread}/{kind}_map").read_bytes().split()[0])
+        present = int(Path(f"/proc/{call.thread}/{ids}").read_bytes().split()[0])
     except (OSError, IndexError):
         return False
     asked = [argument & 0xFFFFFFFF for argument in call.arguments[:count]]

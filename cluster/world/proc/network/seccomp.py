@@ -15,7 +15,6 @@ import select
 import socket
 import struct
 import sys
-import warnings
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -24,6 +23,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from cluster.world.proc._syscalls import libc, pidfd_open, syscall
+from cluster.world.proc._trial import try_in_child
 
 
 class _Numbers(NamedTuple):
@@ -67,8 +67,10 @@ def unavailable() -> str:
     """Why system calls cannot be intercepted on this machine; "" if they can. The first call forks."""
     if why := _lacking():
         return why
-    refused = _install_in_child()
-    return _explain_refusal(refused) if refused else ""
+    try:
+        return try_in_child(_try_filter) or ""
+    except OSError:  # too many processes at the moment, which says nothing about filters
+        return ""
 
 
 def _explain_refusal(number: int) -> str:
@@ -103,26 +105,12 @@ def _lacking() -> str:
     return ""
 
 
-def _install_in_child() -> int:
-    """Returns the errno with which `install` fails, or 0. A filter cannot be removed, so a child tries it."""
-    readable, writable = os.pipe()
-    with open(readable, "rb", 0) as result, open(writable, "wb", 0) as report, warnings.catch_warnings():
-        warnings.simplefilter("ignore", DeprecationWarning)  # about threads: the child takes none of their locks
-        try:
-            pid = os.fork()
-        except OSError:  # too many processes at the moment, which says nothing about filters
-            return 0
-        if pid == 0:
-            try:
-                install()
-            except OSError as error:
-                report.write(bytes([error.errno or errno.EINVAL]))
-            finally:
-                os._exit(0)
-        with suppress(ChildProcessError):  # the program ignores SIGCHLD, or reaps all children itself
-            os.waitpid(pid, 0)
-        report.write(b"\0")
-        return result.read(1)[0]
+def _try_filter() -> str:
+    try:
+        install()
+    except OSError as error:
+        return _explain_refusal(error.errno or errno.EINVAL)
+    return ""
 
 
 def install(more: Sequence[int] = ()) -> int:
