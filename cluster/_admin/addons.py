@@ -2,23 +2,18 @@
 
 from __future__ import annotations
 
-import asyncio
 import re
-from contextlib import suppress
 from pathlib import Path
 
 from cluster._admin.notices import notice
 from cluster.addons import kube_dns
 from cluster.addons.install import install
-from cluster.addons.workload import NAMESPACE, Object
+from cluster.addons.workload import Object
 from cluster.addresses import _as_pods_reach, name_servers
 from cluster.client.client import Client
 from cluster.config import ClusterSpec
 from cluster.errors import StatusError, UsageError
 from cluster.world.proc.network import seccomp
-
-NAMES_WITHIN = 10.0
-"""Seconds that `up` waits for kube-dns."""
 
 
 def upstream_servers(option: str) -> str:
@@ -50,18 +45,3 @@ async def install_dns(client: Client, spec: ClusterSpec) -> None:
     if why := seccomp.unavailable():
         remedy = "use $NAME_SERVICE_HOST, or see docs/dns.md"
         notice(f"warning: in pods only nslookup finds the cluster's names: {why}; {remedy}")
-
-
-async def wait_for_names(client: Client, spec: ClusterSpec) -> None:
-    """Returns when kube-dns has a ready pod, or after NAMES_WITHIN: until then a pod's first query would be refused."""
-    if not spec.dns or spec.runtime == "simulated" or not spec.workers or spec.without or spec.replace:
-        return
-    selector = f"kubernetes.io/service-name={kube_dns.NAME}"
-    with suppress(TimeoutError):  # all nodes may be cordoned, or the user may have scaled it down
-        async with asyncio.timeout(NAMES_WITHIN):
-            while True:
-                with suppress(StatusError):
-                    slices = (await client.list("EndpointSlice", NAMESPACE, labels=selector))["items"]
-                    if any(end["conditions"].get("ready") for each in slices for end in each.get("endpoints") or ()):
-                        return
-                await asyncio.sleep(0.01)

@@ -13,7 +13,7 @@ from typing import Any
 
 from cluster import compiled
 from cluster._admin import audit_policy, options, startup
-from cluster._admin.addons import install_dns, install_or_warn, wait_for_names
+from cluster._admin.addons import install_dns, install_or_warn
 from cluster._admin.certificates import DAYS, PKI, make_identities
 from cluster._admin.doctor import running
 from cluster._admin.doctor.folder import check_audit_policy, check_spec
@@ -123,8 +123,6 @@ async def up(where: Path, boot: Boot, *, stop_on_failure: bool = False) -> Boote
                 await installing
             finally:
                 installing.cancel()
-            if boot.wait:
-                await wait_for_names(await session.client(), spec)
     except BaseException:
         if stop_on_failure and is_running(Layout.of(where)):
             down(where)

@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from cluster.addresses import BALANCER, PORT_SHIFT
+from cluster.addresses import BALANCER, DNS_PORT, PORT_SHIFT
 from cluster.api.network_policy import PolicySet
 from cluster.world.faults import Rule
 from cluster.world.host import Host
@@ -27,6 +27,7 @@ from cluster.world.proc.host import ProcLinks
 from cluster.world.proc.network import seccomp
 from cluster.world.proc.network.client import _has_started
 from cluster.world.proc.supervisor.control_protocol import FrameProtocol, Message, encode_frame, error_body
+from nodes.datapath._first_queries import FirstQueries
 from nodes.datapath.datagrams import Datagrams
 from nodes.datapath.relay import Readers
 from nodes.datapath.routing import End, LoadBalancer, Route, Router
@@ -54,6 +55,7 @@ async def run(host: Host, config: Config) -> None:
     """Runs for ever."""
     path = DataPath(host)
     if not _has_started(Path(config.socket)):  # or an earlier data path had policies, which this one has to wait for
+        path._first_queries.begin()
         asyncio.get_running_loop().call_later(_FIRST_PROGRAMS_WITHIN, path._router._awaited.clear)
     # The supervisor looks only now and then whether this process is stopped, and would miss a short stop.
     asyncio.get_running_loop().add_signal_handler(signal.SIGCONT, host.note, "standstill", {"pid": os.getpid()})
@@ -73,6 +75,7 @@ class DataPath:
         self._host = host
         self._network = host.links.network
         self._router = Router(host.rng, enforces=not seccomp.unavailable())
+        self._first_queries = FirstQueries(self._router)
         self._faults = TrafficFaults(self._network.rules, host.rng)
         self._faults.on_hit = self._note_path
         self._noted: dict[str, set[tuple[End, ...]]] = {}
@@ -102,18 +105,29 @@ class DataPath:
         be outside of the cluster. None once the list is there."""
 
     def serve(self) -> FrameProtocol:
+        def receive(message: Message) -> None:
+            if message.get("op") != "open":
+                answer(message)
+            elif self._early is not None:
+                self._early.append(lambda: receive(message))
+            elif not self._holds(message, lambda: answer(message)):
+                answer(message)
+
         def answer(message: Message) -> None:
-            if self._early is not None and message.get("op") == "open":
-                self._early.append(lambda: answer(message))
-                return
             try:
                 result = {"ok": self._verbs[message["op"]](message)}
             except (KeyError, TypeError, ValueError) as error:
                 result = {"error": error_body(error)}
             protocol.send({"req": message.get("req", 0), **result})
 
-        protocol = FrameProtocol(answer, lambda: None)
+        protocol = FrameProtocol(receive, lambda: None)
         return protocol
+
+    def _holds(self, message: Message, go_on: Callable[[], None]) -> bool:
+        match message:
+            case {"to": [str(), int(port)], "from": str(), "protocol": str()} if port == DNS_PORT:
+                return self._first_queries.holds(*self._ends(message), go_on)
+        return False
 
     def tidy(self) -> None:
         self._streams.expire()
@@ -167,6 +181,7 @@ class DataPath:
             node.policies.set(kind, name, value)
         self._publish([*removed, *rules])
         self._streams.routes_changed()
+        self._first_queries.routes_changed()
 
     def _balancers(self, message: Message) -> Message:
         self._router.balancers = {
@@ -208,6 +223,7 @@ class DataPath:
         early, self._early = self._early or [], None
         for answer in early:
             answer()
+        self._first_queries.routes_changed()
 
     def _note_unreached(self, why: str) -> None:
         if why and len(self._unreached) < MAX_REASONS:
