@@ -25,7 +25,8 @@ def isolation_of(pod: Object, container: Object, node: str, cluster_dns: str) ->
     return _Isolation(
         hostname=hostname,
         hosts=(("", names), *(alias for alias in aliases if all(alias))),
-        name_servers=tuple(dict.fromkeys((first, *more))) if first else (),
+        name_servers=(first,) if first else (),
+        more_servers=tuple(more),
         search=resolver.get("CAPSTAN_DNS_SEARCH", ""),
         options=resolver.get("CAPSTAN_DNS_OPTIONS", ""),
         user=security.get("runAsUser"),

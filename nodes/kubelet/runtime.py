@@ -55,8 +55,8 @@ class _Isolation:
     """A container's names, user and rights, which only a runtime with namespaces can give it.
 
     `hosts` has the lines that the pod adds to /etc/hosts, each an address or "" for its own, and names. Without
-    `name_servers` the machine's resolv.conf is used, with `search` and `options` added. `pids_of` is the name of the
-    container whose processes this one sees."""
+    `name_servers` the machine's resolv.conf is used, with `more_servers`, `search` and `options` added. `pids_of` is
+    the name of the container whose processes this one sees."""
 
     hostname: str = ""
     hosts: tuple[tuple[str, tuple[str, ...]], ...] = ()
@@ -74,6 +74,7 @@ class _Isolation:
     stop_signal: str = ""
     message_path: str = ""
     message_from_log: bool = False
+    more_servers: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -259,7 +259,12 @@ def _hosts(isolation: _Isolation, hostname: str, ip: str) -> str:
 
 
 def _resolver(isolation: _Isolation) -> str:
+    """Returns a container's resolv.conf. Raises RuntimeFailure for a dnsConfig that would add lines of its own."""
+    for field, text in (("searches", isolation.search), ("options", isolation.options)):
+        if not text.isprintable():
+            raise RuntimeFailure(CONFIG_ERROR, f"dnsConfig.{field} has a control character; remove it from {text!r}")
     lines = [f"nameserver {server}" for server in isolation.name_servers] or machine_resolver().splitlines()
+    lines = list(dict.fromkeys((*lines, *(f"nameserver {server}" for server in isolation.more_servers))))
     if isolation.search:  # only the last such line counts
         inherited = [word for line in lines if line.startswith("search") for word in line.split()[1:]]
         lines.append(" ".join(("search", *inherited, isolation.search)))
