@@ -56,7 +56,7 @@ def run_on_command(machine: str, argv: tuple[str, ...], cluster: str, cluster_dn
     if why := seccomp.unavailable():
         raise UsageError(f"faults cannot reach a command here: {why}", remedy="see docs/faults.md", status=1)
     if not layout.network.exists():
-        remedy = f"{suggest(layout.root, 'up --runtime process')}, with a worker"
+        remedy = f"{suggest(layout.root, 'up --runtime container')}, with a worker"
         raise UsageError("this cluster has no data path", remedy=remedy, status=1)
     adopt_orphans()
     child, listener = _start(argv, {**os.environ, **resolver, "KUBECONFIG": str(layout.root / "kubeconfig")})

@@ -97,7 +97,7 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
         if not way:
             for found in _check_data_path(session.folder, await session.world.status()):
                 raise UsageError(found.problem, remedy=found.remedy, status=1)
-            remedy = f"{suggest(session.folder, 'up --runtime process')}, with a worker"
+            remedy = f"{suggest(session.folder, 'up --runtime container')}, with a worker"
             raise UsageError("this cluster has no data path", remedy=remedy, status=1)
         await warn_of_unreached(session)
     if way["outcome"] == "open" and not udp and not await _listens(*way["server"]):
