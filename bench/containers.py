@@ -44,7 +44,8 @@ _SERVER = ("redis-server", "--port", str(_PORT), "--save", "", "--protected-mode
 
 
 async def _starts(images: Registry, layer: Path, rounds: int) -> list[Row]:
-    """Each time runs from the request to the exit of `true`. The runtime is a kubelet's, with a folder of its own."""
+    """Times container starts, from the request to the exit of `true`. The runtime is a kubelet's, with a folder of its
+    own."""
     bubblewrap = shutil.which("bwrap")
     alone = ["--unshare-user", "--unshare-pid", "--unshare-ipc", "--unshare-uts", "--ro-bind", str(layer), "/"]
     alone += ["--proc", "/proc", "--dev", "/dev", "/bin/true"]

@@ -231,7 +231,7 @@ class ClusterSpec:
     worker_numbers: tuple[int, ...] = ()
     """The N of each worker-N, once `node add` or `node remove` has left a gap in the numbers."""
     pull: bool = False
-    """Kubelets download the images that were neither loaded nor built. Without it nothing leaves the machine."""
+    """Kubelets download the images that were neither loaded nor built. Without it they ask no registry."""
 
     def __post_init__(self) -> None:
         checks = (

@@ -10,7 +10,7 @@ PLACEHOLDER_ID = "placeholder://"
 
 
 def placeholder_images(pod: Mapping[str, Any]) -> list[str]:
-    """The images for which a placeholder runs in the pod."""
+    """Returns the images for which a placeholder runs in the pod."""
     status = pod.get("status") or {}
     return [
         entry.get("image", "")
@@ -21,5 +21,5 @@ def placeholder_images(pod: Mapping[str, Any]) -> list[str]:
 
 
 def marked_status(status: str, pod: Mapping[str, Any]) -> str:
-    """The STATUS of Capstan's own views: "Running:Placeholder" where kubectl shows "Running"."""
+    """Returns the STATUS of Capstan's own views: "Running:Placeholder" where kubectl shows "Running"."""
     return f"{status}:Placeholder" if placeholder_images(pod) else status

@@ -94,7 +94,7 @@ def _resolved(strike: InjectedFault, name: str, args: dict[str, Any]) -> tuple[T
 
 
 def target_by_name(name: str) -> Target:
-    """A host, machine or pod by its name."""
+    """Returns the target that names this host, machine or pod."""
     if name.startswith(POD):
         return Target(f"pod:{name.removeprefix(POD)}", (TargetTerm("pod", name.removeprefix(POD)),))
     return Target(name, (TargetTerm("name", name),))

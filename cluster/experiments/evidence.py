@@ -40,7 +40,7 @@ _NO_CONTAINER_HIT = {
     "clock": "no container read a wrong time while it lasted",
     "disk": "no container made a call that it applies to while it lasted",
 }
-"""By group of an action on pods: why it had nothing to hit."""
+"""Why an action on pods had nothing to hit, by the action's group."""
 MAX_NAMED = 6
 """Things that an effect names; the links have all."""
 
@@ -142,7 +142,7 @@ def unexpected_ends(faults: Sequence[InjectedFault], records: Iterable[Record]) 
 
 
 def _rule_links(result: ActionResult, evidence: Mapping[str, Sequence[Count]]) -> list[LinkCount]:
-    """The counts of all rules of one fault and its own `hits`, added up for each link. What the run itself asked for is
+    """Adds up, for each link, the counts of all rules of one fault and its own `hits`. What the run itself asked for is
     no evidence."""
     counts: dict[tuple[str, str], list[int]] = {}
     for rows in (*(evidence.get(rule, ()) for rule in result.rules), result.hits):
@@ -206,8 +206,8 @@ def _pause_links(fault: InjectedFault, paused: Mapping[str, float], deliveries: 
 
 
 def _data_path_outages(records: Iterable[Record]) -> list[TimelineEvent]:
-    """The times at which the data path was away. What the run saw of pods' traffic then was not the work of its faults,
-    so each makes the verdict unknown."""
+    """Returns the times at which the data path was away. Each makes the verdict unknown, because what the run then saw
+    of pods' traffic was not the work of its faults."""
     words = {"exited": "ended by itself", "standstill": "was stopped by a signal"}
     return [
         TimelineEvent(r[0], f"the data path {words[r[4]]}, and no traffic of pods passed meanwhile", "", "unknown")

@@ -22,7 +22,7 @@ from cluster.world.host import Address
 from cluster.world.interface import HostStatus
 
 TargetKind = Literal["hosts", "machines", "any", "ends"]
-"""`ends`: of links, and so hosts, machines and pods as they are named."""
+"""`ends` asks for the ends of links: hosts, machines and pods, each left as it was named."""
 Lookup = Callable[["TargetResolver", str], Awaitable[Sequence[str]]]
 """Finds the hosts or machines that have a role. The text is what follows the colon, as in `zone:a`."""
 

@@ -1,1 +1,1 @@
-"""Images: their names, the catalogue of built-in ones, and a registry of folders for those that users build."""
+"""Images: their names, the catalogue of built-in ones, and a registry of those that users load, pull or build."""

@@ -30,7 +30,8 @@ class Login:
 
 
 def login_for(host: str, secrets: Sequence[bytes] = ()) -> Login | None:
-    """`secrets` have the form of Docker's file, and come before it. They cannot name a helper. Raises BadImage."""
+    """Returns the login for a registry, if there is one. `secrets` have the form of Docker's file and are tried before
+    it, but cannot name a helper. Raises BadImage."""
     for secret in secrets:
         found = document(secret, "an imagePullSecret", dict)
         if login := _stored(member(found, "auths", dict) or found, host):
@@ -66,7 +67,8 @@ def _stored(auths: dict[str, Any], host: str) -> Login | None:
 
 
 def _from_helper(name: str, host: str) -> Login | None:
-    """A helper that is missing or knows no login gives none, so that public images can still be pulled."""
+    """Asks a credential helper. Returns None if it is missing or knows no login, so that public images can still be
+    pulled."""
     key = _HUB_KEY if host == "docker.io" else host
     try:
         command = [f"docker-credential-{name}", "get"]

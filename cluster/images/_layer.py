@@ -152,7 +152,8 @@ class LayerWriter:
         return place
 
     def _forget_ways_through(self, place: str) -> None:
-        """A new entry may hide a folder or a link of a lower layer that a remembered parent was reached by."""
+        """Forgets the remembered parents if a new entry hides a folder or a link of a lower layer, through which they
+        may have been reached."""
         inside = place[len(self._root) + 1 :]
         for root in self.stack.roots[1:]:
             with suppress(OSError):

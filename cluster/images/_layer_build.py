@@ -42,7 +42,7 @@ def split_options(text: str, allowed: tuple[str, ...]) -> tuple[dict[str, str], 
 
 
 class LayerBuilder(_Builder):
-    """Takes over at the first FROM. `declared` are the values of the ARGs before it."""
+    """Builds a real image, from the first FROM on. `declared` are the values of the ARGs before it."""
 
     def __init__(
         self, registry: Registry, context: Path, stage: Staging, args: Mapping[str, str], declared: Mapping[str, str]

@@ -60,7 +60,8 @@ class _Tar:
         self.is_cut_off = tar.offset + tarfile.BLOCKSIZE > size
 
     def _find(self, name: str) -> tarfile.TarInfo | None:
-        """A layer that an archive has twice is a link to the first."""
+        """Returns the regular file of that name. It follows links, because a layer that an archive has twice is a link
+        to its first copy."""
         for _ in range(8):
             entry = self._entries.get(posixpath.normpath(name))
             if entry is None or not (entry.issym() or entry.islnk()):
@@ -120,7 +121,8 @@ def new_name(text: str) -> Reference:
 
 @contextmanager
 def _opened(source: Path | IO[bytes], spool: Path) -> Iterator[_Files]:
-    """A pipe or a compressed archive is first copied to `spool`, because the manifests may come last."""
+    """Opens an archive or a folder. A pipe or a compressed archive is first copied to `spool`, because the manifests
+    may come last."""
     if isinstance(source, Path) and source.is_dir():
         yield _Folder(source)
         return
@@ -167,8 +169,8 @@ def _blob_name(descriptor: oci.Descriptor) -> str:
 
 
 def _images(files: _Files) -> list[_Found]:
-    """Docker 25 and later write both forms. The index knows digests and platforms, but is empty for an image without a
-    name."""
+    """Returns the images of an archive. Docker 25 and later write both index.json and manifest.json. The index is
+    preferred, because it has digests and platforms, but it is empty for an image without a name."""
     if files.has("index.json"):
         entries = oci.entries_of(oci.document(_read(files, "index.json"), "index.json", dict))
         if entries:
@@ -211,13 +213,14 @@ def _of_layout(files: _Files, entries: list[oci.Descriptor]) -> list[_Found]:
 
 
 def _name_of(entry: oci.Descriptor) -> str:
-    """The OCI's annotation is a whole name for some tools, and for others only a tag, which names nothing here."""
+    """Returns the name of an index's entry, or "". Some tools put a whole name into the OCI's annotation, and others
+    only a tag, which is not enough."""
     name = entry.annotations.get("org.opencontainers.image.ref.name", "")
     return entry.annotations.get("io.containerd.image.name") or (name if ":" in name or "/" in name else "")
 
 
 def _references(names: Sequence[str]) -> tuple[Reference, ...]:
-    """podman calls `localhost/app` what was built as `app`, and manifests call it either."""
+    """Parses the valid names. podman's `localhost/app` also gives `app`, since manifests use either name."""
     found = []
     for name in names:
         for spelling in dict.fromkeys((name, name.removeprefix("localhost/"))):

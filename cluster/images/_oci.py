@@ -127,7 +127,8 @@ def entries_of(index: Mapping[str, Any]) -> list[Descriptor]:
 
 
 def for_this_machine(entries: list[Descriptor]) -> Descriptor:
-    """Of several variants of this platform it takes the lowest, which every processor runs."""
+    """Returns the entry for this machine's platform. Of several variants it takes the lowest, which every processor
+    runs. Raises BadImage."""
     fitting = [each for each in entries if each.platform == this_platform()]
     fitting = fitting or [each for each in entries if not each.platform]
     if not fitting:

@@ -35,7 +35,8 @@ def layer_name(below: Sequence[str], digest: str) -> str:
 
 
 class Staging:
-    """New layers in `folder`, where the caller may keep other files too, on top of those that the registry has."""
+    """Keeps new layers in `folder`, on top of those that the registry has. The caller may keep other files there
+    too."""
 
     def __init__(self, registry: Registry, folder: Path) -> None:
         self._registry = registry
@@ -91,7 +92,8 @@ class Staging:
 
 @contextmanager
 def staging(registry: Registry) -> Iterator[Staging]:
-    """While it lasts, no layer is pruned. What was not committed is removed at its end, or by a later prune."""
+    """Yields a Staging, and keeps all layers from being pruned meanwhile. What was not committed is removed at the end,
+    or by a later prune."""
     with registry._using_layers():
         (registry.root / "staging").mkdir(exist_ok=True)
         folder = Path(tempfile.mkdtemp(dir=registry.root / "staging"))

@@ -62,7 +62,7 @@ class Digesting:
 
 
 def is_compressed(start: bytes) -> bool:
-    """Tells by the first bytes of a file. Raises BadImage for a compression other than gzip and zstd."""
+    """Returns whether a file that begins so is compressed. Raises BadImage unless that is by gzip or zstd."""
     for magic, name in _OTHERS.items():
         if start.startswith(magic) and start[257:262] != b"ustar":
             raise BadImage(f"it is compressed with {name}", "use gzip, zstd or no compression")
@@ -107,7 +107,7 @@ def too_large(limit: int) -> BadImage:
 
 
 class _Forward:
-    """Lets `tarfile` seek in a stream, forwards only. It refuses to read a header of any size into memory."""
+    """Lets `tarfile` seek in a stream, forwards only. It refuses a header that is too long to hold in memory."""
 
     def __init__(self, source: Readable) -> None:
         self._source, self._position = source, 0

@@ -249,7 +249,8 @@ def _point(link: Path, target: str, work: Path) -> None:
 
 
 def _text(config: ImageConfig) -> str:
-    """The fields of real images are left out where they are empty, so that the ID of any other does not change."""
+    """Returns the text of image.json. It leaves out the fields of real images where they are empty, so that an image on
+    a built-in base keeps its ID."""
     fields = {name: value for name, value in asdict(config).items() if value or name not in _OF_REAL_IMAGES}
     return json.dumps(fields, indent=1, sort_keys=True)
 

@@ -22,8 +22,8 @@ _WITHOUT_CONTAINERS = "pods were plain processes, without real images or files o
 
 
 def to_data(verdict: Verdict) -> dict[str, Any]:
-    """{"format": 1, "outcome", "status" (0, 1, 2), "reason", "checks": [one object for each check]}, and "runtime" if
-    real pods ran.
+    """Returns {"format": 1, "outcome", "status" (0, 1, 2), "reason", "checks": [one object for each check]}, and
+    "runtime" if real pods ran.
 
     Tuples become lists, infinite numbers and NaN become null, and values without a JSON type become text."""
     return {

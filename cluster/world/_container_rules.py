@@ -27,7 +27,7 @@ class ContainerRule(Rule):
         return False
 
     def concerns(self, pod: str, container: str) -> bool:
-        """`pod` is "namespace/name"."""
+        """Returns whether the rule is for this container. `pod` is "namespace/name"."""
         return POD + pod in self.src and self.matches_kind(container)
 
 

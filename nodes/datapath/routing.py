@@ -110,11 +110,11 @@ class Router:
         return any(address in node.rules for node in self.nodes.values())
 
     def _leaves(self, to: ServiceAddress) -> bool:
-        """Whether the address is outside of the cluster."""
+        """Returns whether the address is outside of the cluster."""
         return self.end(to.ip).machine == OUTSIDE and not self.is_service(to)
 
     def _may_leave(self, source: End, to: ServiceAddress) -> bool:
-        """Whether egress policies let `source` connect to an address outside of the cluster."""
+        """Returns whether egress policies let `source` connect to an address outside of the cluster."""
         return self.decide(Route((source, End(to.ip, OUTSIDE)), source, to.port, to.protocol), "Egress").allowed
 
     def route(self, source: End, to: ServiceAddress, now: float, *, peek: bool = False) -> Route | NoRoute:

@@ -101,7 +101,8 @@ Asks = Callable[[Any, Object], bool]
 
 
 def is_set(value: Any, spec: Object) -> bool:
-    """The number 0 asks for something, such as the user root. False and what is empty do not."""
+    """Returns whether a value asks for something. The number 0 does, as for the user root; False and empty values do
+    not."""
     return bool(value) or type(value) is int
 
 
@@ -114,7 +115,7 @@ def _capability_names(names: list[str]) -> set[str]:
 
 
 def _mounts_a_volume(mounts: list[Object], spec: Object) -> bool:
-    """Admission adds the service account's mount to every container."""
+    """Returns whether there is a mount besides the service account's, which admission adds to every container."""
     return any(mount.get("mountPath") != SERVICE_ACCOUNT for mount in mounts)
 
 
@@ -123,7 +124,8 @@ def _projects_certificates(sources: list[Object], spec: Object) -> bool:
 
 
 def _opens_host_port(value: object, spec: Object) -> bool:
-    """With hostNetwork the container listens on the node's address itself."""
+    """Returns whether the port would need forwarding. With hostNetwork the container listens on the node's address
+    itself."""
     return bool(value) and not spec.get("hostNetwork")
 
 
@@ -269,7 +271,7 @@ _GAP_OF = {(runtime, field): gap for gap in GAPS for runtime in gap.runtimes for
 
 
 def not_applied(pod: Object, runtime: str) -> dict[str, str]:
-    """The path of each field that the pod sets and the runtime does not apply, with the reason.
+    """Returns the path of each field that the pod sets and the runtime does not apply, with the reason.
 
     Simulated containers run nothing, so there is nothing to say about single fields."""
     if runtime not in BOTH:
@@ -294,7 +296,7 @@ def _walk(type: Type | None, value: Any, path: str, spec: Object, runtime: str) 
 
 
 def event_message(fields: Mapping[str, str], runtime: str) -> str:
-    """The text of the Warning Event for a result of `not_applied`. Fields with one reason stand together."""
+    """Returns the text of the Warning Event for a result of `not_applied`. Fields with one reason stand together."""
     by_reason: dict[str, list[str]] = {}
     for path, why in fields.items():
         by_reason.setdefault(why, []).append(path)

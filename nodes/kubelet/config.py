@@ -16,7 +16,7 @@ RUNTIMES = ("container", "process", "simulated")
 @dataclass(frozen=True, slots=True)
 class Config:
     """`stages`: image to behaviour, see `nodes/runtime/stages.py` (simulated runtime). `root`: the folder for
-    containers, volumes and logs; `container_socket`: the fork server's (process runtime). `capacity`: quantities as in
+    containers, volumes and logs; `container_socket`: the fork server's (real pods). `capacity`: quantities as in
     a Node, e.g. {"cpu": "4", "memory": "8Gi", "pods": "110"}. `taints`: as in a Node's spec."""
 
     apiservers: tuple[str, ...]

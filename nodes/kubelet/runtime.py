@@ -261,8 +261,9 @@ class Runtime(Protocol):
         in the loop, when a container ends."""
 
     async def pull(self, image: str, policy: str = "IfNotPresent", secrets: tuple[bytes, ...] = ()) -> Image:
-        """RuntimeFailure ErrImagePull if there is no such image; ErrImageNeverPull, InvalidImageName. `secrets` hold
-        logins for registries, each in the form of Docker's config.json."""
+        """Makes an image present on the node. `secrets` hold logins for registries, each in the form of Docker's
+        config.json. Raises RuntimeFailure ErrImagePull if there is no such image, ErrImageNeverPull or
+        InvalidImageName."""
 
     async def start(self, spec: ContainerSpec) -> Container: ...
 

@@ -53,7 +53,7 @@ def mounts_of(container: Object, env: Mapping[str, str] | None = None) -> tuple[
 
 
 def _with_read_only_claims(pod: Object, mounts: tuple[Mount, ...]) -> tuple[Mount, ...]:
-    """A claim that the pod asks for with `readOnly` is read-only in each of its mounts."""
+    """Returns the mounts, in which those of a claim that the pod asks for with `readOnly` are read-only."""
     declared = (pod.get("spec") or {}).get("volumes") or ()
     names = {volume["name"] for volume in declared if (volume.get("persistentVolumeClaim") or {}).get("readOnly")}
     return tuple(replace(mount, read_only=True) if mount.volume in names else mount for mount in mounts)

@@ -1,2 +1,3 @@
-"""Two container runtimes, which implement `nodes.kubelet.runtime.Runtime`: `process.py` runs real processes, with the
-programs of `programs/` for some images; `simulated.py` behaves by the table of `stages.py`, without processes."""
+"""The three runtimes that implement `nodes.kubelet.runtime.Runtime`. `_container_runtime.py` runs processes in
+namespaces and `process.py` plain ones, both with the programs of `programs/` for built-in images. `simulated.py`
+behaves by the table of `stages.py`, without processes."""

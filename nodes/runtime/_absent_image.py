@@ -12,7 +12,7 @@ _OFFICIAL = re.compile(r"(?:[^/]*[.:][^/]*/|localhost/)*(?:(?:docker/)?library/|
 
 
 def is_absent(image: str) -> bool:
-    """For an image that the node does not have: whether no built-in one stands for it either."""
+    """Returns whether no built-in image stands for an image that the node does not have."""
     return short_name(image) not in CATALOGUE or not _OFFICIAL.fullmatch(image)
 
 
@@ -21,11 +21,11 @@ def how_to_load(image: str) -> str:
 
 
 def absent_warning(image: str, what_runs: str) -> str:
-    """ "" if a built-in image stands for it."""
+    """Returns the text of the Event ImageAbsent, or "" if a built-in image stands for this one."""
     return f'image "{image}" is absent, so {what_runs}; {how_to_load(image)}' if is_absent(image) else ""
 
 
 def why_not_found(image: str) -> str:
-    """Why a container of an image that the node does not have lacks a command."""
+    """Explains why a command is missing in a container whose image the node does not have."""
     state = "is absent" if is_absent(image) else "is built in"
     return f'image "{image}" {state}, so only the commands of this machine are there; {how_to_load(image)}'

@@ -18,8 +18,8 @@ KILLED = 128 + signal.SIGKILL
 
 
 class Command:
-    """Has the members of asyncio's Process that a session needs. It has a connection of its own to the fork server,
-    which kills the command if that ends, as it does with the kubelet."""
+    """A running command, with those members of asyncio's Process that a session needs. It has its own connection to the
+    fork server, which kills the command when that connection ends, so no command outlives its kubelet."""
 
     def __init__(self) -> None:
         self.pid = 0

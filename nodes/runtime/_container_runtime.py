@@ -37,14 +37,14 @@ KEEPER = "nodes.runtime.programs.shim:_keep"
 PAUSE = "nodes.runtime.programs.shim:_pause"
 MACHINE = "host.capstan.internal"
 UNNAMED_USER = 65534
-"""The user of a built-in image that must not run as root: it cannot say which one the real image has."""
+"""The user of a built-in image under runAsNonRoot, since the user of the real image is not known."""
 MESSAGE_BYTES, MESSAGE_LOG_BYTES, MESSAGE_LOG_LINES = 4096, 2048, 80
 """Kubernetes' limits of a termination message, and of one that is taken from the log."""
 CONFIG_ERROR = "CreateContainerConfigError"
 
 
 class ContainerRuntime(ProcessRuntime):
-    """See `nodes.kubelet.runtime.Runtime`."""
+    """Implements `nodes.kubelet.runtime.Runtime` with processes in namespaces."""
 
     _contained = True
 
@@ -138,7 +138,8 @@ class ContainerRuntime(ProcessRuntime):
         return [*binds, Bind(str(shared), "/dev/shm")]
 
     def _volumes(self, spec: ContainerSpec) -> list[Bind]:
-        """As in Kubernetes, the files of ConfigMaps, Secrets and the like are always read-only."""
+        """Returns the container's mounts. As in Kubernetes, the files of ConfigMaps, Secrets and the like are always
+        read-only."""
         projected = {volume.name for volume in spec.volumes if volume.files is not None}
         return [
             Bind(
@@ -180,7 +181,8 @@ class ContainerRuntime(ProcessRuntime):
         await super().remove_pod(pod)
 
     async def _terminal(self, key: ContainerKey) -> tuple[int, int]:
-        """A terminal of the machine would have no name in the container, and `tty` or `ssh` would say there is none."""
+        """Opens a terminal in the container's /dev/pts. One of the machine would have no name there, and `tty` or `ssh`
+        would say that there is none."""
         listed = await self._client.call({"op": "list", "machine": self._machine})
         pid = next((entry["pid"] for entry in listed["containers"] if entry["id"] == key.id), 0)
         return open_terminal(f"/proc/{pid}/root/dev/pts/ptmx")
@@ -189,7 +191,7 @@ class ContainerRuntime(ProcessRuntime):
         return Path(kept.get("work") or "/")
 
     def _explained(self, container: Container) -> Container:
-        """With its termination message, if it has left one."""
+        """Returns the container with its termination message, if it has left one."""
         with suppress(OSError), (self._files.of(container.key) / "message").open("rb") as file:
             if text := file.read(MESSAGE_BYTES):
                 return replace(container, message=text.decode(errors="replace"))
@@ -200,7 +202,8 @@ class ContainerRuntime(ProcessRuntime):
 
 
 def _make_layer(folder: Path, built: StoredImage | None) -> None:
-    """An image on a built-in base has no layers of its own: the container gets a copy of its files."""
+    """Makes a container's empty writable layer. An image on a built-in base has no layers of its own, so its files are
+    copied in."""
     for name in ("layer", "work"):
         remove_tree(folder / name)
         (folder / name).mkdir(parents=True)
@@ -243,7 +246,7 @@ def _capabilities(isolation: _Isolation) -> tuple[str, ...]:
 
 
 def _signal_number(name: str) -> int:
-    """Reads a stop signal as images and manifests write it: SIGQUIT, QUIT, 3 or SIGRTMIN+3. 0 stands for none."""
+    """Reads a stop signal as images and manifests write it: SIGQUIT, QUIT, 3 or SIGRTMIN+3. Returns 0 for ""."""
     base, _, offset = name.upper().removeprefix("SIG").partition("+")
     try:
         return int(base or 0) if base.isdecimal() or not base else signal.Signals[f"SIG{base}"] + int(offset or 0)

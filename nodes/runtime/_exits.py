@@ -13,14 +13,15 @@ EXIT = "exit"
 
 
 def keep_exit(files: ContainerFiles, container: Container) -> None:
-    """A container that a signal has ended is left out: `down` ends all of them so, and they count as lost."""
+    """Writes a container's exit into its folder, unless a signal has ended it for another reason than memory. `down`
+    ends all containers by a signal, and those have to count as lost."""
     if container.state == "exited" and (not container.signal or container.reason == "OOMKilled"):
         with suppress(OSError):  # the kubelet has to learn of the exit on a full disk too
             (files.of(container.key) / EXIT).write_bytes(pack(list(astuple(container)[1:])))
 
 
 def kept_exits(files: ContainerFiles) -> list[Container]:
-    """The containers of `keep_exit` whose folders are still there. A torn file counts as none."""
+    """Returns the containers of `keep_exit` whose folders are still there. A torn file counts as none."""
     found = []
     for file in sorted(files.root.glob(f"[!.]*/[!.]*/[0-9]*/{EXIT}")):
         with suppress(OSError, WireError, ValueError, TypeError):

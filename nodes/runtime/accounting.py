@@ -15,8 +15,8 @@ PAGE = os.sysconf("SC_PAGE_SIZE")
 
 
 def used_by(sessions: Collection[int], members: Mapping[int, int] | None = None) -> dict[int, ResourceUsage]:
-    """The CPU time, ended children included, and the resident memory of each session. `members` has processes of other
-    sessions, each with the one to which it counts."""
+    """Returns the CPU time, ended children included, and the resident memory of each session. `members` has processes
+    of other sessions, each with the one to which it counts."""
     cpu = dict.fromkeys(sessions, 0.0)
     memory = dict.fromkeys(sessions, 0)
     for pid in _pids():

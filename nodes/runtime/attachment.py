@@ -28,7 +28,7 @@ class Attachment:
         self, folder: Path, log: Path, live: Callable[[], bool], *, whole: bool = False, hint: DnsHint | None = None
     ) -> None:
         """`folder`: of the shim's socket. `whole`: with the output from before."""
-        # Not when the output is first read: the answer to early input may be in the log by then.
+        # The offset is taken now. When the output is first read, the answer to early input may be in the log already.
         self._offset = 0 if whole or not log.exists() else log.stat().st_size
         self._hint = hint or DnsHint({})
         self._folder = folder

@@ -81,7 +81,8 @@ def program(image: str, command: Sequence[str], args: Sequence[str]) -> ImagePro
 
 
 def built_program(image: StoredImage, command: Sequence[str], args: Sequence[str], home: Path | None) -> ImageProgram:
-    """Of an image that was built. If its files are below a `home`, words that name one by its full path are changed."""
+    """Returns what runs for an image on a built-in base. If its files are below `home`, a word that names one of them
+    by its full path gets that prefix."""
     config = image.config
     line = [*command, *args] if command else [*config.entrypoint, *(args or config.cmd)]
     line = [

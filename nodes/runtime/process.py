@@ -270,7 +270,8 @@ class ProcessRuntime:
         return pty.openpty()
 
     async def _command(self, key: ContainerKey, argv: tuple[str, ...], *, stdin: bool, terminal: int = -1) -> Command:
-        """Raises RuntimeFailure NotFound, NotRunning, Unreachable or CannotStart."""
+        """Starts a command in a running container. Raises RuntimeFailure NotFound, NotRunning, Unreachable or
+        CannotStart."""
         env, cwd = self._inside(key)
         request = {"id": key.id, "argv": list(argv), "env": {"TERM": "xterm", **env} if terminal >= 0 else env}
         try:

@@ -172,7 +172,7 @@ class SimulatedRuntime:
         return self._container(known)
 
     async def update(self, key: ContainerKey, limits: Mapping[str, int]) -> None:
-        """The memory limit of a simulated container matters only under stress."""
+        """Takes the new memory limit, which matters to a simulated container only under stress."""
         if record := self._records.get(key):
             record.faults.limit = limits.get("memory", 0)
 

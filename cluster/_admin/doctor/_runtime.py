@@ -20,7 +20,8 @@ def check_namespaces() -> Iterator[Finding]:
 
 
 def check_runtime(where: Path, spec: ClusterSpec) -> Iterator[Finding]:
-    """No finding has a fix: the kernel's settings and the cluster's runtime are the user's decisions."""
+    """Reports a cluster whose pods get no containers. `doctor` repairs none of these findings, because the kernel's
+    settings and the cluster's runtime are the user's decisions."""
     if spec.runtime == "simulated":
         return
     why = support.unavailable()

@@ -71,8 +71,9 @@ class FieldReader:
 
 @dataclass(frozen=True, slots=True)
 class SelectedTargets:
-    """`words`: targets, a union. `hosts`: they are hosts, else pods. `pods`: what the pods are called, as namespace
-    and name or labels: (namespace, "web-0", "") or (namespace, "", "app=nginx")."""
+    """What a selector has chosen: the union of the targets in `words`, which are hosts if `hosts` is set, and else
+    pods. `pods` names those by namespace and by name or labels: (namespace, "web-0", "") or (namespace, "",
+    "app=nginx")."""
 
     words: tuple[str, ...]
     hosts: bool

@@ -19,7 +19,7 @@ class StartError(Exception):
 
 
 def lacks(image: str, what: str) -> str:
-    """The error for something that only the real image does."""
+    """Returns the error for something that only the real image does."""
     return (
         f"Capstan's built-in {image} does not support {what}. "
         f"Use the real image: `capstan image pull {image}`, or `capstan image load FILE`"
@@ -27,17 +27,18 @@ def lacks(image: str, what: str) -> str:
 
 
 def image_path(path: str) -> Path:
-    """Where the container has the image's absolute `path`: below $HOME with the runtime `process`, else at itself."""
+    """Returns where the container has the image's absolute `path`: below $HOME with the runtime `process`, else at
+    itself."""
     return Path("/" if _CONTAINED in os.environ else os.environ.get("HOME", ".")) / path.lstrip("/")
 
 
 def named_file(path: str) -> Path:
-    """The file that an argument or a variable names."""
+    """Returns the file that an argument or a variable names."""
     return image_path(path) if path.startswith("/") and image_path(path).exists() else Path(path)
 
 
 def files_at(path: str) -> list[Path]:
-    """The file at the image's `path`, or those below it, sorted. A volume's hidden entries are left out."""
+    """Returns the file at the image's `path`, or those below it, sorted. A volume's hidden entries are left out."""
 
     def below(place: Path) -> list[Path]:
         if not place.is_dir():
@@ -67,7 +68,8 @@ def refuse_arguments(image: str, words: list[str]) -> None:
 
 
 def variable_or_file(name: str) -> str:
-    """The variable, or the content of the file that NAME_FILE names, as the images of databases read secrets."""
+    """Returns the variable, or the content of the file that NAME_FILE names, as the images of databases read
+    secrets."""
     value, file = os.environ.get(name, ""), os.environ.get(f"{name}_FILE")
     if value and file:
         raise StartError(f"{name} and {name}_FILE are both set; set only one")

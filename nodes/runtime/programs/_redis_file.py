@@ -35,7 +35,7 @@ class KeyFile:
         self._unsynced = False
 
     def read(self) -> Iterator[Entry]:
-        """Oldest first. Raises StartError for data that it cannot read."""
+        """Yields the stored entries, the oldest first. Raises StartError for data that it cannot read."""
         for name in REAL_FILES:
             if (self._options.folder / name).exists():
                 raise StartError(lacks("redis", f"the data of a real Redis ({name})"))
@@ -63,7 +63,7 @@ class KeyFile:
         self._log = self._path.open("ab") if self._options.append_only else None
 
     def changed(self, entries: list[Entry]) -> None:
-        """Call it before the client is answered."""
+        """Counts changes and, with `appendonly`, logs them. It has to be called before the client is answered."""
         self._changes += len(entries)
         if entries and self._log is not None:
             self._log.write(msgpack.packb(entries))

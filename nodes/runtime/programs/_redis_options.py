@@ -25,7 +25,8 @@ ALWAYS_SO = {
 
 @dataclass(slots=True)
 class Options:
-    """`save`: pairs of seconds and changes; a snapshot is written when both numbers of a pair are reached."""
+    """The server's settings. `save` has pairs of seconds and changes; a snapshot is written when both numbers of a pair
+    are reached."""
 
     port: int = 6379
     password: bytes = b""

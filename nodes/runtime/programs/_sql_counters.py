@@ -13,7 +13,8 @@ _INTEGER = re.compile(r"(?:tiny|small|medium|big)?int(?:eger)?")
 
 
 def with_counters(statement: str) -> str:
-    """The statement for SQLite. Raises ValueError for a counter that is not the whole primary key of a new table."""
+    """Returns the statement for SQLite. Raises ValueError for a counter that is not the whole primary key of a new
+    table."""
     text = _COMMENT_OR_QUOTED.sub(lambda match: " " if match[1] else match[0], statement)
     tokens = list(_TOKEN.finditer(text))
     words = [token[0].lower() for token in tokens]
@@ -57,7 +58,7 @@ def _counts(column: list[str]) -> bool:
 
 
 def _definitions(words: list[str]) -> Iterator[range]:
-    """The positions of the words of each column and constraint."""
+    """Yields the positions of the words of each column and constraint."""
     depth = start = 0
     for at, word in enumerate(words):
         if depth == 1 and word in (",", ")"):

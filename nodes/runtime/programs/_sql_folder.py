@@ -32,7 +32,8 @@ class Setup:
 
 @dataclass(frozen=True, slots=True)
 class Product:
-    """`system`: the database that always exists. `real_files`: what the real program keeps in its folder."""
+    """What differs between mysql and postgres. `system` is the database that always exists, and `real_files` are those
+    that the real program keeps in its folder."""
 
     image: str
     system: str
@@ -42,7 +43,7 @@ class Product:
 
 
 def open_folder(product: Product, folder: str, setup: Setup) -> tuple[Databases, Setup]:
-    """The databases, and the setup of their first start. Raises StartError."""
+    """Returns the databases, and the setup of their first start. Raises StartError."""
     databases, place = Databases(folder), image_path(folder)
     for name in product.real_files:
         if (place / name).exists():
@@ -90,7 +91,8 @@ def _initialize(product: Product, folder: str, setup: Setup) -> None:
 
 
 def _scripts(image: str) -> list[Path]:
-    """The real images ignore files of other types, and folders."""
+    """Returns the init scripts. Like the real images, it ignores folders and files of other types. Raises StartError
+    for a script that only they can run."""
     found = [file for file in files_at(INIT_SCRIPTS) if file.parent == image_path(INIT_SCRIPTS)]
     for file in found:
         if file.name.endswith((".sh", ".sql.gz", ".sql.xz", ".sql.bz2", ".sql.zst")):

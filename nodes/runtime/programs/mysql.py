@@ -84,7 +84,7 @@ _ERRORS = {
 
 
 def _for_sqlite(text: str) -> list[str]:
-    """The statements of the text, with MySQL's strings, comments and variables as SQLite writes them."""
+    """Returns the statements of the text, with MySQL's strings, comments and variables as SQLite writes them."""
 
     def translate(match: re.Match[str]) -> str:
         if match["code"]:
@@ -115,7 +115,8 @@ class _DeniedError(sqlite3.OperationalError):
 
 
 class _Session(SqlSession):
-    """MySQL's rules: autocommit can be turned off, and BEGIN and changes of the schema commit what came before."""
+    """A session with MySQL's rules: autocommit can be turned off, and BEGIN and changes of the schema commit what came
+    before."""
 
     _default = _Modes("repeatable read")
     _writes_leave_snapshot = True

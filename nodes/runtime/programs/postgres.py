@@ -71,14 +71,15 @@ class _AbortedError(sqlite3.OperationalError):
 
 
 class _Session(SqlSession):
-    """PostgreSQL's rules: the statements of one query are a transaction, and an error fails the whole transaction."""
+    """A session with PostgreSQL's rules: the statements of one query are a transaction, and an error fails the whole
+    transaction."""
 
     failed = False
     _implicit = False
     """The open transaction ends with its query."""
 
     def query(self, found: list[str]) -> Iterator[tuple[Result, str]]:
-        """The result and the tag of each statement. After an error the caller calls `fail`."""
+        """Runs the statements, and yields the result and the tag of each. After an error the caller calls `fail`."""
         for number, statement in enumerate(found, 1):
             if len(found) > 1 and not self._open and not self.failed:
                 self._open = self._implicit = True
@@ -233,7 +234,7 @@ def _tag(statement: str, result: Result) -> str:
 
 
 def _run_script(databases: Databases, database: str, text: str) -> None:
-    """As psql does: each statement is a query of its own."""
+    """Runs each statement as a query of its own, as psql does."""
     with closing(_Session(databases, database, "")) as session:
         for statement in statements(text):
             list(session.query([statement]))

@@ -50,7 +50,7 @@ def _integer(text: bytes) -> int:
 
 
 def _lifetime(text: bytes, unit: bytes, command: str) -> float:
-    """The seconds for a number after EX or PX."""
+    """Returns the seconds for a number after EX or PX."""
     millis = _integer(text) * _MILLIS[unit]
     if not 0 < millis < 2**62:
         raise CommandError(f"ERR invalid expire time in '{command}' command")
@@ -58,7 +58,7 @@ def _lifetime(text: bytes, unit: bytes, command: str) -> float:
 
 
 def _glob(pattern: bytes) -> re.Pattern[bytes]:
-    """Redis's patterns differ from fnmatch's: they have [^a] and backslashes."""
+    """Compiles a pattern of KEYS. Redis's patterns differ from fnmatch's: they have [^a] and backslashes."""
 
     def translate(part: re.Match[bytes]) -> bytes:
         if part[3] is None:
@@ -73,7 +73,7 @@ def _glob(pattern: bytes) -> re.Pattern[bytes]:
 
 @functools.cache
 def _argument_counts(name: str) -> range:
-    """How many arguments the command takes, by the signature of its method."""
+    """Returns how many arguments the command takes, by the signature of its method."""
     parameters = list(inspect.signature(getattr(Space, f"_do_{name}")).parameters.values())[1:]
     needed = sum(each.default is each.empty and each.kind is not each.VAR_POSITIONAL for each in parameters)
     return range(needed, 2**31 if any(each.kind is each.VAR_POSITIONAL for each in parameters) else len(parameters) + 1)
@@ -94,7 +94,8 @@ class Space:
         return answer
 
     def _method(self, words: list[bytes]) -> Callable[..., Value | str]:
-        """Raises CommandError for an unknown command or a wrong number of arguments, which also fail a MULTI."""
+        """Returns the method of a command. Raises CommandError for an unknown command or a wrong number of arguments,
+        which also fail a MULTI."""
         name = words[0].lower().decode(errors="replace")
         method: Callable[..., Value | str] | None = getattr(self, f"_do_{name}", None)
         if method is None:
@@ -119,7 +120,7 @@ class Space:
         return self._values.get(key)
 
     def _put(self, key: bytes, value: bytes | None, expires: float | None = None) -> None:
-        """None as the value deletes the key."""
+        """Sets a key, or deletes it if the value is None."""
         self._changed.add(key)
         self._expires.pop(key, None)
         if value is None:

@@ -38,7 +38,7 @@ def main(argv: list[str]) -> int:
         with socket.create_connection((given.host, local_port(given.port))) as sock, sock.makefile("rb") as replies:
 
             def ask(words: list[str]) -> tuple[bool, bytes]:
-                """Whether the reply is an error, and its text."""
+                """Sends a command. Returns whether the reply is an error, and its text."""
                 sock.sendall(encode([os.fsencode(word) for word in words]))
                 return replies.peek(1).startswith(b"-"), _reply(replies)
 

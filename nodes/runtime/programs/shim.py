@@ -43,7 +43,8 @@ def main(argv: list[str]) -> int:
 
 
 def _keep(argv: list[str]) -> int:
-    """As `main`, for a command that runs already. argv: FOLDER ONCE TTY, its pid, and the other end of its input."""
+    """Does what `main` does for a command that runs already. `argv` is FOLDER ONCE TTY, the command's pid, and the
+    other end of its input."""
     folder, once, tty, child, ours = argv
     shim = Shim(int(child), int(ours), once=once == "1", terminal=tty == "1")
     status = shim.run(_listen(folder))
@@ -56,7 +57,7 @@ def _keep(argv: list[str]) -> int:
 
 
 def _pause(argv: list[str]) -> int:
-    """Is PID 1 of a pod whose containers share their processes: it does nothing but reap their orphans."""
+    """Runs as PID 1 of a pod whose containers share their processes, and does nothing but reap their orphans."""
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)
     while True:
         signal.pause()

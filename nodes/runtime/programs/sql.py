@@ -66,7 +66,7 @@ class _ConflictError(sqlite3.OperationalError):
 
 
 def _error_name(error: sqlite3.Error) -> str:
-    """SQLite's name for it, such as SQLITE_CONSTRAINT_UNIQUE; or CONFLICT, or UNSUPPORTED."""
+    """Returns SQLite's name for an error, such as SQLITE_CONSTRAINT_UNIQUE, or else CONFLICT or UNSUPPORTED."""
     own: dict[type, str] = {_ConflictError: "CONFLICT", _UnsupportedError: "UNSUPPORTED"}
     return own.get(type(error)) or str(getattr(error, "sqlite_errorname", ""))
 
@@ -79,7 +79,7 @@ class _Modes:
     read_only: bool = False
 
     def changed(self, text: str) -> _Modes:
-        """With the clauses of BEGIN or SET TRANSACTION."""
+        """Returns these modes with the clauses of a BEGIN or SET TRANSACTION applied."""
         if rest := _MODE.sub("", text).strip():
             raise _UnsupportedError(f"the transaction mode {rest.upper()}")
         modes = self
@@ -148,7 +148,7 @@ class SqlSession:
         return Result()
 
     def _end(self, *, commit: bool) -> None:
-        """The transaction is over afterwards, also if the commit fails."""
+        """Commits or rolls back. The transaction is over afterwards, also if the commit fails."""
         self._open, self._only_read, self._modes = False, True, self._default
         try:
             if commit:
@@ -215,7 +215,7 @@ def first_word(statement: str) -> str:
 
 
 def _plain(statement: str) -> str:
-    """The beginning of a statement in lower case, with single blanks and without comments."""
+    """Returns the beginning of a statement in lower case, with single blanks and without comments."""
     return " ".join(re.sub(r"--[^\n]*|/\*.*?\*/", " ", statement[:4096], flags=re.DOTALL).lower().split())
 
 

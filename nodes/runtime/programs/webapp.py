@@ -99,7 +99,8 @@ def _burn(seconds: float) -> None:
 
 @reports_errors
 def main(argv: list[str]) -> int:
-    """Of whoami's options it has --port and --name, which are also the variables WHOAMI_PORT_NUMBER and WHOAMI_NAME."""
+    """Serves until it is stopped. It takes whoami's options --port and --name, or the variables WHOAMI_PORT_NUMBER and
+    WHOAMI_NAME."""
     options = {"port": os.environ.get("WHOAMI_PORT_NUMBER") or "80", "name": os.environ.get("WHOAMI_NAME", "")}
     words = iter(argv[1:])
     for word in words:

@@ -30,7 +30,7 @@ from cluster.world.proc._syscalls import close_all_but, syscall
 from cluster.world.proc.network.seccomp import SystemCall
 
 PATIENCE = 30
-"""Seconds. A traced process gets its signals late, so a server that never calls exec is not traced for ever."""
+"""Seconds to wait for that exec. A traced process gets its signals late, so a server must not be traced for ever."""
 USER, GROUP = 0, 1
 _KEEP = 0xFFFFFFFF
 _IDS = struct.Struct("II")
@@ -47,7 +47,8 @@ _SECCOMP, _ARCHITECTURE = (277, 0xC00000B7) if kernel.ARM else (317, 0xC000003E)
 
 
 def ignore_owners(capabilities: Collection[str]) -> None:
-    """From now on those calls of this process and its descendants that need a second id succeed without effect."""
+    """Makes `chown` and `setgroups` succeed without effect in this process and its descendants, as far as the
+    capabilities allow these calls."""
     calls = [*(_CHOWN if "CHOWN" in capabilities else ()), *((_SETGROUPS,) if "SETGID" in capabilities else ())]
     load, equal, result, allow, succeed = 0x20, 0x15, 0x06, 0x7FFF0000, 0x00050000
     program = (

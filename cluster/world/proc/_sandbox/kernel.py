@@ -98,7 +98,8 @@ def limit_capabilities(bound: int, *, keep: bool) -> None:
 
 
 def die_with_parent() -> None:
-    """SIGKILL when the present parent ends. From inside a PID namespace one cannot see whether it has already."""
+    """Asks for SIGKILL when the present parent ends. Inside a PID namespace a process cannot see whether that has
+    happened already."""
     _prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
 
 

@@ -107,7 +107,8 @@ class Launch:
         keeper: Keeper | None = None,
         in_child: Callable[[], None] = lambda: None,
     ) -> None:
-        """`in_child` closes the caller's sockets and files in the new process. Raises OSError if there can be none."""
+        """Forks the program. `in_child` closes the caller's sockets and files in the new process. Raises OSError if the
+        fork fails."""
         parent = os.getpid()
         seccomp.unavailable()  # once here, and not in every child
         sys.stdout.flush()

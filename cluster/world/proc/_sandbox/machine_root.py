@@ -17,9 +17,10 @@ from cluster.world.proc._sandbox import kernel
 from cluster.world.proc._sandbox.spec import Sandbox
 
 OWN = ("/dev", "/proc", "/run", "/sys", "/tmp")
-"""Of these the container sees nothing that the machine has."""
+"""Folders in which the container sees none of the machine's files."""
 WRITABLE = ("/etc", "/opt", "/usr/local/bin", "/usr/share", "/var/cache", "/var/lib", "/var/log", "/var/tmp")
-"""Scripts expect to write here. The machine's root owns these, and an overlay copies no folder of another owner."""
+"""Folders in which scripts expect to write. They are made in the container's layer beforehand, because the machine's
+root owns them and an overlay cannot copy up a folder of another owner."""
 
 
 def mount_overlay(lower: Sequence[str], upper: str, work: str) -> None:
@@ -125,7 +126,7 @@ class _MachineRoot:
 
 
 def _resolved(path: str) -> str:
-    """The path with the machine's links in its folders followed."""
+    """Returns the path with the links in its folders followed. A link at its end stays."""
     return os.path.join(os.path.realpath(os.path.dirname(path)), os.path.basename(path))
 
 

@@ -85,7 +85,8 @@ def become(user: str, capabilities: Collection[str]) -> tuple[int, str]:
 
 
 def _entry(file: str, key: str, columns: int) -> list[str]:
-    """The line for a name or number. A number needs none. `pwd` would load the image's libraries into this process."""
+    """Returns the fields of the line for a name or number, or none for a number without a line. The module `pwd` is not
+    used, because it would load the image's libraries into this process."""
     with suppress(OSError):
         for line in Path(file).read_bytes().decode(errors="replace").splitlines() if os.path.isfile(file) else ():
             fields = line.split(":")

@@ -44,7 +44,7 @@ def seize(thread: int, options: int = 0) -> None:
 
 
 def interrupt(thread: int) -> None:
-    """Has the thread stop before it next runs its own code; `wait_stopped` waits for that."""
+    """Makes the thread stop before it next runs its own code; `wait_stopped` waits for that."""
     request(_INTERRUPT, thread)
 
 
@@ -98,7 +98,7 @@ def _transfer(what: int, thread: int, values: ctypes.Array[ctypes.c_int64]) -> N
 
 
 def peek(thread: int, address: int) -> bytes:
-    """Eight bytes of the thread's memory."""
+    """Returns eight bytes of the thread's memory."""
     word = ctypes.c_int64()
     request(_PEEK, thread, address, ctypes.addressof(word))
     return bytes(word)

@@ -48,7 +48,8 @@ def run_in_layers(
 
 
 def _in_child(program: Program, sandbox: Sandbox) -> int:
-    """The caller may have threads and children of its own; the process that serves the container must not."""
+    """Serves the container in a child, and returns its exit status. The serving process must have no other threads or
+    children, and the caller may have some."""
     parent = os.getpid()
     pid = fork_among_threads()
     if pid == 0:

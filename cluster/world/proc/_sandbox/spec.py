@@ -43,6 +43,6 @@ class Sandbox:
 
     @classmethod
     def from_data(cls, data: Mapping[str, Any]) -> Sandbox:
-        """The reverse of `dataclasses.asdict`. Raises KeyError or TypeError if the data is malformed."""
+        """Reads what `dataclasses.asdict` has made. Raises KeyError or TypeError if the data is malformed."""
         fields: dict[str, Any] = {name: tuple(v) if isinstance(v, list) else v for name, v in data.items()}
         return cls(**{**fields, "binds": tuple(Bind(**bind) for bind in data["binds"])})

@@ -20,7 +20,8 @@ _buffer = ctypes.create_string_buffer(_INFO.size)
 
 @dataclass(slots=True)
 class Call:
-    """`stop` is ENTRY, or else the call has returned and only `thread` means anything."""
+    """The system call at which a thread has stopped. Unless `stop` is ENTRY, the call has returned and only `thread` is
+    valid."""
 
     thread: int
     stop: int
@@ -36,7 +37,7 @@ class Call:
         return cls(thread, stop, architecture, stack, number, arguments)
 
     def answer(self, result: int) -> None:
-        """Has the call return this value, or negative errno, without being made."""
+        """Skips the call, and makes it return this value or negative errno."""
         registers = ptrace.registers(self.thread)
         registers[_NUMBER_AT_ENTRY], registers[ptrace.RESULT] = -1, result
         ptrace.set_registers(self.thread, registers)

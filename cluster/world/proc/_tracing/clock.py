@@ -100,7 +100,8 @@ def is_in_the_way(thread: int) -> bool:
 
 
 def divert(thread: int, wanted: bool) -> None:
-    """Has the vDSO of a process make system calls, or no longer. None of its threads may be running its own code."""
+    """Patches the vDSO of a process so that it makes system calls, or undoes that. None of its threads may be running
+    its own code."""
     vdso = _vdso_of(thread)
     for i, (offset, original, number) in enumerate(_entries() if vdso else ()):
         # The image ends with padding or section headers, which no program reads. A stub stays: a thread may be in it.

@@ -31,12 +31,12 @@ from cluster.world.proc.supervisor.control_protocol import FrameReader, Message,
 from cluster.world.proc.supervisor.os_process import default_signals, die_with, set_process_name
 
 _FOLLOW = 2 | 4 | ptrace.TRACE_CLONE | ptrace.TRACE_EXEC
-"""Children by fork and vfork, threads, and exec."""
+"""The options with which ptrace follows fork, vfork, new threads and exec."""
 _DETACH, _UNTIL_SYSCALL, _GET_EVENT_MESSAGE, _LISTEN = 17, 24, 0x4201, 0x4208
 _WAKE = {signal.SIGCHLD, signal.SIGIO}
 _HALT_WITHIN = 1.0
 _REPORT_EVERY = 0.5
-"""Seconds. Counts that are younger are lost if the tracer is killed."""
+"""Seconds between two reports. The counts since the last one are lost if the tracer is killed."""
 
 
 def start_tracer(mounts: Mapping[str, str], contained: bool) -> socket.socket:
@@ -350,7 +350,8 @@ class _Tracer:
 
 
 def _asks_for_another_id(call: Call) -> bool:
-    """Shells set the ids that they have already. Letting go of them for that would miss their first calls."""
+    """Returns whether the call changes an id. Shells set the ids that they have already, and a tracer that let go of
+    them for that would miss their first calls."""
     kind, count = identity.SETTERS[call.number]
     ids = "uid_map" if kind == identity.USER else "gid_map"
     try:

@@ -41,7 +41,8 @@ class _Question(NamedTuple):
 
 
 class Link:
-    """`greeting` gives the frames that each new connection begins with."""
+    """A connection to the data path that is opened again when needed. `greeting` returns the frames with which each new
+    connection begins."""
 
     def __init__(self, selector: selectors.BaseSelector, path: Path, greeting: Callable[[], list[Message]]) -> None:
         self._selector = selector
@@ -119,7 +120,7 @@ class Link:
         self._sock, self._unsent = None, b""
 
     def _have_started(self) -> None:
-        """Proxies start the data path too, but a cluster may have none."""
+        """Asks the supervisor to start the data path. Proxies do that too, but a cluster may have none."""
         with suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK) as supervisor:
             supervisor.connect(str(self._path.with_name(CONTROL_SOCKET)))
             supervisor.send(encode_frame({"op": "daemon", "req": 1, **start_request(self._path)}))

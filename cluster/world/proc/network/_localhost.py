@@ -47,7 +47,7 @@ class Binding:
     """The port of localhost that it has connected to before a server was there."""
 
     def serves(self, ip: str) -> bool:
-        """Whether, in a network of its own, it would get what is sent to `ip`."""
+        """Returns whether the socket would get what is sent to `ip`, if the pod had a network of its own."""
         return self.asked[0] in (ip, "::", _V6_ANY if ":" in ip else "0.0.0.0")
 
     def reached_at(self, ip: str) -> SocketAddress:
@@ -132,7 +132,7 @@ class Localhost:
         return bool(self._at(kind, port))
 
     def exposes(self, kind: int, ip: str, port: int) -> bool:
-        """Whether one of its sockets is at this address of the machine's own localhost."""
+        """Returns whether one of its sockets is at this address of the machine's own localhost."""
         return any(each.real[0] in (ip, *ANY) and each.real[1] == port for each in self._at(kind, port))
 
     def _is_expected(self, port: int) -> bool:

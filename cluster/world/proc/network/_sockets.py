@@ -19,14 +19,14 @@ MAX_DATAGRAM = 65_535
 MAX_VECTORS = 1024
 """The kernel's limit for the buffers of one message, and for the messages of one `sendmmsg`."""
 HEADER = struct.Struct("QI4xQQQQ8x")
-"""struct msghdr"""
+"""The layout of struct msghdr."""
 BATCHED = HEADER.size + 8
 """The size of struct mmsghdr, which has the number of bytes sent after the header."""
 _CONTROL = struct.Struct("Qii")
 _IP_PKTINFO = 8
 _TCP_CLOSE = 7
 _SEGMENTS_SENT = slice(136, 140)
-"""Of struct tcp_info."""
+"""Where struct tcp_info has the number of segments sent."""
 
 
 class Header(NamedTuple):
@@ -73,8 +73,8 @@ def read_buffers(call: SystemCall, vectors: list[tuple[int, int]]) -> bytes:
 
 
 def read_message(call: SystemCall, header: Header) -> tuple[bytes, list[Control]]:
-    """Returns a datagram and its ancillary data, but for that of the socket level: some of it asks for privileges,
-    which the process that sends for the caller may have."""
+    """Returns a datagram and its ancillary data, except that of the socket level. Some of that needs privileges,
+    which the caller lacks and this process, which sends for it, may have."""
     if header.vector_count > MAX_VECTORS or header.control_size > MAX_DATAGRAM:
         raise OSError(errno.EMSGSIZE, "")
     vectors = list(struct.iter_unpack("QQ", _read_all(call, header.vectors, 16 * header.vector_count)))
@@ -125,7 +125,7 @@ def allow_ipv4(sock: socket.socket) -> bool:
 
 
 def is_closed(sock: socket.socket) -> bool:
-    """Whether a TCP socket is neither connected nor connecting."""
+    """Returns whether a TCP socket is neither connected nor connecting."""
     return sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1)[0] == _TCP_CLOSE
 
 
@@ -137,7 +137,7 @@ def has_peer(sock: socket.socket) -> bool:
 
 
 def never_connected(sock: socket.socket) -> bool:
-    """Whether no `connect` on this socket has reached the kernel, and it has not been put to another use."""
+    """Returns whether no `connect` on this socket has reached the kernel, and it has not been put to another use."""
     poll = select.poll()
     poll.register(sock, select.POLLERR)
     if has_peer(sock) or sock.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN):

@@ -15,7 +15,7 @@ from cluster.world.proc.supervisor.control_protocol import ControlClient, Messag
 
 
 async def ask(path: Path, op: str, request: Message | None = None) -> Message:
-    """One request to the data path at `path`; {} if none runs, or if it is stopped."""
+    """Sends one request to the data path at `path`. Returns its answer, or {} if none runs or it is stopped."""
     try:
         client = await ControlClient.open(path)
         try:
@@ -27,7 +27,7 @@ async def ask(path: Path, op: str, request: Message | None = None) -> Message:
 
 
 def _has_started(path: Path) -> bool:
-    """Whether the cluster has a data path. One that has ended leaves its socket behind."""
+    """Returns whether the cluster has a data path. One that has ended leaves its socket behind."""
     return path.exists()
 
 

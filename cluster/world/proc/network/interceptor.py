@@ -70,7 +70,7 @@ def join_network(env: Mapping[str, str]) -> None:
     with socket.socket(socket.AF_UNIX) as sock:
         if sock.connect_ex(env["CAPSTAN_NETWORK"]):
             return  # the cluster is going down
-        # Not `unavailable`, which forks: under uvloop a `preexec_fn` is a fork handler, and would be called again.
+        # `unavailable` would fork. Under uvloop a `preexec_fn` is a fork handler, so this function would run again.
         listeners, unreached = [], seccomp._lacking()
         if not unreached:
             try:
@@ -104,7 +104,8 @@ class _Target(NamedTuple):
 
 
 class Interceptor:
-    """`path`: the socket of the data path. While none answers there, calls that leave a pod wait, and then fail."""
+    """Answers the calls of all filters that were added. `path` is the socket of the data path; while that does not
+    answer, calls that leave a pod wait, and then fail."""
 
     def __init__(self, selector: selectors.BaseSelector, path: Path) -> None:
         self._selector = selector
@@ -119,7 +120,8 @@ class Interceptor:
     def add(
         self, origin: Origin, listener: int | None, other: Callable[[seccomp.SystemCall], None] | None = None
     ) -> None:
-        """`other` gets, and answers, the further calls for which the listener's filter was installed."""
+        """Begins to answer a listener's calls. `other` answers those that are not about sockets, if the filter has
+        any."""
         if origin.pod and self._pods.get(origin.ip) != origin:
             self._pods[origin.ip], self._announces = origin, True
             self._link.tell({"op": "pods", "pods": [asdict(origin)]})
@@ -303,7 +305,7 @@ class Interceptor:
         return len(headers)
 
     def _datagram_target(self, sock: socket.socket, to: SocketAddress, caller: _Caller) -> _Asking[_Target | None]:
-        """Returns None for a datagram that is lost, of which a network does not tell its sender."""
+        """Returns where a datagram goes, or None if it is lost: a network gives its sender no error for that."""
         try:
             return (yield from self._destination(sock, to, caller, connects=False))
         except OSError as error:

@@ -31,7 +31,7 @@ def unprivileged_start() -> int:
 
 @cache
 def _ephemeral_ports() -> range:
-    """The ports that the kernel gives to clients."""
+    """Returns the ports that the kernel gives to clients."""
     try:
         first, last = map(int, _LIMIT.with_name("ip_local_port_range").read_text().split())
     except (OSError, ValueError):
@@ -41,7 +41,8 @@ def _ephemeral_ports() -> range:
 
 @cache
 def _root_binds_low_ports() -> bool:
-    """Root does not if it has lost the capability, or is root only in a user namespace on the machine's network."""
+    """Returns whether root may bind ports below 1024. It may not if it has lost the capability, or is root only in a
+    user namespace on the machine's network."""
     try:
         with open("/proc/self/ns/net", "rb") as network:
             os.close(fcntl.ioctl(network, _NS_GET_USERNS))

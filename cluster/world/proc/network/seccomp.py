@@ -64,7 +64,7 @@ MSG_CMSG_CLOEXEC, which means nothing when sending, so that no other program has
 
 @cache
 def unavailable() -> str:
-    """Why system calls cannot be intercepted on this machine; "" if they can. The first call forks."""
+    """Returns why system calls cannot be intercepted on this machine, or "" if they can. The first call forks."""
     if why := _lacking():
         return why
     try:
@@ -114,8 +114,8 @@ def _try_filter() -> str:
 
 
 def install(more: Sequence[int] = ()) -> int:
-    """From now on this process and its descendants wait for answers on the descriptor that is returned. `more` has the
-    numbers of further system calls that wait. Raises OSError.
+    """Installs the filter. From now on this process and its descendants wait for answers on the descriptor that is
+    returned. `more` has the numbers of further system calls that wait. Raises OSError.
 
     A plain `sendmsg` waits too, so the descriptor has to be passed on with the flags `_UNINTERCEPTED`."""
     program = _filter(more)

@@ -83,7 +83,8 @@ class _Struck:
 
 
 class ContainerFaults:
-    """`running` returns the containers that run now."""
+    """Keeps the rules in force, applies them to containers and counts their hits. `running` returns the containers that
+    run now."""
 
     def __init__(self, selector: selectors.BaseSelector, running: Callable[[], Iterable[Container]]) -> None:
         self._selector, self._running = selector, running
@@ -215,7 +216,8 @@ class ContainerFaults:
     # ── stress ───────────────────────────────────────────────────────────────────────────────────────────────
 
     def _begin_stress(self, struck: _Struck, rule: StressContainer) -> None:
-        """Each process is a new interpreter: a fork of this one would add its whole memory to the container's."""
+        """Starts the processes of a stress rule. Each process is a new interpreter: a fork of this one would add its
+        whole memory to the container's."""
         jobs = [("CPU", min(1.0, rule.cpu - core)) for core in range(64) if rule.cpu > core]
         for kind, amount in (*jobs, *([("memory", rule.memory)] if rule.memory else [])):
             report, theirs = os.pipe()
@@ -287,7 +289,8 @@ class ContainerFaults:
     def _on_counts(
         self, struck: _Struck, known: dict[tuple[str, str], list[int]], tracer: SelectorConnection, message: Message
     ) -> None:
-        """`known` has what this tracer has reported before; its counts are totals."""
+        """Adds what is new in a tracer's report. Its counts are totals, and `known` has those that it reported
+        before."""
         if tracer is struck.tracer:
             struck.answered = message["version"]
         label = container_label(struck.container.pod, struck.container.name)

@@ -14,7 +14,7 @@ from typing import Generic, Protocol, TypeVar
 GLANCE = 0.01
 """Seconds between two looks at the machine's total. A program can fill some 20 MB in that time."""
 SURVEY = 1.0
-"""Seconds after which all are looked at in any case: what one has taken, another program may have freed."""
+"""Seconds after which each container is measured anyway: the total hides growth if another program frees as much."""
 _TOTAL = re.compile(rb"^(?:AnonPages|Shmem):\s+(\d+)", re.MULTILINE)
 _RESIDENT = re.compile(rb"^(?:RssAnon|RssShmem):\s+(\d+)", re.MULTILINE)
 _PROPORTIONAL = re.compile(rb"^(?:Pss_Anon|Pss_Shmem):\s+(\d+)", re.MULTILINE)
@@ -28,7 +28,8 @@ C = TypeVar("C", bound=Limited)
 
 
 class MemoryWatch(Generic[C]):
-    """`processes` returns the pids whose memory counts as a container's."""
+    """Decides when each container has to be measured. `processes` returns the pids whose memory counts as a
+    container's."""
 
     def __init__(self, processes: Callable[[C], list[int]]) -> None:
         self._processes = processes
@@ -40,11 +41,12 @@ class MemoryWatch(Generic[C]):
         """By a container's `id()`: at which value of `_grown`, or at which time, it has to be looked at again."""
 
     def forget(self, container: C) -> None:
-        """Call it when the container has ended or its limit has changed."""
+        """Drops what is known about a container that has ended, or whose limit has changed."""
         self._due.pop(id(container), None)
 
     def over_limit(self, containers: Iterable[C]) -> list[C]:
-        """Call it at least each GLANCE seconds while a container has a limit."""
+        """Returns the containers that exceed their limits. It has to be called every GLANCE seconds while a container
+        has a limit."""
         now = time.monotonic()
         if now < self._next_glance:
             return []
@@ -63,7 +65,8 @@ class MemoryWatch(Generic[C]):
 
 
 def _used(pids: list[int], limit: int) -> int:
-    """Resident sizes count a page once for each process that has it. The exact figure is read only if it matters."""
+    """Returns the bytes that the processes use. Resident sizes count a shared page once for each process, so the exact
+    figure, which is slow to read, is taken if they exceed the limit."""
     used = sum(_bytes(f"/proc/{pid}/status", _RESIDENT) for pid in pids)
     if used > limit:
         return sum(_bytes(f"/proc/{pid}/smaps_rollup", _PROPORTIONAL) for pid in pids)

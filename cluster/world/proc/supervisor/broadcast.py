@@ -98,7 +98,8 @@ class Broadcaster:
         channel.acknowledge(message["version"])
 
     def rule_totals(self, rule_id: str) -> Message:
-        """{hit, passed} over all boots of all hosts, as last reported; `outOfReach` names what it cannot act on."""
+        """Returns {hit, passed} over all boots of all hosts, as last reported. `outOfReach` names what the rule cannot
+        act on."""
         rows = self.counts().get(rule_id, [])
         missed = [f"{src} {dst}" for src, dst, _, _ in rows if dst.startswith(OUT_OF_REACH)]
         totals = {"hit": sum(row[2] for row in rows), "passed": sum(row[3] for row in rows)}

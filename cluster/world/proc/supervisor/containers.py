@@ -84,7 +84,7 @@ class StartRequest:
 
     @property
     def names(self) -> tuple[str, str]:
-        """Its pod as "namespace/name", and its name in the pod. A kubelet's ids are UID/NAME/ATTEMPT."""
+        """The container's pod as "namespace/name", and its name there. A kubelet's ids are UID/NAME/ATTEMPT."""
         return self.origin.pod if self.origin else "", self.id.partition("/")[2].partition("/")[0]
 
     @classmethod
@@ -143,7 +143,8 @@ class ContainerProcess:
         return self.request.sandbox if self.request else None
 
     def processes(self) -> list[int]:
-        """The pids of all its processes. Without a PID namespace, those whose parents have ended are missing."""
+        """Returns the pids of all its processes. Without a PID namespace, those whose parents have ended are
+        missing."""
         firsts = (self.init or self.pid, *self.commands) if self.exit is None else ()
         return [pid for first in firsts for pid in (first, *descendants(first))]
 
@@ -318,7 +319,7 @@ class Containers:
             self._interceptor.add(replace(start.origin, unreached=unreached), listener, self._identities.answer)
 
     def _register(self, start: StartRequest, init: int, listener: int | None, unreached: str) -> bool:
-        """Takes note of a container whose program is about to begin. Returns whether a tracer will let it."""
+        """Takes note of a container whose program is about to begin. Returns True if a tracer opens its gate."""
         starting = self._starting[start.id]
         pid = starting.launch.child if start.keeper else init
         mark = "" if start.sandbox else start.env.get(MARK, "")
@@ -405,7 +406,7 @@ class Containers:
             self._limited.pop(container.pid, None)
 
     def _counted(self, container: ContainerProcess) -> list[int]:
-        """The processes whose CPU time and memory are the container's."""
+        """Returns the processes whose CPU time and memory are the container's."""
         return [*container.processes(), *self._faults.stress_processes(container)]
 
     def watch_memory(self) -> float | None:
@@ -500,7 +501,7 @@ class Containers:
                 peer.send(event)
 
     def command_reaped(self, pid: int, code: int) -> None:
-        """A child that is neither a host nor a container has ended."""
+        """Reports the end of a child that is neither a host nor a container, if `exec` has started it."""
         if (command := self._commands.get(pid)) is not None:
             command.launch.poll()  # the answer comes before the event
             del self._commands[pid]

@@ -71,7 +71,7 @@ class Supervisor:
         self._by_pid: dict[int, HostRecord] = {}
         self._standing: set[str] = set()
         self._last_ends: dict[str, Message] = {}
-        """By name: {time, how} of the last process that has ended by itself. It outlasts a restart."""
+        """For each host, {time, how} of its last process that ended by itself. It outlasts a restart."""
         self._early_exits: dict[int, Message] = {}
         """By pid: the end of a process may be reported together with its start."""
 
