@@ -409,7 +409,7 @@ class Containers:
         """Returns the processes whose CPU time and memory are the container's."""
         return [*container.processes(), *self._faults.stress_processes(container)]
 
-    def watch_memory(self) -> float | None:
+    def _watch_memory(self) -> float | None:
         """Kills the containers above their limits. Returns the seconds until it has to be called again, if at all."""
         if not self._limited:
             return None
@@ -500,7 +500,7 @@ class Containers:
             if peer.machine == container.machine:
                 peer.send(event)
 
-    def command_reaped(self, pid: int, code: int) -> None:
+    def _command_reaped(self, pid: int, code: int) -> None:
         """Reports the end of a child that is neither a host nor a container, if `exec` has started it."""
         if (command := self._commands.get(pid)) is not None:
             command.launch.poll()  # the answer comes before the event

@@ -75,7 +75,7 @@ class ForkServer:
         self._selector.register(self._woken, selectors.EVENT_READ, self._on_child_signal)
         self._selector.register(self._listener, selectors.EVENT_READ, self._accept)
         while not self._ending:
-            pauses = (self._timestamps.pause(), self._containers.watch_memory())
+            pauses = (self._timestamps.pause(), self._containers._watch_memory())
             for key, events in self._selector.select(min((each for each in pauses if each is not None), default=None)):
                 key.data(events)
         self._teardown(spare=0)
@@ -213,7 +213,7 @@ class ForkServer:
                 event = {"event": "exited", "pid": pid, "code": code, "signal": number, "at": time.time()}
                 self._report({**event, "cpu": cpu, "maxrss": usage.ru_maxrss * 1024})
             else:
-                self._containers.command_reaped(pid, 128 + number if number else code)
+                self._containers._command_reaped(pid, 128 + number if number else code)
 
     def _wait(self) -> tuple[int, int, Any] | None:
         """Reap one child: (pid, status, rusage). A container's process group is killed before, while the zombie of its

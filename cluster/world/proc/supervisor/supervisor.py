@@ -64,7 +64,7 @@ class Supervisor:
         journal.attach(asyncio.get_running_loop())
         self.event_log = EventLog(self.time, boot, journal)
         self.broadcaster = Broadcaster(self.registry, VersionPage(self.layout.page), self.event_log)
-        self.broadcaster.to_containers = lambda request: self.fork.call("container-faults", **request)
+        self.broadcaster._to_containers = lambda request: self.fork.call("container-faults", **request)
         self.faults = FaultRegistry(self.broadcaster, self.event_log, self.time, drifting=context.config.drifting)
         self._seed = context.config.seed or os.urandom(8).hex()
         self._containers: dict[str, int] = {}
