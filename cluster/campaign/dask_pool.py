@@ -8,19 +8,17 @@ one result.
 
 from __future__ import annotations
 
-import hashlib
 import importlib
 import queue
 import threading
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
-from pathlib import Path
 from typing import Any
 
-import cluster
 from cluster.campaign.job import Job, Task, TaskResult, TaskRunner
 from cluster.campaign.pool import Event, LostTask
 from cluster.errors import UsageError
+from cluster.experiments._source import source
 
 CHUNK = 8
 AHEAD = 3
@@ -63,18 +61,6 @@ def work(job: Job, tasks: Sequence[Task], version: str) -> list[TaskResult]:
 
 
 SAME = "install the same version on every worker, and start the workers anew"
-
-
-def source() -> str:
-    """Returns a digest of every source file that can change a run, which a checkout and its wheel have in common."""
-    root = Path(cluster.__file__).parents[1]
-    digest = hashlib.blake2b(digest_size=8)
-    for package in ("cluster", "nodes", "store"):
-        for path in sorted((root / package).rglob("*.py")):
-            if not path.is_relative_to(root / "cluster/labs/course"):  # only a wheel has the labs there
-                digest.update(str(path.relative_to(root)).encode())
-                digest.update(path.read_bytes().replace(b"\r\n", b"\n"))  # Git for Windows changes line ends
-    return digest.hexdigest()
 
 
 def question() -> Callable[[], str]:

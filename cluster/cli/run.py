@@ -37,6 +37,11 @@ from cluster.world.journal import Record
 from cluster.world.proc._platform import require_linux
 
 INTERRUPTED = 130
+_WHY_DIFFERENT = {
+    "earlier": "it was recorded by an earlier release of Capstan, and a seed repeats a run only within one version",
+    "another": "it was recorded by another version of Capstan, and a seed repeats a run only within one version",
+    "this": "this version of Capstan recorded it: its scenario or manifests have changed, or the run is not repeatable",
+}
 
 
 @click.command("run")
@@ -174,13 +179,16 @@ def replay_command(directory: str, output: str) -> int:
     again = simulate(scenario, before.meta.seed, environment=RunEnvironment(schedule=before.meta.schedule))
     same = again.meta.digest == before.meta.digest
     found = None if same else first_difference(before.records, again.records)
+    version = run_directory._recorded_by(place)
     if output == "json":
-        print(out.to_json({"same": same, "digest": again.meta.digest, "before": before.meta.digest, "record": found}))
+        digests = {"digest": again.meta.digest, "before": before.meta.digest}
+        print(out.to_json({"same": same, **digests, "record": found, "recordedBy": version}))
         return 0 if same else 1
     if same:
         print(f"the same to the byte: {len(again.records)} records, digest {again.meta.digest}")
         return 0
     print(f"the runs differ: digest {again.meta.digest}, before {before.meta.digest}")
+    print(_WHY_DIFFERENT[version])
     print(_difference(before.records, again.records, found))
     return 1
 
@@ -199,7 +207,7 @@ def _plain(record: Record) -> Any:
 
 def _difference(one: tuple[Record, ...], other: tuple[Record, ...], number: int | None) -> str:
     if number is None:
-        return "all records are the same; the rest differs (was it recorded by another version of this program?)"
+        return "all records are the same; only the digests differ"
     left = one[number] if number < len(one) else "nothing"
     right = other[number] if number < len(other) else "nothing"
     return f"the first record that differs is {number}:{os.linesep}  before: {left}{os.linesep}  now:    {right}"

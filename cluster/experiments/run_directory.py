@@ -18,11 +18,13 @@ import json
 import platform
 from collections.abc import Iterable, Iterator
 from dataclasses import asdict, fields, replace
+from functools import cache
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 from cluster.checkers.checker import Verdict
 from cluster.errors import UsageError
+from cluster.experiments._source import source
 from cluster.history.record import NEVER, Operation, freeze
 from cluster.history.run import InjectedFault, LinkCount, Meta, ObjectEvent, Run, StoreWatchEvent, TimelineEvent
 from cluster.report.verdict import from_data, to_data
@@ -32,6 +34,7 @@ FORMAT = 1
 CHUNK = 1 << 20
 SUMMARY, SCENARIO, VERDICT = "run.json", "scenario.yaml", "verdict.json"
 HISTORY, JOURNAL, EVENTS = "history.msgpack", "journal.msgpack", "events.msgpack"
+_this_source = cache(source)
 
 
 def create(directory: Path, meta: Meta, scenario: str, place: str = "") -> None:
@@ -52,6 +55,12 @@ def create(directory: Path, meta: Meta, scenario: str, place: str = "") -> None:
 def scenario_path(directory: Path) -> str:
     """The path of the scenario's file when it was run; "" if unknown."""
     return str(_read_json(directory / SUMMARY).get("place") or "")
+
+
+def _recorded_by(directory: Path) -> Literal["this", "another", "earlier"]:
+    """Returns which version of Capstan has recorded the run. Early releases did not write their source's digest."""
+    recorded = _read_json(directory / SUMMARY).get("source")
+    return "earlier" if not recorded else "this" if recorded == _this_source() else "another"
 
 
 def write(run: Run, verdict: Verdict | None, directory: Path) -> None:
@@ -120,6 +129,7 @@ def _write_summary(directory: Path, run: Run, place: str) -> None:
     data = {
         "format": FORMAT,
         "place": place,
+        "source": _this_source(),
         "meta": asdict(run.meta),
         "strikes": [asdict(strike) for strike in run.strikes],
         "moments": [asdict(moment) for moment in run.moments],

@@ -15,6 +15,7 @@ from typing import Any, Literal
 
 from cluster.wire import WireError, pack, unpack
 from cluster.world.host import VOLATILE, Host
+from cluster.world.sim._instant_disk import replace_instantly
 from nodes.kubelet.runtime import (
     Container,
     ContainerKey,
@@ -132,7 +133,7 @@ class SimulatedRuntime:
             record.lasting = name.startswith(_EXITS)
             if record.lasting or (end is not None and end <= self._host.clock.now()):
                 record.ended = self._container(record, over=True)
-                if not record.lasting and not record.signalled:
+                if not self._is_exit_settled(record):
                     await self._save_exit(record)
             else:
                 self._schedule_end(record)
@@ -275,7 +276,7 @@ class SimulatedRuntime:
             self._cancel_end(record)
             self._wake(record)
             await self._host.disk.remove(VOLATILE + key.id)
-            if record.lasting:
+            if record.lasting and not replace_instantly(self._host.disk, _EXITS + key.id, None):
                 await self._host.disk.remove(_EXITS + key.id)
 
     async def remove_pod(self, pod: str) -> None:
@@ -322,6 +323,13 @@ class SimulatedRuntime:
         if record.key not in self._records:  # removed meanwhile
             await self._host.disk.remove(VOLATILE + record.key.id)
 
+    def _is_exit_settled(self, record: _Record) -> bool:
+        """Keeps the exit if that takes no time, as in the simulator. Returns False if `_save_exit` has to do it."""
+        if record.signalled:  # its pod is ending, or it would be started again anyway
+            return True
+        record.lasting = record.lasting or replace_instantly(self._host.disk, _EXITS + record.key.id, record.data())
+        return record.lasting
+
     async def _save_exit(self, record: _Record) -> None:
         with suppress(OSError):  # the kubelet has to learn of the exit on a full disk too
             await self._host.disk.replace(_EXITS + record.key.id, record.data())
@@ -348,7 +356,7 @@ class SimulatedRuntime:
             return
         record.ended = self._container(record, over=True)
         self._wake(record)
-        if record.signalled:  # its pod is ending, or it would be started again anyway
+        if self._is_exit_settled(record):
             self._report(record.ended)
             return
         task = asyncio.get_running_loop().create_task(self._save_and_report(record, record.ended))
