@@ -8,6 +8,7 @@ from __future__ import annotations
 import errno
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from typing import Any
 
 from cluster.experiments.nemesis.action import ActionContext, ActionFunction, ActionResult, change, join_names
 from cluster.scenario.actions import _VOLUME_CALLS
@@ -35,15 +36,17 @@ Chosen = Mapping[str, tuple[str, ...]]
 """By pod, the names of the containers that a fault is for; none stands for all."""
 
 
+def _containers(act: ActionContext, pod: str) -> list[Mapping[str, Any]]:
+    spec = (act.observer.object("Pod", pod.removeprefix(POD)) or {}).get("spec", {})
+    return [each for kind in ("containers", "initContainers", "ephemeralContainers") for each in spec.get(kind) or ()]
+
+
 async def _choose(act: ActionContext, *, first: bool = False) -> Chosen:
     """Resolves the targets. With `first`, a pod's first container is the default instead of all of them.
 
     Raises UsageError if none of the pods has a container that the entry names."""
-    wanted, present = tuple(act.arg("containers")), dict[str, list[str]]()
-    for pod in await act.targets("ends"):
-        spec = (act.observer.object("Pod", pod.removeprefix(POD)) or {}).get("spec", {})
-        kinds = ("containers", "initContainers", "ephemeralContainers")
-        present[pod] = [container["name"] for kind in kinds for container in spec.get(kind) or ()]
+    wanted = tuple(act.arg("containers"))
+    present = {pod: [each["name"] for each in _containers(act, pod)] for pod in await act.targets("ends")}
     known = dict.fromkeys(name for names in present.values() for name in names)
     for name in wanted:
         if name not in known:
@@ -52,12 +55,30 @@ async def _choose(act: ActionContext, *, first: bool = False) -> Chosen:
     return {pod: wanted or (tuple(names[:1]) if first else ()) for pod, names in present.items()}
 
 
+def _check_volume(act: ActionContext, chosen: Chosen, volume: str) -> None:
+    """Raises UsageError unless one of the chosen containers has a volume at this mountPath."""
+    paths = dict.fromkeys(
+        mount["mountPath"].rstrip("/")
+        for pod, names in chosen.items()
+        for container in _containers(act, pod)
+        if not names or container["name"] in names
+        for mount in container.get("volumeMounts") or ()
+    )
+    if volume.rstrip("/") not in ("", *paths):
+        remedy = f"one of {', '.join(paths)}" if paths else "name a container that has `volumeMounts`"
+        raise act.usage_error(f"there is no volume at {volume} in {_describe(act, chosen)}", remedy)
+
+
 def _describe(act: ActionContext, chosen: Chosen) -> str:
     names = act.arg("containers")
     return join_names(list(chosen)) + (f" [{', '.join(names)}]" if names else "")
 
 
-async def _install(act: ActionContext, chosen: Chosen, rule: ContainerRule, name: str) -> ActionResult:
+async def _install(
+    act: ActionContext, chosen: Chosen, rule: ContainerRule, before: str, after: str = ""
+) -> ActionResult:
+    """Installs the rule for each pod. The fault's name is `before`, the containers, and `after`."""
+    name = f"{before} {_describe(act, chosen)}{after}"
     rules = await act.install_rules([replace(rule, src=(pod,), kinds=names) for pod, names in chosen.items()])
     return ActionResult(name, tuple(chosen), (), act.plain_args(), rules, undo=act.undo_rules(rules))
 
@@ -79,22 +100,20 @@ async def _in_force(act: ActionContext, chosen: Chosen, kind: type[ContainerRule
 
 
 async def kill(act: ActionContext) -> ActionResult:
-    chosen = await _choose(act)
-    return await _install(act, chosen, KillContainer(), f"kill {_describe(act, chosen)}")
+    return await _install(act, await _choose(act), KillContainer(), "kill")
 
 
 async def restart(act: ActionContext) -> ActionResult:
     """Kills what runs, and ends a `kill`. The kubelet then does what the pod's restartPolicy says."""
     chosen = await _choose(act)
     kills = await _in_force(act, chosen, KillContainer)
-    result = await _install(act, chosen, KillContainer(keep_down=False), f"restart {_describe(act, chosen)}")
+    result = await _install(act, chosen, KillContainer(keep_down=False), "restart")
     await act.undo_rules([*result.rules, *(rule.id for rule in kills)])()
     return replace(result, hits=[(rule.src[0], "may start again", 1, 0) for rule in kills], undo=None)
 
 
 async def pause(act: ActionContext) -> ActionResult:
-    chosen = await _choose(act)
-    return await _install(act, chosen, PauseContainer(), f"pause {_describe(act, chosen)}")
+    return await _install(act, await _choose(act), PauseContainer(), "pause")
 
 
 async def resume(act: ActionContext) -> ActionResult:
@@ -110,23 +129,25 @@ async def resume(act: ActionContext) -> ActionResult:
 async def stress(act: ActionContext) -> ActionResult:
     chosen, cpu, memory = await _choose(act, first=True), act.arg("cpu"), int(act.arg("memory"))
     amounts = [*([f"{cpu:g} CPU"] if cpu else []), *([f"{memory / 2**20:.0f} MiB"] if memory else [])]
-    name = f"stress {_describe(act, chosen)} with {' and '.join(amounts)}"
-    return await _install(act, chosen, StressContainer(cpu=cpu, memory=memory), name)
+    return await _install(
+        act, chosen, StressContainer(cpu=cpu, memory=memory), "stress", f" with {' and '.join(amounts)}"
+    )
 
 
 async def jump(act: ActionContext) -> ActionResult:
     chosen, by = await _choose(act), float(act.arg("by"))
-    return await _install(act, chosen, ContainerClock(offset=by), f"clock of {_describe(act, chosen)} off by {by:+g} s")
+    return await _install(act, chosen, ContainerClock(offset=by), "clock of", f" off by {by:+g} s")
 
 
 async def strobe(act: ActionContext) -> ActionResult:
     chosen, by = await _choose(act), float(act.arg("by"))
     rule = ContainerClock(offset=by, period=float(act.arg("period")))
-    return await _install(act, chosen, rule, f"clocks of {_describe(act, chosen)} strobe by {by:+g} s")
+    return await _install(act, chosen, rule, "clocks of", f" strobe by {by:+g} s")
 
 
 async def disk(act: ActionContext) -> ActionResult:
     chosen, way, volume = await _choose(act), act.arg("way"), act.arg("volume")
+    _check_volume(act, chosen, volume)
     calls, error = _WAYS[way]
     rule = VolumeFault(
         volume=volume,
@@ -137,7 +158,7 @@ async def disk(act: ActionContext) -> ActionResult:
         probability=act.arg("probability"),
     )
     how = way if error else f"slow by {format_duration(rule.seconds)}"
-    return await _install(act, chosen, rule, f"{volume or 'volumes'} of {_describe(act, chosen)}: {how}")
+    return await _install(act, chosen, rule, f"{volume or 'volumes'} of", f": {how}")
 
 
 ON_PODS: Mapping[str, ActionFunction] = {

@@ -115,6 +115,7 @@ def test_a_clock_or_a_disk_that_a_program_does_not_see_is_out_of_reach(cluster, 
         ("stress: 'pod:web'", "neither cpu nor memory"),
         ("clockDrift: 'pod:web', rate: 2", "this action is not for pods"),
         ("disk: 'pod:web', way: flip", "the volume of a pod cannot flip"),
+        ("disk: 'pod:web', way: full, volume: /data", "no volume at /data in pod/default/web; name a container that"),
         ("disk: store-0, way: error", "way: error is for pods"),
     ],
 )
@@ -122,3 +123,16 @@ def test_what_cannot_be_meant_is_refused(cluster, entry, why):
     with pytest.raises(UsageError, match=why):
         cluster.strike(f"{{{entry}}}", "1s")
     assert cluster.status().rules == ()
+
+
+def test_a_volume_that_the_container_does_not_mount_is_refused_with_those_that_it_does(cluster):
+    app, side = ({"name": n, "image": "nginx", "volumeMounts": [{"name": "v", "mountPath": f"/{n}/"}]} for n in "ab")
+    cluster.apply(pod("db", app, side, volumes=[{"name": "v", "emptyDir": {}}]))
+    cluster.wait("pods app=db ready = 1")
+    with pytest.raises(UsageError, match=r"no volume at /data in pod/default/db; one of /a, /b$"):
+        cluster.fault("disk", "pod:db", way="full", volume="/data")
+    with pytest.raises(UsageError, match=r"no volume at /b in pod/default/db \[a\]; one of /a$"):
+        cluster.fault("disk", "pod:db", way="slow", volume="/b", containers="a")
+    assert cluster.status().rules == ()
+    cluster.fault("disk", "pod:db", way="full", volume="/b")
+    assert len(cluster.status().rules) == 1
