@@ -82,7 +82,10 @@ async def _pull(context: KubeletContext, pod: Object, container: Object) -> None
         pull = context.runtime.pull
         pulled = await (pull(image, policy, secrets) if secrets else pull(image, policy))
     except RuntimeFailure as failure:
-        context.emit(pod, "Warning", "Failed", f'Failed to pull image "{image}": {failure.message}')
+        if failure.reason == "ErrImageNeverPull":
+            context.emit(pod, "Warning", failure.reason, failure.message)
+        else:
+            context.emit(pod, "Warning", "Failed", f'Failed to pull image "{image}": {failure.message}')
         context.emit(pod, "Warning", "Failed", f"Error: {failure.reason}")
         if failure.reason == "ErrImagePull":
             context.emit(pod, "Normal", "BackOff", f'Back-off pulling image "{image}"')

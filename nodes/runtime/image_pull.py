@@ -13,6 +13,7 @@ from cluster.images.catalogue import CATALOGUE, why_missing
 from cluster.images.reference import Reference
 from cluster.images.registry import Registry, StoredImage
 from nodes.kubelet.runtime import RuntimeFailure
+from nodes.runtime._absent_image import is_absent
 
 _NEVER_PULLED = ("kube-dns", "kube-ingress", "whoami", "hpa-example")
 """Built-in images whose bare names no registry has."""
@@ -38,9 +39,6 @@ class ImageSource:
             return None
         if real := self._real(reference):  # as after `kind load`, it counts as present on every node
             return real
-        if (self.strict or self.pull) and policy == "Never":
-            text = f'Container image "{image}" is not present with pull policy of Never'
-            raise RuntimeFailure("ErrImageNeverPull", text)
         why = why_missing(reference) if self.strict else ""
         if self.registry:
             registry = Registry(self.registry)
@@ -56,6 +54,8 @@ class ImageSource:
             if others and (is_pinned or reference.name not in CATALOGUE):
                 tags = [each.digest or each.tag for each in others]
                 why = f"{reference}: not found (its tags are {', '.join(tags[:20])})"
+        if policy == "Never" and (self.strict or self.pull):
+            raise _never_pulled(image)
         if why:
             raise pull_failure(image, why)
         return None
@@ -121,6 +121,8 @@ class NodeImages:
     def pull(self, image: str, policy: str) -> StoredImage | None:
         """As `ImageSource.resolve`, but the node's copy."""
         copy, found = self.find(image), self._source.resolve(image, policy)
+        if found is None and policy == "Never" and is_absent(image):  # else a placeholder would stand in
+            raise _never_pulled(image)
         try:
             if found is not None:
                 if copy is not None and copy.id == found.id:
@@ -148,6 +150,10 @@ def reference_of(image: str) -> Reference | None:
 
 def pull_failure(image: str, why: str) -> RuntimeFailure:
     return RuntimeFailure("ErrImagePull", f'failed to pull and unpack image "{image}": {why}')
+
+
+def _never_pulled(image: str) -> RuntimeFailure:
+    return RuntimeFailure("ErrImageNeverPull", f'Container image "{image}" is not present with pull policy of Never')
 
 
 def unpack(files: Path, home: Path) -> None:

@@ -24,7 +24,7 @@ from typing import Any, Literal
 from weakref import WeakValueDictionary
 
 from cluster.api._placeholders import PLACEHOLDER_ID
-from cluster.images.catalogue import CATALOGUE, PATH
+from cluster.images.catalogue import PATH
 from cluster.images.registry import StoredImage
 from cluster.world._container_rules import KEPT_DOWN
 from cluster.world.proc.layout import NETWORK_SOCKET
@@ -45,7 +45,7 @@ from nodes.kubelet.runtime import (
     RuntimeFailure,
 )
 from nodes.runtime import accounting
-from nodes.runtime._absent_image import why_not_found
+from nodes.runtime._absent_image import is_absent, why_not_found
 from nodes.runtime._command import Command
 from nodes.runtime._exits import keep_exit, kept_exits
 from nodes.runtime._mount_guard import refuse_machine_paths
@@ -120,7 +120,7 @@ class ProcessRuntime:
             raise RuntimeFailure("InvalidImageName", f"couldn't parse image name {image!r}")
         await self._built._download(image, policy, secrets)
         built = self._built.find(image)
-        stands_in = built is None and short_name(image) not in CATALOGUE  # it may have been built since
+        stands_in = built is None and is_absent(image)  # it may have been built since
         present = policy != "Always" and (built is not None or image in self._images)
         present = present and not self._built._is_outdated(image)
         if not present or stands_in:

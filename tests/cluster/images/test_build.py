@@ -116,6 +116,7 @@ def test_command_and_args_replace_entrypoint_and_cmd(command, args, argv):
         ("ngnix", "Always", "", "ErrImagePull"),
         ("Nginx", "Always", "", "InvalidImageName"),
         ("nginx", "Never", "", "ErrImageNeverPull"),
+        ("shop:1", "Never", "", ""),
     ],
 )
 def test_what_can_be_pulled(image, policy, lenient, strict):
@@ -128,6 +129,17 @@ def test_what_can_be_pulled(image, policy, lenient, strict):
 
     assert build("FROM nginx") == build("FROM nginx", "nginx:mine") == 0
     assert (reason(False), reason(True)) == (lenient, strict)
+
+
+@pytest.mark.parametrize("image", ["cart:1", "bitnami/nginx", "Cart"])
+def test_nothing_stands_in_for_an_absent_image_that_is_never_pulled(image):
+    build("FROM nginx")
+    node = NodeImages(ImageSource(str(local_registry().root)), Path("../node"))
+    assert (node.pull("nginx", "Never"), node.pull("shop:1", "Never").id) == (None, stored().id)
+    assert node.pull(image, "IfNotPresent") is None
+    with pytest.raises(RuntimeFailure, match=f'"{image}" is not present with pull policy of Never') as failure:
+        node.pull(image, "Never")
+    assert failure.value.reason == "ErrImageNeverPull"
 
 
 def test_a_damaged_image_is_named_and_mended_by_a_build():

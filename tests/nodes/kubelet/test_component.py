@@ -224,6 +224,19 @@ def test_a_pod_waits_for_a_missing_config_map() -> None:
     play(scenario)
 
 
+def test_an_image_that_is_never_pulled_has_its_own_event() -> None:
+    async def scenario(bench: Bench) -> None:
+        await bench.boot(images={"strict": True})
+        bench.pod("p", {"name": "a", "image": "cart:1", "imagePullPolicy": "Never"})
+        await asyncio.sleep(10)
+        assert bench.waits("p") == "ErrImageNeverPull"
+        [event] = bench.events("ErrImageNeverPull")
+        assert event["message"] == 'Container image "cart:1" is not present with pull policy of Never'
+        assert [event["message"] for event in bench.events("Failed")] == ["Error: ErrImageNeverPull"]
+
+    play(scenario)
+
+
 def test_a_pod_that_does_not_fit_is_rejected() -> None:
     async def scenario(bench: Bench) -> None:
         await bench.boot(capacity={"cpu": "1", "memory": "1Gi", "pods": "10"})
