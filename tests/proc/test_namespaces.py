@@ -136,6 +136,23 @@ os.setgroups([]); os.setgid(7); os.setuid(8); os.execvp("sh", ["sh", "-c", "id -
     assert prints("python", 'exec python3 -c "$PROGRAM"', env={"PROGRAM": program}).split() == ["8", "7"]
 
 
+@pytest.mark.parametrize(("user", "drop"), [(0, ""), (0, "gosu redis"), (1234, "")])
+def test_a_command_in_a_container_writes_to_the_log_of_process_one(play, user, drop):
+    async def scenario(bench):
+        script = f"exec {drop} sh -c 'echo up; exec sleep 1000'"
+        key = await bench.start("hooked", REAL, "sh", "-c", script, isolation=_Isolation(user=user))
+        await eventually(lambda: bench.log(key), within=PATIENCE)
+        done = await bench.runtime.execute(key, ("sh", "-c", "id -u > /proc/1/fd/1"), PATIENCE)
+        assert (done.exit_code, done.stderr) == (0, b"")
+
+        async def logged():
+            return await bench.log(key) == f"up\n{user}\n"
+
+        await eventually(logged, within=PATIENCE)
+
+    play(scenario)
+
+
 def test_without_the_capability_root_stays_root(prints):
     found = prints(REAL, "/usr/bin/setpriv --reuid redis true", code=127, isolation=_Isolation(drop=("ALL",)))
     assert "Operation not permitted" in found

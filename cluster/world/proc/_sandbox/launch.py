@@ -240,7 +240,7 @@ class _Child:
             os.dup2(console[1], number)
         if not place.inside:
             rootfs.enter_root(sandbox, self._program.cwd, terminals)
-        uid, home = namespaces.become(sandbox.user, sandbox.capabilities)
+        uid, home = namespaces.become(sandbox.user, sandbox.capabilities, joined=bool(place.inside))
         self._env.setdefault("HOME", home)
         if keeper is None:
             select.select([outside], [], [])  # its end must not be taken for that of the parent

@@ -13,7 +13,7 @@ from pathlib import Path
 from cluster.world.proc._sandbox import kernel
 from cluster.world.proc._sandbox.spec import CAPABILITIES
 
-_NS_GET_USERNS = 0xB701
+_NS_GET_USERNS, _NS_GET_PARENT = 0xB701, 0xB702
 
 
 def create(hostname: str, neighbour: int = 0, *, share_pids: bool = False) -> None:
@@ -36,9 +36,23 @@ def create(hostname: str, neighbour: int = 0, *, share_pids: bool = False) -> No
 
 
 def join(pid: int) -> None:
-    """Moves this process, and its next child, into the container of the process `pid`."""
+    """Moves this process, and its next child, into the container of the process `pid`, as the user that it began with.
+
+    From a user namespace of its own it could not open the /proc/1/fd/1 through which hooks write to the log."""
     with kernel.doing("enter the container"):
-        _join(_open(pid, ("ipc", "uts", "pid", "mnt")))
+        user, *others = _open(pid, ("user", "ipc", "uts", "pid", "mnt"))
+        _join([*others, _first_user(user, others[0])])
+
+
+def _first_user(user: int, owned: int) -> int:
+    """Goes up from a process's user namespace, past its changes of user, to the one that `become` has made."""
+    owner = fcntl.ioctl(owned, _NS_GET_USERNS)
+    while not os.path.sameopenfile(parent := fcntl.ioctl(user, _NS_GET_PARENT), owner):
+        os.close(user)
+        user = parent
+    os.close(parent)
+    os.close(owner)
+    return user
 
 
 def _open(pid: int, kinds: Collection[str]) -> list[int]:
@@ -70,8 +84,10 @@ def map_ids(pid: int | str, inner: tuple[int, int], outer: tuple[int, int]) -> N
             os.close(fd)
 
 
-def become(user: str, capabilities: Collection[str]) -> tuple[int, str]:
-    """Takes USER[:GROUP] as the container's own files define it. Returns the uid and the home folder."""
+def become(user: str, capabilities: Collection[str], *, joined: bool = False) -> tuple[int, str]:
+    """Takes USER[:GROUP] as the container's own files define it. Returns the uid and the home folder.
+
+    A process that has `joined` a container has its ids already."""
     name, _, group = user.partition(":")
     account = _entry("/etc/passwd", name, columns=6)
     uid = int(name) if name.isdecimal() else int(account[2])
@@ -79,7 +95,8 @@ def become(user: str, capabilities: Collection[str]) -> tuple[int, str]:
     if group:
         gid = int(group) if group.isdecimal() else int(_entry("/etc/group", group, columns=3)[2])
     with kernel.doing(f"become the user {user}"):
-        enter_user(uid, gid)
+        if not joined:
+            enter_user(uid, gid)
         kernel.limit_capabilities(sum(1 << CAPABILITIES[each] for each in capabilities), keep=uid == 0)
     return uid, account[5] if account else "/"
 
