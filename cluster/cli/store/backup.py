@@ -49,7 +49,7 @@ def _say(output: str, data: dict[str, Any], text: str) -> int:
 async def backup_command(file: Path, member: str, output: str, cluster: str, from_disk: bool = False) -> int:
     """Write all objects at one revision and the cluster's options to FILE, and check it.
 
-    The store goes on serving. The contents of volumes, built images and the keys of Secrets are not in the file."""
+    The store goes on serving. The contents of volumes, your images and the keys of Secrets are not in the file."""
     if from_disk:
         data = await take_from_disk(folder(cluster), file, member)
         return _say(output, data, f"{file} from the disk of {data['member']}: {_summary(data)}")
