@@ -123,7 +123,8 @@ class LayerBuilder(_Builder):
 
     def _stop_signal(self, text: str) -> None:
         name = " ".join(self._words(text)).upper()
-        if not name.isdecimal() and f"SIG{name.removeprefix('SIG')}" not in signal.Signals.__members__:
+        base = re.sub(r"^RTMIN\+[12]?[0-9]$", "RTMIN", name.removeprefix("SIG"))
+        if not name.isdecimal() and f"SIG{base}" not in signal.Signals.__members__:
             raise UsageError(f"{name!r} is no signal", remedy="a name such as SIGQUIT, or a number")
         self.config = replace(self.config, stop_signal=name)
 

@@ -245,10 +245,17 @@ def test_a_build_in_stages():
     assert image.layers[0] == base.layers[0]
 
 
+def test_a_real_time_signal_can_stop_an_image():
+    stacked(Layer().file("a"))
+    assert build("FROM app:1\nSTOPSIGNAL SIGRTMIN+3") == 0
+    assert stored("new").config.stop_signal == "SIGRTMIN+3"
+
+
 @pytest.mark.parametrize(
     ("line", "message"),
     [
         ("ONBUILD RUN true", "not supported"),
+        ("STOPSIGNAL SIGRTMIN+99", "is no signal"),
         ("RUN --mount=type=cache true", "--mount is not supported"),
         ("RUN <<EOF", "here-documents"),
         ("ADD http://127.0.0.1/x /", "addresses are not supported"),
