@@ -147,6 +147,8 @@ class PodFacts:
     """A rule RestartAllContainers has matched, and the containers are being killed."""
     superseded: Mapping[str, int] = field(default_factory=dict)
     """By container: its last incarnation before all were restarted. How that one ended does not count."""
+    before_boot: Mapping[str, int] = field(default_factory=dict)
+    """By container: its last incarnation, if the machine has gone off since. A new sandbox is initialized anew."""
 
     def of(self, name: str) -> ContainerFacts:
         return self.containers.get(name, _NOTHING)
@@ -192,6 +194,7 @@ def recover_facts(pod: Mapping[str, Any], found: Sequence[Container], now: Insta
         for entry in status.get(part) or ()
     }
     containers: dict[str, ContainerFacts] = {}
+    before_boot: dict[str, int] = {}
     for name in container_names(pod):
         mine = sorted((c for c in found if c.key.name == name), key=lambda c: c.key.attempt)
         entry = written.get(name) or {}
@@ -200,6 +203,8 @@ def recover_facts(pod: Mapping[str, Any], found: Sequence[Container], now: Insta
         facts = _from_runtime(mine, now) if current else _from_status(entry, now)
         if facts is not None:
             containers[name] = facts
+            if not current or mine[-1].before_boot:
+                before_boot[name] = facts.attempt
     ip = next((c.ip for c in found if c.ip), "") or str(status.get("podIP") or "")
     started = meta.parse_time(status["startTime"]) if status.get("startTime") else now.wall
     restarting = (meta.condition(pod, RESTARTING_CONDITION) or {}).get("status") == "True"
@@ -209,7 +214,9 @@ def recover_facts(pod: Mapping[str, Any], found: Sequence[Container], now: Insta
         if ((entry.get("state") or {}).get("waiting") or {}).get("reason") == RESTARTING_REASON
     }
     began = now.mono - max(now.wall - started, 0.0)
-    return PodFacts(containers, ip, started, began, restarting_all=restarting, superseded=superseded)
+    return PodFacts(
+        containers, ip, started, began, restarting_all=restarting, superseded=superseded, before_boot=before_boot
+    )
 
 
 def _from_runtime(mine: Sequence[Container], now: Instant) -> ContainerFacts:

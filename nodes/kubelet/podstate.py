@@ -159,6 +159,10 @@ class _Computation:
         self.waiting: dict[str, Waiting] = {}
         self.wake_at = NEVER
         self.written = (pod.get("status") or {}).get("phase") or "Pending"
+        self.lost: Mapping[str, int] = {}
+        """`facts.before_boot` if the pod has work left, and so runs its init containers again."""
+        if facts.before_boot and self.policy != "Never" and not self._finished(self._initialized()):
+            self.lost = facts.before_boot
 
     def outcome(self) -> PodActions:
         initialized = self._initialized()
@@ -177,16 +181,17 @@ class _Computation:
         else:
             self._end()
         for container in (*self.init, *self.mains, *self.ephemeral):
-            self._explain(container)
+            self._explain(container, initialized)
         phase = self._phase(initialized, verdict)
         return PodActions(tuple(self.actions), self.wake_at, phase, self.waiting, initialized, verdict)
 
     # ── init containers ──────────────────────────────────────────────────────────────────────────────────────
 
     def _initialized(self) -> bool:
-        """Whether all init containers are done. Once a main container was started they always are."""
-        if any(self.facts.of(c["name"]).attempt > self.facts.superseded.get(c["name"], -1) for c in self.mains):
-            return True
+        """Whether all init containers are done. Once a main container was started in this sandbox they always are."""
+        for name in (container["name"] for container in self.mains):
+            if self.facts.of(name).attempt > max(self.facts.superseded.get(name, -1), self.lost.get(name, -1)):
+                return True
         return all(self._init_done(c) for c in self.init)
 
     def _init_done(self, container: Object) -> bool:
@@ -205,6 +210,7 @@ class _Computation:
         name = container["name"]
         facts = self.facts.of(name)
         replaced = facts.attempt in (self.facts.superseded.get(name), self.facts.resized.get(name))
+        replaced = replaced or (facts.attempt == self.lost.get(name) and container in self.init)
         return None if facts.phase != "exited" or facts.ended is None or replaced else facts.ended.exit_code
 
     def _policy_of(self, container: Object) -> str:
@@ -329,7 +335,7 @@ class _Computation:
 
     # ── status ───────────────────────────────────────────────────────────────────────────────────────────────
 
-    def _explain(self, container: Object) -> None:
+    def _explain(self, container: Object, initialized: bool) -> None:
         name = container["name"]
         facts = self.facts.of(name)
         if facts.phase == "running":
@@ -342,7 +348,11 @@ class _Computation:
         elif facts.phase == "exited" and facts.ended is not None and not is_ending(self.pod, self.facts, self.now):
             if self.facts.superseded.get(name) == facts.attempt and container not in self.ephemeral:
                 self.waiting[name] = Waiting(RESTARTING_REASON)
-            elif not self._has_finished(container):
+            elif self._has_finished(container):
+                return
+            elif not initialized and self.lost.get(name) == facts.attempt:
+                self.waiting[name] = Waiting("PodInitializing")
+            else:
                 self._explain_backoff(name, facts)
 
     def _explain_backoff(self, name: str, facts: ContainerFacts) -> None:
@@ -373,7 +383,7 @@ class _Computation:
         if self.facts.restarting_all:
             return self.written
         if not initialized:
-            unfinished = self.written if self.facts.superseded else "Pending"
+            unfinished = self.written if self.facts.superseded or self.lost else "Pending"
             return "Failed" if self._init_failed() and not live else unfinished
         mains = [self.facts.of(c["name"]) for c in self.mains]
         if any(facts.attempt < 0 or (facts.phase == "starting" and facts.last is None) for facts in mains):

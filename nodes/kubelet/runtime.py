@@ -124,6 +124,8 @@ class Container:
     signal: int = 0
     reason: str = ""
     message: str = ""
+    before_boot: bool = False
+    """It was started before its machine last went off, so its pod's sandbox is gone. Only `Runtime.open` sets this."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -103,11 +103,11 @@ class ProcessRuntime:
         for entry in answer["containers"]:
             container = self._parse_container(entry)
             if container is not None:
-                self._containers[container.key] = container
+                self._containers[container.key] = replace(container, before_boot=bool(entry.get("before_boot")))
                 self._images[container.image] = 0
                 keep_exit(self._files, container)
         for container in kept_exits(self._files):
-            self._containers.setdefault(container.key, container)
+            self._containers.setdefault(container.key, replace(container, before_boot=True))
         self._on_exit = on_exit
         known = {key.pod for key in self._containers}
         for pod in self._files.pods():

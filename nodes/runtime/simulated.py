@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
 from cluster.wire import WireError, pack, unpack
@@ -116,7 +116,8 @@ class SimulatedRuntime:
 
     async def open(self, on_exit: OnExit) -> list[Container]:
         self._on_exit = on_exit
-        for name in (*self._host.disk.names(_EXITS), *self._host.disk.names(VOLATILE)):
+        of_this_boot = dict.fromkeys(self._host.disk.names(VOLATILE))
+        for name in (*self._host.disk.names(_EXITS), *of_this_boot):
             try:
                 id, image, argv, ip, started, termed, killed, *more = unpack(self._host.disk.read(name))
             except WireError:  # torn by a real loss of power, which no container outlives
@@ -132,7 +133,8 @@ class SimulatedRuntime:
             end = record.life().ends_at
             record.lasting = name.startswith(_EXITS)
             if record.lasting or (end is not None and end <= self._host.clock.now()):
-                record.ended = self._container(record, over=True)
+                ended = self._container(record, over=True)
+                record.ended = replace(ended, before_boot=VOLATILE + id not in of_this_boot)
                 if not self._is_exit_settled(record):
                     await self._save_exit(record)
             else:

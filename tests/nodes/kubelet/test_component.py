@@ -428,6 +428,57 @@ def test_an_earlier_exit_does_not_hide_the_container_that_a_power_off_has_ended(
     play(scenario)
 
 
+INIT = [{"name": name, "image": "once"} for name in ("first", "second")]
+ONCE = {"once": {"runs": [{"seconds": 2}]}, "failing": {"runs": [{"seconds": 0.1, "exit_code": 1}]}}
+
+
+def init_restarts(bench: Bench) -> list[int]:
+    return [entry["restartCount"] for entry in bench.status("p")["initContainerStatuses"]]
+
+
+@pytest.mark.parametrize("image", ["nginx", "failing"])
+def test_init_containers_run_again_after_a_power_off_and_not_after_a_crash_of_the_kubelet(image: str) -> None:
+    async def scenario(bench: Bench) -> None:
+        await bench.boot(stages=ONCE)
+        bench.pod("p", {"name": "a", "image": image}, initContainers=INIT)
+        await asyncio.sleep(10)
+        await bench.world.crash("kubelet-0")
+        await bench.world.restart("kubelet-0")
+        await asyncio.sleep(5)
+        assert init_restarts(bench) == [0, 0]
+        await bench.world.poweroff("worker-0")
+        before = bench.state("p")["restartCount"]
+        await bench.world.poweron("worker-0")
+        await eventually(lambda: init_restarts(bench) == [1, 0], within=1)
+        await bench.world.crash("kubelet-0")
+        await bench.world.restart("kubelet-0")
+        await eventually(lambda: init_restarts(bench) == [1, 1], within=3)
+        assert (bench.waits("p"), bench.state("p")["restartCount"]) == ("PodInitializing", before)
+        assert (bench.status("p")["phase"], bench.ready("p")) == ("Running", False)
+        await asyncio.sleep(30)
+        assert init_restarts(bench) == [1, 1]
+        assert bench.state("p")["restartCount"] > before
+
+    play(scenario)
+
+
+@pytest.mark.parametrize(("policy", "image", "phase"), [("OnFailure", "once", "Succeeded"), ("Never", "x", "Failed")])
+def test_a_pod_that_has_ended_is_not_initialized_again(policy: str, image: str, phase: str) -> None:
+    async def scenario(bench: Bench) -> None:
+        await bench.boot(stages=ONCE)
+        bench.pod("p", {"name": "a", "image": image}, initContainers=INIT, restartPolicy=policy)
+        await eventually(lambda: bench.ready("p"), within=6)
+        rule = await bench.world.fault(Partition(src=("worker-0",), dst=("master-0",)))
+        await asyncio.sleep(3)
+        await bench.world.poweroff("worker-0")
+        await bench.world.heal(rule)
+        await bench.world.poweron("worker-0")
+        await eventually(lambda: bench.status("p")["phase"] == phase, within=10)
+        assert (init_restarts(bench), bench.state("p")["restartCount"]) == ([0, 0], 0)
+
+    play(scenario)
+
+
 def test_a_long_post_start_hook_holds_up_the_pod() -> None:
     async def scenario(bench: Bench) -> None:
         await bench.boot()

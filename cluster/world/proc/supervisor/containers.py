@@ -133,6 +133,8 @@ class ContainerProcess:
     oom: bool = False
     ended_by: int = 0
     """The signal that counts as the cause of its end, when it had to be carried out by SIGKILL."""
+    before_boot: bool = False
+    """Its machine has gone off since it was started."""
 
     @property
     def contained(self) -> bool:
@@ -168,6 +170,7 @@ class ContainerProcess:
             "pid": self.init or self.pid,
             "started": self.started,
             "exit": self.exit,
+            **({"before_boot": True} if self.before_boot else {}),
         }
 
 
@@ -466,9 +469,10 @@ class Containers:
         for container in running:
             for pid in (container.pid, *container.commands):
                 kill_group(pid)
-        if forget:
-            for id in [c.id for c in self._by_id.values() if machine is None or c.machine == machine]:
-                del self._by_id[id]
+        for container in [c for c in self._by_id.values() if machine is None or c.machine == machine]:
+            container.before_boot = True
+            if forget:
+                del self._by_id[container.id]
         return len(running)
 
     def reaped(self, pid: int, code: int, number: int, hosts: Collection[int] = ()) -> None:
