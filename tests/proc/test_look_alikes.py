@@ -117,6 +117,10 @@ def test_mysql(start):
         cursor.execute("CREATE TABLE u (a INT)")
         db.rollback()
         assert cursor.execute("SELECT id FROM t") == 5, "CREATE has committed"
+        cursor.execute("SELECT 5/2, 0 || 1, count(*) FROM t WHERE v = 'A'")
+        assert cursor.fetchall() == ((2.5, 1, 1),)
+        cursor.execute("INSERT INTO u VALUES (1)")
+        assert cursor.lastrowid == 0
         with pytest.raises(pymysql.NotSupportedError, match=REAL_IMAGE):
             cursor.execute("SET sql_mode = 'ANSI'")
 
@@ -141,6 +145,16 @@ create table note (id   serial, owner int references account (id), primary key (
 insert into note (owner) values (7) => error
 insert into note (id, owner) values (1, 1); delete from note => DELETE 1
 insert into note (owner) values (1); select id from note => 2
+create table pair (k text, n int, primary key (k, n)) => CREATE TABLE
+insert into pair (n) values (1) => error
+insert into pair values ('Abc', 'many') => error
+insert into pair values ('Abc', '7') => INSERT 0 1
+select count(*) from pair where "k" like 'a%' => 0
+update pair set k = "nonsense" => error
+alter table pair add column short varchar(3) => ALTER TABLE
+update pair set short = 'long' => error
+create unique index once on pair (short) => CREATE INDEX
+with kept as (select 7) delete from pair where n in (select * from kept) => DELETE 1
 """
 
 
@@ -158,7 +172,8 @@ def test_postgres_transactions(tmp_path, monkeypatch):
             session.fail()
             answer = "error"
         assert answer == expected, query
-    for refused in ("create table a (id serial, b int primary key)", "set search_path to other"):
+    dates = ("select cast('2024-01-05' as date)", "select current_date + 1")
+    for refused in ("create table a (id serial, b int primary key)", "set search_path to other", *dates):
         with pytest.raises(postgres.sqlite3.NotSupportedError):
             list(session.query([refused]))
     session.close()

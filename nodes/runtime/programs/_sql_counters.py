@@ -9,14 +9,19 @@ NAME = r"""(?:"[^"]*"|`[^`]*`|'[^']*'|\w+)"""
 _COMMENT_OR_QUOTED = re.compile(r"""(--[^\n]*|/\*.*?\*/)|'[^']*'|"[^"]*"|`[^`]*`""", re.DOTALL)
 _TOKEN = re.compile(rf"{NAME}|\S")
 _SERIAL = re.compile(r"(?:small|big)?serial[248]?")
-_INTEGER = re.compile(r"(?:tiny|small|medium|big)?int(?:eger)?")
+INTEGER = re.compile(r"(?:tiny|small|medium|big)?int(?:eger|[248])?")
+
+
+def split(statement: str) -> tuple[str, list[re.Match[str]]]:
+    """Returns the statement without its comments, and the tokens of that text."""
+    text = _COMMENT_OR_QUOTED.sub(lambda match: " " if match[1] else match[0], statement)
+    return text, list(_TOKEN.finditer(text))
 
 
 def with_counters(statement: str) -> str:
     """Returns the statement for SQLite. Raises ValueError for a counter that is not the whole primary key of a new
     table."""
-    text = _COMMENT_OR_QUOTED.sub(lambda match: " " if match[1] else match[0], statement)
-    tokens = list(_TOKEN.finditer(text))
+    text, tokens = split(statement)
     words = [token[0].lower() for token in tokens]
     if "table" not in words[1:3]:
         return statement
@@ -26,7 +31,7 @@ def with_counters(statement: str) -> str:
             raise ValueError
     if words[0] != "create" or "(" not in words or "as" in words[: words.index("(")]:
         return statement
-    parts = list(_definitions(words))
+    parts = list(definitions(words))
     counters = [part for part in parts if _counts(words[part.start : part.stop])]
     if not counters:
         return statement
@@ -40,7 +45,7 @@ def with_counters(statement: str) -> str:
         counted = key + 3
     else:
         raise ValueError
-    if not (_SERIAL.fullmatch(words[column[1]]) or _INTEGER.fullmatch(words[column[1]])):
+    if not (_SERIAL.fullmatch(words[column[1]]) or INTEGER.fullmatch(words[column[1]])):
         raise ValueError
     # Only the exact type INTEGER counts in SQLite, so a width and UNSIGNED have to go.
     changes = {at: "" for at in column[2:] if words[at] in ("auto_increment", "unsigned")}
@@ -57,7 +62,7 @@ def _counts(column: list[str]) -> bool:
     return is_column and bool(_SERIAL.fullmatch(column[1]) or "auto_increment" in column[1:])
 
 
-def _definitions(words: list[str]) -> Iterator[range]:
+def definitions(words: list[str]) -> Iterator[range]:
     """Yields the positions of the words of each column and constraint."""
     depth = start = 0
     for at, word in enumerate(words):

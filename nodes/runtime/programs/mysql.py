@@ -54,7 +54,8 @@ LONGEST_PACKET = 0xFFFFFF
 TYPES: dict[type, int] = {int: 8, float: 5, bytes: 252, str: 253}
 _NOT_SQLITES = re.compile(
     r"""`[^`]*`|(?P<text>'(?:[^'\\]|\\.|'')*+'|"(?:[^"\\]|\\.|"")*+")|(?P<code>/\*M?!)"""
-    r"|(?P<comment>/\*.*?\*/|#[^\n]*|--(?=\s|\Z)[^\n]*)|(?P<minus>-(?=-))|@@(?P<name>hostname|version)(?:_comment)?\b",
+    r"|(?P<comment>/\*.*?\*/|#[^\n]*|--(?=\s|\Z)[^\n]*)|(?P<minus>-(?=-))|@@(?P<name>hostname|version)(?:_comment)?\b"
+    r"|(?P<operator>/|\|\|)",
     re.DOTALL,
 )
 _ESCAPES = {"0": "\0", "b": "\b", "n": "\n", "r": "\r", "t": "\t", "Z": "\x1a", "%": "\\%", "_": "\\_"}
@@ -84,13 +85,15 @@ _ERRORS = {
 
 
 def _for_sqlite(text: str) -> list[str]:
-    """Returns the statements of the text, with MySQL's strings, comments and variables as SQLite writes them."""
+    """Returns the text's statements, with MySQL's strings, comments, operators and variables in SQLite's form."""
 
     def translate(match: re.Match[str]) -> str:
         if match["code"]:
             raise _UnsupportedError("statements in /*! comments */")
         if match["text"]:
             return _literal(match["text"])
+        if match["operator"]:  # SQLite would divide whole numbers without the fraction, and join texts
+            return "* 1.0 /" if match["operator"] == "/" else " OR "
         if match["name"]:
             return f"{match['name']}()"
         return " " if match["comment"] else "- " if match["minus"] else match[0]
@@ -120,6 +123,7 @@ class _Session(SqlSession):
 
     _default = _Modes("repeatable read")
     _writes_leave_snapshot = True
+    _ignores_case = True
     autocommit = True
     only_database: str | None = None
     """The database of a user other than root."""

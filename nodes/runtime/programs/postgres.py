@@ -24,6 +24,7 @@ from nodes.runtime.programs._look_alike import (
     reports_errors,
     variable_or_file,
 )
+from nodes.runtime.programs._sql_counters import split
 from nodes.runtime.programs._sql_folder import Product, Setup, open_folder
 from nodes.runtime.programs.serving import serve
 from nodes.runtime.programs.sql import (
@@ -105,7 +106,7 @@ class _Session(SqlSession):
         if _is_so(plain) or (plain.startswith("set transaction") and not self._open):
             return Result(), "SET"
         try:
-            result = self.run(statement)
+            result = self.run(_with_strict_names(statement))
         except sqlite3.Error:
             self.failed = explicit and word not in ("COMMIT", "END")
             raise
@@ -116,6 +117,15 @@ class _Session(SqlSession):
     def _end(self, *, commit: bool) -> None:
         self._implicit = False
         super()._end(commit=commit)
+
+
+def _with_strict_names(statement: str) -> str:
+    """SQLite takes an unknown "name" for a string, but never an unknown `name`."""
+
+    def requote(match: re.Match[str]) -> str:
+        return match[0] if match[1] is None else "`" + match[1].replace('""', '"').replace("`", "``") + "`"
+
+    return re.sub(r"""(?s)'[^']*'|--[^\n]*|/\*.*?\*/|"((?:[^"]|"")*+)\"""", requote, statement)
 
 
 def _is_so(plain: str) -> bool:
@@ -227,7 +237,10 @@ def _value(value: object) -> bytes:
 def _tag(statement: str, result: Result) -> str:
     word = first_word(statement)
     if word in ("CREATE", "DROP", "ALTER"):
-        return " ".join(statement.upper().split()[:2])
+        return " ".join([each for each in statement.upper().split() if each not in ("UNIQUE", "TEMP", "TEMPORARY")][:2])
+    if word == "WITH":
+        verbs = (token[0].upper() for token in split(statement)[1])
+        word = next((verb for verb in verbs if verb in ("INSERT", "UPDATE", "DELETE")), word)
     counted = {"INSERT": "INSERT 0", "UPDATE": word, "DELETE": word}.get(word, "SELECT" if result.columns else "")
     synonyms = {"START": "START TRANSACTION", "END": "COMMIT", "ABORT": "ROLLBACK"}
     return f"{counted} {result.count}" if counted else synonyms.get(word, word)

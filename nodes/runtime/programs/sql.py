@@ -18,7 +18,8 @@ from typing import Any
 from urllib.parse import quote, unquote
 
 from nodes.runtime.programs._look_alike import image_path
-from nodes.runtime.programs._sql_counters import with_counters
+from nodes.runtime.programs._sql_columns import with_checks
+from nodes.runtime.programs._sql_counters import split, with_counters
 
 MAX_MESSAGE = 8 * 1024 * 1024
 _NAME = r"[`\"]?([\w-]{1,63})[`\"]?"
@@ -27,6 +28,11 @@ _BEGIN = re.compile(r"(?:begin(?: work| transaction)?|start transaction)\b(.*)")
 _END = re.compile(r"(commit|end|rollback|abort)(?: work| transaction)?")
 _SET_MODES = re.compile(r"set (session (?:characteristics as )?)?transaction (.*)")
 _MODE = re.compile(r" ?(?:isolation level (serializable|repeatable read|read (?:un)?committed)|read (only|write)) ?,?")
+_MISCOMPUTED = {
+    r"\bcast \( .{,400}? as (?:date|(?:date)?time|timestamp(?:tz)?|interval|uuid|jsonb?|bool(?:ean)?) \)": "this CAST",
+    r"\bcurrent_(?:date|time|timestamp) [-+]|[-+] current_(?:date|time|timestamp)\b": "arithmetic with dates",
+    r"\bdefault (?:current|session)_user\b": "the user as a default",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +100,8 @@ class SqlSession:
     _default = _Modes()
     _writes_leave_snapshot = False
     """At REPEATABLE READ a write acts on the newest data, as in MySQL, instead of failing."""
+    _ignores_case = False
+    """Texts are compared without regard to case, as in MySQL."""
 
     def __init__(self, databases: Databases, name: str, version: str) -> None:
         self._databases = databases
@@ -158,9 +166,10 @@ class SqlSession:
 
     def _execute(self, statement: str) -> Result:
         word, connection = first_word(statement), self._connection
+        _refuse_miscomputed(statement)
         if word in ("CREATE", "ALTER"):
             try:
-                statement = with_counters(statement)
+                statement = with_checks(with_counters(statement), ignore_case=self._ignores_case)
             except ValueError:
                 raise _UnsupportedError("a counter that is not the whole primary key of a new table") from None
         if word == "SAVEPOINT" and not self._open:
@@ -179,8 +188,18 @@ class SqlSession:
                 self._end(commit=False)
         self._only_read = self._only_read and (reads or not self._open)
         columns = tuple(column[0] for column in cursor.description or ())
-        last_id = max(cursor.lastrowid or 0, 0) if word in ("INSERT", "REPLACE") else 0
-        return Result(columns, rows, max(cursor.rowcount, len(rows)), last_id)
+        last_id = max(cursor.lastrowid or 0, 0) if self._counts_into(statement) else 0
+        count = cursor.rowcount
+        if word == "WITH" and not columns:  # Python counts only for statements that begin with their verb
+            count = connection.execute("SELECT changes()").fetchone()[0]
+        return Result(columns, rows, max(count, len(rows)), last_id)
+
+    def _counts_into(self, statement: str) -> bool:
+        """Whether the statement inserts into a table that has a counter."""
+        match = re.match(rf"(?:insert|replace)\b.*?\binto ?{_NAME}", _plain(statement))
+        both = "SELECT name, sql FROM sqlite_master UNION ALL SELECT name, sql FROM sqlite_temp_master"
+        query = f"SELECT 1 FROM ({both}) WHERE lower(name) = ? AND instr(upper(sql), 'AUTOINCREMENT')"
+        return match is not None and bool(self._connection.execute(query, (match[1],)).fetchall())
 
     def _past_conflict(self, statement: str) -> sqlite3.Cursor:
         try:
@@ -201,6 +220,7 @@ class SqlSession:
         connection.setlimit(sqlite3.SQLITE_LIMIT_ATTACHED, 0)  # or a client could write any file of the user
         connection.setlimit(sqlite3.SQLITE_LIMIT_LENGTH, MAX_MESSAGE)
         connection.execute("PRAGMA foreign_keys = ON")
+        connection.execute(f"PRAGMA case_sensitive_like = {not self._ignores_case}")
         with suppress(sqlite3.OperationalError):  # it stays on; a new file may be locked by another first client
             connection.execute("PRAGMA journal_mode = WAL")
         connection.create_function("version", 0, lambda: self._version)
@@ -208,6 +228,16 @@ class SqlSession:
         for function in ("database", "current_database"):
             connection.create_function(function, 0, lambda: name)
         return connection
+
+
+def _refuse_miscomputed(statement: str) -> None:
+    """Raises for expressions that SQLite accepts with another meaning: to it the date 2024-01-05 is the number 2024."""
+    if not re.search(r"cast|current_|_user", statement, re.IGNORECASE):
+        return
+    words = " ".join("'" if token[0][0] in "'\"`" else token[0].lower() for token in split(statement)[1])
+    for pattern, what in _MISCOMPUTED.items():
+        if re.search(pattern, words):
+            raise _UnsupportedError(what)
 
 
 def first_word(statement: str) -> str:
