@@ -37,11 +37,14 @@ async def install_or_warn(client: Client, name: str, objects: list[Object]) -> N
         notice(f"warning: {name} is not installed: {why}; the next `up` tries again")
 
 
-async def install_dns(client: Client, spec: ClusterSpec) -> None:
+def _upstream_of(spec: ClusterSpec) -> str:
+    """Returns the upstream servers by the addresses at which the pods of kube-dns reach them."""
     upstream = upstream_servers(spec.dns_upstream)
-    if spec.runtime == "container":
-        upstream = ",".join(map(_as_pods_reach, upstream.split(",")))
-    await install_or_warn(client, kube_dns.NAME, kube_dns.objects(spec, upstream))
+    return ",".join(map(_as_pods_reach, upstream.split(","))) if spec.runtime == "container" else upstream
+
+
+async def install_dns(client: Client, spec: ClusterSpec) -> None:
+    await install_or_warn(client, kube_dns.NAME, kube_dns.objects(spec, _upstream_of(spec)))
     if why := seccomp.unavailable():
         remedy = "use $NAME_SERVICE_HOST, or see docs/dns.md"
         notice(f"warning: in pods only nslookup finds the cluster's names: {why}; {remedy}")
