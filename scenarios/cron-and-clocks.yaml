@@ -9,6 +9,7 @@ teaches: |
 cluster:
   masters: 3
   workers: 2
+  dns: false
   profile: kubernetes
 steadyState:
   conditions:

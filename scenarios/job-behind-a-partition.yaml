@@ -9,6 +9,7 @@ teaches: |
 cluster:
   masters: 3
   workers: 3
+  dns: false
 steadyState:
   conditions:
   - all nodes are Ready

@@ -8,6 +8,7 @@ teaches: |
 cluster:
   masters: 3
   workers: 3
+  dns: false
 steadyState:
   conditions:
   - all nodes are Ready

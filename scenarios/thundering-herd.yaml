@@ -9,6 +9,7 @@ teaches: |
 cluster:
   masters: 3
   workers: 8
+  dns: false
   objects: [deployment-spread.yaml, daemonset-log-agent.yaml]
 workload:
   type: objects

@@ -9,6 +9,7 @@ teaches: |
 cluster:
   masters: 3
   workers: 3
+  dns: false
   objects: [statefulset-notes.yaml]
 steadyState:
   conditions:

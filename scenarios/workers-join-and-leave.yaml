@@ -8,6 +8,7 @@ teaches: |
 cluster:
   masters: 3
   workers: 3
+  dns: false
   objects: [deployment-spread.yaml, daemonset-log-agent.yaml]
 steadyState:
   conditions:

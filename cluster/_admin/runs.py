@@ -16,7 +16,7 @@ from pathlib import Path
 
 from cluster._admin.results import Result
 from cluster._admin.runtime_choice import default_runtime
-from cluster._admin.session import load_spec
+from cluster._admin.session import STATE, load_spec
 from cluster.checkers.checker import Verdict
 from cluster.checkers.registry import CHECKS, evaluate
 from cluster.errors import UsageError
@@ -141,13 +141,16 @@ async def on_own_processes(
 ) -> Run:
     """Runs a scenario in a new cluster below the run's folder, and keeps only the logs of that cluster."""
     from cluster._admin import boot
+    from cluster._admin._scenario_names import with_names
     from cluster._admin.subnets import free_subnet
+    from cluster.images.registry import REGISTRY
 
-    where = (place / "cluster").absolute()
+    where, images = (place / "cluster").absolute(), Path.cwd() / STATE / REGISTRY
     environment = replace(environment, subnet=free_subnet(str(where)))
     spec = cluster_spec(scenario, environment)
     if spec.workers and not spec.pack:
-        environment = replace(environment, runtime=default_runtime())
+        environment = with_names(replace(environment, runtime=default_runtime()), scenario, images)
+        spec = cluster_spec(scenario, environment)
     drifting = any(step.action == "clockDrift" for step in walk_steps(scenario.timeline))
     config = replace(
         boot.proc_config(spec), seed=str(seed), journal=scenario.shape.journal, journal_bytes=LARGE, drifting=drifting
@@ -155,7 +158,8 @@ async def on_own_processes(
     with boot.temporary_processes(where, config) as world:
         try:
             await world.call("leash", end="down")
-            there = replace(environment, folders=boot.scenario_folders(where, world, spec))
+            folders = replace(boot.scenario_folders(where, world, spec), registry=str(images))
+            there = replace(environment, folders=folders)
             return await carry_out(Runner(world, scenario, seed, there, on_progress), drive)
         finally:
             with contextlib.suppress(UsageError):

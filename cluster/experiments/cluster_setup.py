@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from cluster.api.meta import condition, name_of
@@ -22,8 +23,8 @@ from cluster.experiments.workloads.objects import KIND, LABEL, NAMESPACE
 from cluster.experiments.workloads.register import PREFIX
 from cluster.rpc import Rpc
 from cluster.scenario.actions import ACTIONS
-from cluster.scenario.model import Scenario, Step
-from cluster.scenario.semantics import POD_ADDONS
+from cluster.scenario.model import ClusterShape, Scenario, Step
+from cluster.scenario.semantics import POD_ADDONS, _misfits
 from cluster.topology import ClusterPaths, Placement, apiservers, placements
 from cluster.world.interface import Spec, World
 from store.client.client import prefix_end
@@ -54,16 +55,34 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
 
 
 def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
-    shape = scenario.shape
+    shape = _shape_on(scenario.shape, spec)
     wanted = {"masters": shape.masters, "workers": 0 if shape.only == "store" else shape.workers}
     missing = [f"{count} {name}" for name, count in wanted.items() if getattr(spec, name) < count]
     if shape.engine != spec.engine:
         missing.append(f"engine {shape.engine}")
     missing += [f"`up --{name}`" for name in shape.addons if name not in spec.addons]
+    if shape.dns and not spec.dns and spec.runtime != "simulated" and "dns" not in shape.addons:
+        missing.append("`up --dns`")
     if missing:
         text = f"this scenario needs {' and '.join(missing)}, which the cluster does not have"
         remedy = "give it a `cluster:` section that fits this cluster, or run it in a new one (without --on)"
         raise UsageError(text, place=scenario.place, remedy=remedy)
+    if shape != scenario.shape:  # its targets were validated for another one
+        for place, text in _misfits(replace(scenario, shape=shape)):
+            raise UsageError(text, place=place, remedy="run it in a cluster that has this, or in a new one")
+
+
+def _shape_on(shape: ClusterShape, spec: ClusterSpec) -> ClusterShape:
+    """Returns the shape with the running cluster's values for what the scenario's file leaves open."""
+    if shape.stated is None:
+        return shape
+    return replace(
+        shape,
+        masters=shape.masters if "masters" in shape.stated else spec.masters,
+        workers=shape.workers if "workers" in shape.stated else spec.workers,
+        # A file that describes its cluster means the default engine, and an external etcd is not the run's to write to.
+        engine=shape.engine if shape.stated or spec.etcd else spec.engine,
+    )
 
 
 def _check_step(step: Step, scenario: Scenario, world: str, joined: bool) -> None:
@@ -132,13 +151,15 @@ async def wait_ready(context: RunContext, observer: Observer) -> None:
 
 async def start_addons(context: RunContext, observer: Observer) -> None:
     """Install those that run as pods, unless the cluster was up before, and wait for the pods."""
-    for name in (name for name in POD_ADDONS if name in context.scenario.shape.addons):
+    spec, environment = context.spec, context.environment
+    wanted = spec.addons if environment.spec is None else context.scenario.shape.addons
+    for name in (name for name in POD_ADDONS if name in wanted):
         from cluster.addons import ingress, install, kube_dns
 
-        objects = kube_dns.objects(context.spec) if name == "dns" else ingress.objects(context.spec)
+        objects = kube_dns.objects(spec, environment.dns_upstream) if name == "dns" else ingress.objects(spec)
         try:
             async with asyncio.timeout(READY_TIMEOUT):
-                if context.environment.spec is None:
+                if environment.spec is None:
                     await install.install(await context.client(), objects)
                 while not _is_ready(observer.object("Deployment", name_of(objects[-1]), "kube-system")):
                     await observer.wait_change(1.0)

@@ -55,6 +55,10 @@ class RunEnvironment:
     schedule: str = ""
     runtime: str = "process"
     """The runtime that kubelets get if they start real processes."""
+    dns: bool = False
+    """The cluster gets kube-dns even if the scenario does not name that add-on."""
+    dns_upstream: str = ""
+    """The servers that kube-dns asks for names outside of the cluster."""
 
 
 SIM = RunEnvironment()
@@ -78,7 +82,7 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
             timing=PROFILES[shape.profile],
             zones=shape.zones,
             subnet=environment.subnet,
-            dns="dns" in shape.addons,
+            dns=environment.dns or "dns" in shape.addons,
             ingress="ingress" in shape.addons,
             cloud="cloud" in shape.addons,
         )

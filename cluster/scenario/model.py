@@ -107,6 +107,10 @@ class ClusterShape:
     pack: int | None = None
     hosts: tuple[str, ...] = ()
     """The hosts and machines of a cluster that is up. Their numbers may have gaps."""
+    dns: bool | None = None
+    """Whether pods on real processes get names. None: if the manifests could need them."""
+    stated: frozenset[str] | None = field(default=None, compare=False)
+    """Which of masters, workers and engine its file gives. A running cluster need not match the others. None: all."""
 
 
 @dataclass(frozen=True, slots=True)

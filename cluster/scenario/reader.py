@@ -89,7 +89,7 @@ def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseConte
         teaches=plain.get("teaches", "").strip(),
         worlds=plain.get("worlds", WORLDS) or WORLDS,
         seed=plain.get("seed", 0),
-        shape=_shape(given["cluster"], reading) if "cluster" in given else ClusterShape(),
+        shape=_shape(given["cluster"], reading) if "cluster" in given else ClusterShape(stated=frozenset()),
         workloads=tuple(
             w for key in ("workload", "workloads") if key in given for w in _workloads(given[key], reading)
         ),
@@ -129,7 +129,9 @@ def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
     if "options" in found:
         engine = found.get("engine", ClusterShape().engine)
         found["options"] = _store_options(found["options"], given["options"], engine, reading)
-    return ClusterShape(**found)
+    if found.get("dns") is False and "dns" in found.get("addons", ()):
+        reading.problems.add(given["dns"], "the add-on dns is asked for too", "leave out one of the two")
+    return ClusterShape(**found, stated=frozenset(found.keys() & {"masters", "workers", "engine"}))
 
 
 def _store_options(options: Mapping[str, Any], part: YamlPart, engine: str, reading: ParseContext) -> dict[str, Any]:

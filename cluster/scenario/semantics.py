@@ -12,7 +12,7 @@ from cluster.program import program
 from cluster.scenario import _limits, target_semantics
 from cluster.scenario.actions import _LONGEST, ACTIONS
 from cluster.scenario.condition_subjects import CLUSTER_ONLY
-from cluster.scenario.model import Scenario, Step, WorldName
+from cluster.scenario.model import Condition, Scenario, Step, Target, WorldName
 from cluster.scenario.parse_context import ParseContext
 from cluster.scenario.sections import CHECK_WORKLOADS, WORKLOADS
 from cluster.scenario.yaml_source import YamlPart, suggest
@@ -108,6 +108,28 @@ def _targets(scenario: Scenario, reading: ParseContext) -> None:
             continue
         for text, remedy in target_semantics.check_step(step, extent):
             reading.problems.add(part, f"{step.action}: {text}", remedy)
+
+
+def _misfits(scenario: Scenario) -> Iterator[tuple[str, str]]:
+    """Yields the place and the problem of everything that its shape lacks, for a scenario whose shape was replaced."""
+    steps = list(walk_steps(scenario.timeline))
+    extent = target_semantics.cluster_extent(scenario.shape, steps)
+
+    def problems(value: object) -> Iterator[tuple[str, str]]:
+        if isinstance(value, Target):
+            yield from target_semantics.check_target(value, extent)
+        elif isinstance(value, Condition):
+            yield from target_semantics.check_condition(value, extent)
+        elif isinstance(value, tuple):
+            for item in value:
+                yield from problems(item)
+
+    yield from ((scenario.place, text) for text, _ in problems(scenario.steady.conditions))
+    for workload in scenario.workloads:
+        yield from ((workload.place, text) for text, _ in problems((workload.at, *workload.options.values())))
+    for step in steps:
+        named = problems((step.when, step.until, *step.args.values()))
+        yield from ((step.place, text) for text, _ in (*named, *target_semantics.check_step(step, extent)))
 
 
 def _steps(scenario: Scenario, reading: ParseContext) -> None:

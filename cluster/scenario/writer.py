@@ -46,7 +46,8 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
     if scenario.seed:
         result["seed"] = scenario.seed
     shape = {name: getattr(scenario.shape, name) for name in CLUSTER}
-    if written := _fields(CLUSTER, shape):
+    stated = {name: value for name, value in shape.items() if name in (scenario.shape.stated or ())}
+    if written := stated | _fields(CLUSTER, shape):
         result["cluster"] = written
     if scenario.workloads:
         result["workloads"] = [_workload(w) for w in scenario.workloads]

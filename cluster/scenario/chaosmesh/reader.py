@@ -117,7 +117,7 @@ def _shape(reading: ParseContext) -> ClusterShape:
     worker = ("worker", "kubelet", "proxy")
     workers = max([3, *(int(m[2]) + 1 for m in numbered if m[1] in worker)])
     masters = max([3, *(int(m[2]) + 1 for m in numbered if m[1] not in worker)])
-    return ClusterShape(masters=min(masters, 9), workers=min(workers, 2000))
+    return ClusterShape(masters=min(masters, 9), workers=min(workers, 2000), stated=frozenset())
 
 
 def _resource(part: YamlPart, mesh: MeshConverter) -> list[Step]:

@@ -1,0 +1,55 @@
+"""Decides whether a scenario's own cluster on real processes gets kube-dns.
+
+Names are on by default, as with `up`. They are left out if no pod can look one up, because the pods of kube-dns would
+only delay the run, and be among the targets of its faults.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from cluster._admin.addons import _upstream_of
+from cluster._admin.runtime_choice import with_runtime
+from cluster.errors import UsageError
+from cluster.experiments.context import RunEnvironment, cluster_spec
+from cluster.images.catalogue import CATALOGUE
+from cluster.images.reference import Reference
+from cluster.images.registry import Registry
+from cluster.scenario.model import Scenario
+from cluster.scenario.semantics import walk_steps
+
+_CONFIGURING = ("command", "args", "env", "envFrom", "volumeMounts")
+"""The fields by which a manifest can tell a built-in image a name."""
+
+
+def with_names(environment: RunEnvironment, scenario: Scenario, registry: Path) -> RunEnvironment:
+    """Returns the environment with the names that `up` would give a new cluster, if the scenario could need them."""
+    shape, spec = scenario.shape, cluster_spec(scenario, environment)
+    manifests = (shape.objects, [step.args for step in walk_steps(scenario.timeline)])
+    wanted = _may_look_up_names(manifests, Registry(registry)) if shape.dns is None else shape.dns
+    if spec.dns or not wanted or spec.pack or not spec.workers:
+        return environment
+    chosen = with_runtime({"runtime": environment.runtime, "workers": spec.workers, "dns": True}, {"runtime"})
+    spec = replace(spec, runtime=environment.runtime, dns=True, dns_upstream=chosen.get("dns_upstream", ""))
+    return replace(environment, dns=True, dns_upstream=_upstream_of(spec))
+
+
+def _may_look_up_names(data: Any, registry: Registry) -> bool:
+    if isinstance(data, Mapping):
+        if any(data.get(field) for field in _CONFIGURING):
+            return True
+        if isinstance(image := data.get("image"), str) and not _is_built_in(image, registry):
+            return True
+        data = list(data.values())
+    return isinstance(data, list | tuple) and any(_may_look_up_names(each, registry) for each in data)
+
+
+def _is_built_in(image: str, registry: Registry) -> bool:
+    try:
+        reference = Reference.parse(image)
+        return reference.name in CATALOGUE and registry.find(reference) is None
+    except (UsageError, OSError):
+        return False
