@@ -18,7 +18,7 @@ from typing import Any
 from cluster.campaign.job import Job, Task, TaskResult, TaskRunner
 from cluster.campaign.pool import Event, LostTask
 from cluster.errors import UsageError
-from cluster.experiments._source import source
+from cluster.experiments._source import source as source  # workers are asked for it by this name
 
 CHUNK = 8
 AHEAD = 3
