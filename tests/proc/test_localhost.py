@@ -15,7 +15,7 @@ import pytest
 
 from cluster.addresses import _MACHINE_LOCALHOST
 from cluster.world.proc.network import _link, seccomp
-from cluster.world.proc.network.interceptor import Interceptor, Origin
+from cluster.world.proc.network.interceptor import Interceptor, Origin, _Caller
 from tests.proc.harness import until
 from tests.subnets import SUBNET, free_ports
 
@@ -285,3 +285,16 @@ def test_a_connect_that_a_signal_ends_does_not_seem_to_succeed(pods, port):
 def test_a_second_listener_is_noticed_before_a_pod_needs_one():
     code = "from cluster.world.proc.network import seccomp\nseccomp.install()\nprint(seccomp.unavailable())"
     assert "networkingMode=nat" in subprocess.check_output([sys.executable, "-c", code], text=True)
+
+
+@pytest.mark.parametrize("resolver", ["127.0.0.1", "127.0.0.53", "127.0.1.1"])
+def test_a_query_for_the_machines_resolver_on_loopback_is_led_to_kube_dns(resolver, tmp_path):
+    """Under the runtime `process` a pod reads the machine's resolv.conf. Nothing is sent here."""
+    kube_dns = f"127.{SUBNET}.240.10"
+    caller = _Caller(Origin(f"127.{SUBNET}.16.2", "worker-0", "default/p", kube_dns), None, None)
+    with (
+        selectors.DefaultSelector() as selector,
+        socket.socket(type=socket.SOCK_DGRAM, proto=socket.IPPROTO_UDP) as sock,
+    ):
+        asking = Interceptor(selector, tmp_path / "datapath")._destination(sock, (resolver, 53), caller, True)
+        assert next(asking)["to"] == [kube_dns, 53]
