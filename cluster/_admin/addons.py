@@ -39,7 +39,11 @@ async def install_or_warn(client: Client, name: str, objects: list[Object]) -> N
 
 def _upstream_of(spec: ClusterSpec) -> str:
     """Returns the upstream servers by the addresses at which the pods of kube-dns reach them."""
-    upstream = upstream_servers(spec.dns_upstream)
+    try:
+        upstream = upstream_servers(spec.dns_upstream)
+    except UsageError:  # the machine has lost its network since the cluster was made
+        notice(f"warning: pods find no names outside of the cluster, because {spec.dns_upstream} names no IPv4 server")
+        return ""
     return ",".join(map(_as_pods_reach, upstream.split(","))) if spec.runtime == "container" else upstream
 
 

@@ -39,6 +39,8 @@ FIXED = {"masters": "--masters", "engine": "--store", "subnet": "--subnet"}
 def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> dict[str, Any]:
     """The options for `up`: of a cluster that exists, those not given are as before, and UsageError for one that cannot
     change. A new cluster has the profile that suits its engine."""
+    if "dns_upstream" in given:
+        upstream_servers(flags["dns_upstream"])
     if not (where / "cluster.json").exists():
         if "profile" not in given and flags["engine"] in ENGINES:
             flags = {**flags, "profile": engine(flags["engine"]).profile}
@@ -64,7 +66,6 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         raise UsageError(f"unknown store engine {engine!r}", place="--store", remedy=f"one of {', '.join(ENGINES)}")
     zones = tuple(z.strip() for z in flags["zones"].split(",") if z.strip())
     subnet = flags["subnet"] or free_subnet(str(where))
-    upstream_servers(flags.get("dns_upstream", ""))
     spec = ClusterSpec(
         masters=flags["masters"],
         workers=flags["workers"],

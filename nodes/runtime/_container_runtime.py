@@ -40,6 +40,8 @@ UNNAMED_USER = 65534
 """The user of a built-in image under runAsNonRoot, since the user of the real image is not known."""
 MESSAGE_BYTES, MESSAGE_LOG_BYTES, MESSAGE_LOG_LINES = 4096, 2048, 80
 """Kubernetes' limits of a termination message, and of one that is taken from the log."""
+HOSTNAME_BYTES = 64
+"""The limit of Linux."""
 CONFIG_ERROR = "CreateContainerConfigError"
 
 
@@ -62,6 +64,7 @@ class ContainerRuntime(ProcessRuntime):
             capabilities=_capabilities(isolation),
             read_only=isolation.read_only_root,
         )
+        _check_hostname(sandbox.hostname)
         if built is not None and real:
             sandbox = replace(sandbox, layers=tuple(map(str, built.layers)))
         else:
@@ -216,6 +219,12 @@ def _make_layer(folder: Path, built: StoredImage | None) -> None:
         else:
             target.write_bytes(entry.read_bytes())
             target.chmod(entry.stat().st_mode)
+
+
+def _check_hostname(name: str) -> None:
+    if len(name) > HOSTNAME_BYTES:
+        remedy = "shorten the pod's name or its subdomain, or remove setHostnameAsFQDN"
+        raise RuntimeFailure(CONFIG_ERROR, f"the host name {name} has more than {HOSTNAME_BYTES} characters; {remedy}")
 
 
 def _user(spec: ContainerSpec, of_image: str, *, real: bool) -> str:

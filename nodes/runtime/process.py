@@ -107,7 +107,9 @@ class ProcessRuntime:
                 self._images[container.image] = 0
                 keep_exit(self._files, container)
         for container in kept_exits(self._files):
-            self._containers.setdefault(container.key, replace(container, before_boot=True))
+            # The fork server forgets a container only at a power-off, but it never knew one that could not start.
+            forgotten = container.reason != "StartError"
+            self._containers.setdefault(container.key, replace(container, before_boot=forgotten))
         self._on_exit = on_exit
         known = {key.pod for key in self._containers}
         for pod in self._files.pods():

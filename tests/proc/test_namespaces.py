@@ -67,6 +67,14 @@ def test_it_has_its_own_name_processes_and_temporary_files(prints, image, tmp_pa
     assert socket.gethostname() != "db-0"
 
 
+def test_a_host_name_beyond_the_kernels_limit_is_explained(play):
+    async def scenario(bench):
+        with pytest.raises(RuntimeFailure, match="more than 64 characters; shorten the pod's name"):
+            await bench.run("long", "busybox", "true", isolation=_Isolation("a" * 65))
+
+    play(scenario)
+
+
 @BOTH
 def test_volumes_are_at_their_paths(prints, image):
     volumes = (Volume("data"), Volume("conf", {"a": b"A", "b": b"B"}))

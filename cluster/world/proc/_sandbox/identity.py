@@ -73,6 +73,7 @@ class _Caller:
     capabilities: int
     ids: tuple[int, int]
     namespace: str
+    traced: bool
 
     @classmethod
     def of(cls, thread: int) -> _Caller:
@@ -80,7 +81,8 @@ class _Caller:
         status = {name: value for name, _, value in (line.partition(b":") for line in lines)}
         uid, gid = (int(Path(f"/proc/{thread}/{kind}_map").read_bytes().split()[0]) for kind in ("uid", "gid"))
         namespace = os.readlink(f"/proc/{thread}/ns/user")
-        return cls(int(status[b"Tgid"]), int(status[b"Threads"]), int(status[b"CapEff"], 16), (uid, gid), namespace)
+        pid, threads, tracer = (int(status[name]) for name in (b"Tgid", b"Threads", b"TracerPid"))
+        return cls(pid, threads, int(status[b"CapEff"], 16), (uid, gid), namespace, tracer != 0)
 
 
 class Identities:
@@ -107,12 +109,12 @@ class Identities:
         if len(set(asked[:2])) > 1 or asked[0] == _KEEP:
             return call.answer(0)
         key = caller.pid, caller.namespace
-        traced = caller.threads > 1 and key in self._wishes
-        wish = self._wishes[key] if traced else mmap.mmap(-1, _IDS.size)
-        ids = list(_IDS.unpack(wish) if traced else caller.ids)
+        known = caller.threads > 1 and key in self._wishes
+        wish = self._wishes[key] if known else mmap.mmap(-1, _IDS.size)
+        ids = list(_IDS.unpack(wish) if known else caller.ids)
         ids[kind] = asked[0]
         wish[:] = _IDS.pack(*ids)
-        if traced:
+        if known and caller.traced:  # its tracer gives up after PATIENCE
             return call.answer(0)
         if caller.threads > 1:
             self._wishes = {old: each for old, each in self._wishes.items() if os.path.exists(f"/proc/{old[0]}")}
