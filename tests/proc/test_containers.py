@@ -7,6 +7,7 @@ import os
 import time
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from signal import SIGKILL
@@ -255,7 +256,7 @@ def test_an_exit_outlives_the_fork_servers_memory(tree: Path) -> None:
     async def scenario(bench: Bench) -> None:
         ended, _ = await bench.run("done", "hello-world")
         await bench.runtime._forget(ended.key)  # as after `down` and `up`
-        assert await bench.runtime.open(lambda container: None) == [ended]
+        assert await bench.runtime.open(lambda container: None) == [replace(ended, before_boot=True)]
         await bench.runtime.remove_pod(ended.key.pod)
         assert await bench.runtime.open(lambda container: None) == []
 
