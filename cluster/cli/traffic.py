@@ -79,6 +79,7 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
 
     An end is pod/[NAMESPACE/]NAME or a machine; FROM may be `outside`, TO may be svc/[NAMESPACE/]NAME, which
     from outside is its load balancer if it has one."""
+    source, target = (f"pod/{end[4:]}" if end.startswith("pod:") else end for end in (source, target))  # as in faults
     name, colon, given = target.partition(":")
     protocol = "UDP" if udp else "TCP"
     if KINDS.get(source.partition("/")[0]) == "Service":

@@ -271,7 +271,7 @@ def test_a_fault_on_one_pod_in_faults_and_trace(cluster):
     cluster.run("delay", "100ms", "--from", "pods:name=b")
     assert cluster.timed("a", "ask", cluster.ip["b"])[1] >= 0.19, "handshake and answer, on one machine"
     cluster.do("a", "ask", cluster.ip["c"])
-    way = json.loads(cluster.run("trace", "pod/a", "svc/local", "-o", "json"))
+    way = json.loads(cluster.run("trace", "pod:a", "svc/local", "-o", "json"))
     steps = [(hop["step"], hop["seconds"], len(hop["faults"])) for hop in way["hops"]]
     assert steps == [("service", 0, 0), ("link", 0, 0), ("server", 0, 0), ("link", 0.1, 1)]
     assert cluster.run("faults").split()[-3:] == ["1", "0", "1/1"]
