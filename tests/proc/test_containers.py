@@ -127,6 +127,18 @@ def test_a_commands_exit_code_log_and_environment(tree: Path, monkeypatch: pytes
     play(tree, "worker-0", scenario)
 
 
+@pytest.mark.parametrize(("why", "shown"), [("", "a.b\n"), ("another program intercepts", "\n")])
+def test_the_machines_name_server_is_not_asked_for_the_clusters_names(
+    tree: Path, monkeypatch: pytest.MonkeyPatch, why: str, shown: str
+) -> None:
+    async def scenario(bench: Bench) -> None:
+        monkeypatch.setattr("nodes.runtime.process.seccomp.unavailable", lambda: why)
+        env = {"CAPSTAN_NAMESERVER": "127.8.8.8", "CAPSTAN_DNS_SEARCH": "a.b"}
+        assert (await bench.run("names", "busybox", "sh", "-c", "echo $LOCALDOMAIN", env=env))[1] == shown
+
+    play(tree, f"worker-9{len(why)}", scenario)
+
+
 def test_a_missing_command_is_named(tree: Path) -> None:
     async def scenario(bench: Bench) -> None:
         with pytest.raises(RuntimeFailure, match='exec: "no-such-thing": executable file not found') as caught:
