@@ -31,6 +31,14 @@ OFFERED = (
 MAX_SECONDS = 3600.0
 
 
+class _InShellQuotes(yaml.SafeDumper):
+    """Writes double quotes, since a single one is unreadable inside the single quotes of a shell."""
+
+    def choose_scalar_style(self) -> str:
+        style: str = super().choose_scalar_style()
+        return '"' if style == "'" else style
+
+
 def read_click(entry: Mapping[str, Any], shape: ClusterShape) -> Step:
     """`entry`: {ACTION: its fields, "for": DURATION}. UsageError with all that is wrong."""
     actions = [key for key in entry if key != "for"]
@@ -69,7 +77,8 @@ def command_of(entry: Mapping[str, Any], step: Step, cluster: str, file: str = "
         return kubectl_line(cluster, "delete", args["kind"].lower(), args["name"], *where)
     if file:
         return kubectl_line(cluster, "apply", "-f", file)
-    text = yaml.safe_dump({step.action: entry[step.action]}, default_flow_style=True, sort_keys=False, width=math.inf)
+    fields = {step.action: entry[step.action]}
+    text = yaml.dump(fields, Dumper=_InShellQuotes, default_flow_style=True, sort_keys=False, width=math.inf)
     lasting = ("--for", format_duration(step.lasting)) if step.lasting else ()
     return command_line(cluster, "strike", text.strip()[1:-1], *lasting)
 

@@ -197,6 +197,27 @@ def test_names_stay_text_and_in_place_and_axe_finds_nothing(tab, ui):
             assert tab.ask(AXE) == [], view
 
 
+def test_a_fault_that_is_clicked_on_a_pod_shows_beside_it(tab, ui):
+    spec = {"nodeName": "worker-0", "containers": [{"name": "main", "image": "nginx"}]}
+    ui.do("strike", text=json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "aim"}, "spec": spec}))
+    tab.press("#view-workloads")
+    tile = "[...document.querySelectorAll('button.pod')].find((button) => button.textContent.startsWith('aim'))"
+    tab.until(f"{tile}.textContent === 'aimRunning'")
+    for button, action in (("Pause", "pause"), ("Keep down", "kill")):
+        tab.until(f"!{tile}.click()")
+        tab.sees("dialog[open]", button)
+        tab.type("dialog .lasting", "1h")
+        tab.ask(
+            f"[...document.querySelectorAll('dialog button')].find((b) => b.innerText.startsWith('{button}')).click()"
+        )
+        tab.sees("#faults", f"{action} pod/default/aim")
+    tab.until(f"{tile}.textContent === 'aimKeptDown'")
+    assert len(ui.control("status")["rules"]) == 2
+    tab.press("#heal-all")
+    tab.until("!document.querySelector('#faults')")
+    assert ui.broken() == []
+
+
 def test_closing_the_page_heals_its_own_faults_only(tab, ui):
     ui.control("pause", name="scheduler-2")
     ui.do("strike", **CUT)

@@ -55,7 +55,7 @@ function LastCut() {
   <//>`;
 }
 
-function Faults() {
+export function Faults() {
   const faults = all("fault/");
   if (shown().cluster?.gym) return html`<${Card} id="faults" title="Gym">${empty("Faults are not shown: finding them is the exercise.")}<//>`;
   return faults.length > 0 && html`<${Card} id="faults" title="Faults in force"><ul class="list">

@@ -1,6 +1,6 @@
 // Pods on their nodes, and objects as a tree from their owners down to containers.
 
-import { Events } from "./cluster.js";
+import { Events, Faults } from "./cluster.js";
 import { all, mayStrike, model, shown, update } from "./model.js";
 import { Card, Filter, Memo, Strike, choose, empty, html, matches, name, showLog, sign } from "./parts.js";
 
@@ -84,4 +84,5 @@ function Tree() {
   <//>`;
 }
 
-export const Workloads = () => html`<div class="columns"><div class="stack"><${Nodes} /><${Tree} /></div><${Events} /></div>`;
+export const Workloads = () => html`<div class="columns"><div class="stack"><${Nodes} /><${Tree} /></div>
+  <div class="stack"><${Faults} /><${Events} /></div></div>`;

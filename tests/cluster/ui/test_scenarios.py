@@ -54,6 +54,13 @@ def test_the_command_is_the_same_entry(entry):
     assert reader.entry(text, SHAPE).timeline[0].args == step.args
 
 
+def test_the_command_for_a_pod_is_readable():
+    entry = {"stress": {"targets": "pod:shop/db-0", "cpu": 1}, "for": "1s"}
+    assert """ strike 'stress: {targets: "pod:shop/db-0", cpu: 1}' """ in command_of(
+        entry, read_click(entry, SHAPE), "a"
+    )
+
+
 @pytest.mark.parametrize(
     "entry", [{}, {"kill": M0}, {"kill": M0, "for": "2h"}, {"kill": "store-9", "for": "1s"}, {"leave": "worker-0"}]
 )
