@@ -32,6 +32,8 @@ NEVER = 0.2
 ACROSS = {"src": ("worker-0",), "dst": ("worker-1",)}
 WORKERS = [machine_ip(SUBNET, f"worker-{i}") for i in range(2)]
 NAMESERVER = f"127.{SUBNET}.240.53"
+NO_WAY_OUT = {"CAPSTAN_NETWORK": "", "CAPSTAN_INTERCEPT": "off", "CAPSTAN_POD_IP": "", "CAPSTAN_POD": "default/b"}
+"""The client's own `env`, which must not take it out of any fault or policy."""
 
 
 def pod(name, node, app, **env):
@@ -95,7 +97,7 @@ def shared(tmp_path_factory):
     with cluster.up("--workers", "2"):
         cluster.apply(service("dns", 53, selector={"name": "c"}, clusterIP=NAMESERVER))
         cluster.apply(
-            *(pod("a", "worker-0", "client"), pod("b", "worker-0", "web"), pod("c", "worker-1", "web")),
+            *(pod("a", "worker-0", "client", **NO_WAY_OUT), pod("b", "worker-0", "web"), pod("c", "worker-1", "web")),
             service("web"),
             service("far", selector={"name": "c"}, type="NodePort"),
             service("sticky", sessionAffinity="ClientIP"),
