@@ -61,13 +61,14 @@ class Phase:
     step: int
     seconds: float
     watchers: int = 0
+    key_count: int = KEYS
 
     @property
     def numbers(self) -> range:
         return range(self.first, self.clients, self.step)
 
     def keys(self, client: int) -> list[bytes]:
-        return [key(i) for i in range(client % KEYS, KEYS, self.clients)]
+        return [key(i) for i in range(client % self.key_count, self.key_count, self.clients)]
 
     def data(self) -> dict[str, Any]:
         return asdict(self)
@@ -82,9 +83,9 @@ def phases(kind: str, clients: int, seconds: float, processes: int) -> list[Phas
     writer."""
     if kind == "watch":
         watchers = shares(clients, processes)
-        return [Phase(kind, 1, i, processes, seconds, watchers[i]) for i in range(processes)]
+        return [Phase(kind, 1, i, processes, seconds, watchers[i], KEYS) for i in range(processes)]
     watchers = shares(MIX_WATCHERS if kind == "mixed" else 0, processes)
-    return [Phase(kind, clients, i, processes, seconds, watchers[i]) for i in range(processes)]
+    return [Phase(kind, clients, i, processes, seconds, watchers[i], KEYS) for i in range(processes)]
 
 
 def shares(whole: int, parts: int) -> list[int]:

@@ -75,7 +75,7 @@ def small_launch(*words):
 
 
 @pytest.mark.parametrize("name", [n if n in IN_PROCESS else pytest.param(n, marks=pytest.mark.proc) for n in NAMES])
-def test_a_benchmark_gives_rows_with_figures(name, tmp_path, monkeypatch, capsys):
+def test_a_benchmark_gives_rows_with_figures(name, tmp_path, monkeypatch, capsys, few_keys):
     if name == "containers":
         debian_images.program("redis-server", "redis-server")
         if why := support.unavailable():

@@ -22,6 +22,8 @@ from bench.store_workload import KINDS
 from store.engines import ENGINES
 from tests.subnets import SUBNET
 
+pytestmark = pytest.mark.usefixtures("few_keys")
+
 
 @pytest.fixture(autouse=True)
 def any_folder(monkeypatch: pytest.MonkeyPatch) -> None:

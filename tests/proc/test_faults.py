@@ -32,9 +32,9 @@ SIDES = {"left": ("a-0", "a-1"), "right": ("b-0", "b-1")}
 ALL = (*SIDES["left"], *SIDES["right"])
 
 
-async def chat(world: ProcWorld) -> None:
+async def chat(world: ProcWorld, every: float = 0.001) -> None:
     """Four hosts on two machines, all sending to all, until each has received from its neighbour."""
-    spec = Spec("tests.proc.chatter:run", {"peers": ALL})
+    spec = Spec("tests.proc.chatter:run", {"peers": ALL, "every": every})
     await asyncio.gather(
         *(world.start(name, machine, spec) for machine, names in SIDES.items() for name in names),
     )
@@ -85,7 +85,7 @@ def test_no_message_crosses_a_partition_and_all_do_after_it() -> None:
         times: list[float] = []
 
         async def scenario(world: ProcWorld) -> None:
-            await chat(world)
+            await chat(world, every=0.004)  # the journals are read whole at each look
             for _ in range(3):
                 id = await world.fault(Partition(src=("left",), dst=("right",)))
                 times.append(world.time())

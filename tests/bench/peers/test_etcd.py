@@ -9,7 +9,7 @@ from bench.peers.etcd import EtcdCluster, program
 from bench.peers.etcd_load import EtcdClients
 from bench.samples import Cell
 from bench.store_loaders import LoadError
-from bench.store_workload import KEYS, PREFIX
+from bench.store_workload import PREFIX
 from cluster.errors import StatusError
 
 REQUIRED = os.environ.get("CAPSTAN_REQUIRE_ETCD") == "1"
@@ -55,7 +55,7 @@ def test_reads_writes_and_guarded_updates(tmp_path):
     with_etcd(tmp_path / "bench", scenario)
 
 
-def test_each_kind_of_load_writes_and_reads_as_it_should(tmp_path):
+def test_each_kind_of_load_writes_and_reads_as_it_should(tmp_path, few_keys):
     async def scenario(cluster):
         clients = await connected(cluster)
 
@@ -63,7 +63,7 @@ def test_each_kind_of_load_writes_and_reads_as_it_should(tmp_path):
             await clients.put(b"x", b"")
             return await clients.get(b"x", serializable=False)
 
-        assert len(await clients.revisions()) == KEYS
+        assert len(await clients.revisions()) == few_keys
         writes = {"puts": 1.0, "gets": 0.0, "serializable": 0.0, "txns": 1.0, "mixed": 0.3, "watch": 1.0}
         for kind, share in writes.items():
             before = await newest()
