@@ -56,7 +56,7 @@ async def _choose(act: ActionContext, *, first: bool = False) -> Chosen:
 
 
 def _check_volume(act: ActionContext, chosen: Chosen, volume: str) -> None:
-    """Raises UsageError unless one of the chosen containers has a volume at this mountPath."""
+    """Raises UsageError unless one of the chosen containers has a volume at this mountPath, or at any for ""."""
     paths = dict.fromkeys(
         mount["mountPath"].rstrip("/")
         for pod, names in chosen.items()
@@ -64,9 +64,11 @@ def _check_volume(act: ActionContext, chosen: Chosen, volume: str) -> None:
         if not names or container["name"] in names
         for mount in container.get("volumeMounts") or ()
     )
-    if volume.rstrip("/") not in ("", *paths):
+    wanted = volume.rstrip("/")
+    if wanted not in paths and (wanted or (chosen and not paths)):
         remedy = f"one of {', '.join(paths)}" if paths else "name a container that has `volumeMounts`"
-        raise act.usage_error(f"there is no volume at {volume} in {_describe(act, chosen)}", remedy)
+        place = f" at {volume}" if wanted else ""
+        raise act.usage_error(f"there is no volume{place} in {_describe(act, chosen)}", remedy)
 
 
 def _describe(act: ActionContext, chosen: Chosen) -> str:

@@ -98,11 +98,14 @@ def test_stress_counts_as_usage_and_kills_above_the_limit(cluster):
 
 
 @pytest.mark.parametrize("action", ["clockJump: '{}', by: 2h", "clockStrobe: '{}', by: 2h", "disk: '{}', way: slow"])
-@pytest.mark.parametrize("target", ["pod:web", "nodes-of:app=web", "machine of pod:web"])
+@pytest.mark.parametrize("target", ["pod:db", "nodes-of:app=web", "machine of pod:web"])
 def test_a_clock_or_a_disk_that_a_program_does_not_see_is_out_of_reach(cluster, action, target):
+    mounting = {**APP, "volumeMounts": [{"name": "v", "mountPath": "/data"}]}
+    cluster.apply(pod("db", mounting, volumes=[{"name": "v", "emptyDir": {}}]))
+    cluster.wait("pods app=db ready = 1")
     [fault] = cluster.strike(f"{{{action.format(target)}}}", "30s")
     assert fault.proof == "out of reach"
-    assert ("runs no program" if target == "pod:web" else "name them with pod:") in fault.effect
+    assert ("runs no program" if target == "pod:db" else "name them with pod:") in fault.effect
 
 
 @pytest.mark.parametrize(
@@ -116,6 +119,7 @@ def test_a_clock_or_a_disk_that_a_program_does_not_see_is_out_of_reach(cluster, 
         ("clockDrift: 'pod:web', rate: 2", "this action is not for pods"),
         ("disk: 'pod:web', way: flip", "the volume of a pod cannot flip"),
         ("disk: 'pod:web', way: full, volume: /data", "no volume at /data in pod/default/web; name a container that"),
+        ("disk: 'pod:web', way: full", "there is no volume in pod/default/web; name a container that has"),
         ("disk: store-0, way: error", "way: error is for pods"),
     ],
 )
