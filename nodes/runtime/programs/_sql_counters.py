@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 NAME = r"""(?:"[^"]*"|`[^`]*`|'[^']*'|\w+)"""
 _COMMENT_OR_QUOTED = re.compile(r"""(--[^\n]*|/\*.*?\*/)|'[^']*'|"[^"]*"|`[^`]*`""", re.DOTALL)
-_TOKEN = re.compile(rf"{NAME}|\S")
+_TOKEN = re.compile(rf"(?:'[^']*')+|(?:`[^`]*`)+|(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?(?!\w)|{NAME}|\|\||\S")
 _SERIAL = re.compile(r"(?:small|big)?serial[248]?")
 INTEGER = re.compile(r"(?:tiny|small|medium|big)?int(?:eger|[248])?")
 
@@ -27,12 +27,12 @@ def with_counters(statement: str) -> str:
         return statement
     if words[0] == "alter" and "add" in words:
         added = words[words.index("add") + 1 :]
-        if _counts(added[1:] if added[:1] == ["column"] else added):
+        if counts(added[1:] if added[:1] == ["column"] else added):
             raise ValueError
     if words[0] != "create" or "(" not in words or "as" in words[: words.index("(")]:
         return statement
     parts = list(definitions(words))
-    counters = [part for part in parts if _counts(words[part.start : part.stop])]
+    counters = [part for part in parts if counts(words[part.start : part.stop])]
     if not counters:
         return statement
     column = counters[0]
@@ -57,7 +57,7 @@ def with_counters(statement: str) -> str:
     return text
 
 
-def _counts(column: list[str]) -> bool:
+def counts(column: list[str]) -> bool:
     is_column = len(column) > 1 and column[0] != "constraint"
     return is_column and bool(_SERIAL.fullmatch(column[1]) or "auto_increment" in column[1:])
 

@@ -15,6 +15,8 @@ import sqlite3
 import struct
 from contextlib import closing
 from dataclasses import replace
+from datetime import date, datetime
+from decimal import Decimal
 from hashlib import sha1
 from socketserver import StreamRequestHandler
 
@@ -29,6 +31,7 @@ from nodes.runtime.programs._look_alike import (
     variable_or_file,
 )
 from nodes.runtime.programs._sql_folder import Product, Setup, open_folder
+from nodes.runtime.programs._sql_statement import UnsupportedError
 from nodes.runtime.programs.serving import serve
 from nodes.runtime.programs.sql import (
     Databases,
@@ -37,7 +40,6 @@ from nodes.runtime.programs.sql import (
     _error_name,
     _Modes,
     _plain,
-    _UnsupportedError,
     first_word,
     read_exactly,
     statements,
@@ -51,11 +53,11 @@ IN_TRANSACTION, AUTOCOMMIT, NO_BACKSLASH_ESCAPES = 0x1, 0x2, 0x200
 QUIT, INIT_DB, QUERY, PING = b"\x01", b"\x02", b"\x03", b"\x0e"
 UTF8, BINARY = 45, 63
 LONGEST_PACKET = 0xFFFFFF
-TYPES: dict[type, int] = {int: 8, float: 5, bytes: 252, str: 253}
+TYPES: dict[type, int] = {int: 8, float: 5, bytes: 252, str: 253, Decimal: 246, date: 10, datetime: 12}
 _NOT_SQLITES = re.compile(
     r"""`[^`]*`|(?P<text>'(?:[^'\\]|\\.|'')*+'|"(?:[^"\\]|\\.|"")*+")|(?P<code>/\*M?!)"""
     r"|(?P<comment>/\*.*?\*/|#[^\n]*|--(?=\s|\Z)[^\n]*)|(?P<minus>-(?=-))|@@(?P<name>hostname|version)(?:_comment)?\b"
-    r"|(?P<operator>/|\|\|)",
+    r"|(?P<operator>\|\|)",
     re.DOTALL,
 )
 _ESCAPES = {"0": "\0", "b": "\b", "n": "\n", "r": "\r", "t": "\t", "Z": "\x1a", "%": "\\%", "_": "\\_"}
@@ -79,6 +81,7 @@ _ERRORS = {
     "SQLITE_READONLY": (1792, "25006"),
     "SQLITE_BUSY": (1205, "HY000"),
     "SQLITE_FULL": (1114, "HY000"),
+    "ZERO": (1365, "22012"),
     "CONFLICT": (1213, "40001"),
     "UNSUPPORTED": (1235, "42000"),
 }
@@ -89,11 +92,11 @@ def _for_sqlite(text: str) -> list[str]:
 
     def translate(match: re.Match[str]) -> str:
         if match["code"]:
-            raise _UnsupportedError("statements in /*! comments */")
+            raise UnsupportedError("statements in /*! comments */")
         if match["text"]:
             return _literal(match["text"])
-        if match["operator"]:  # SQLite would divide whole numbers without the fraction, and join texts
-            return "* 1.0 /" if match["operator"] == "/" else " OR "
+        if match["operator"]:  # SQLite would join texts
+            return " OR "
         if match["name"]:
             return f"{match['name']}()"
         return " " if match["comment"] else "- " if match["minus"] else match[0]
@@ -123,7 +126,7 @@ class _Session(SqlSession):
 
     _default = _Modes("repeatable read")
     _writes_leave_snapshot = True
-    _ignores_case = True
+    _mysql = True
     autocommit = True
     only_database: str | None = None
     """The database of a user other than root."""
@@ -198,7 +201,7 @@ class Handler(StreamRequestHandler):
                     self._error(1044, "42000", str(error))
                 except sqlite3.Error as error:
                     number, state = _ERRORS.get(_error_name(error), (1064, "42000"))
-                    text = lacks("mysql", str(error)) if isinstance(error, _UnsupportedError) else str(error)
+                    text = lacks("mysql", str(error)) if isinstance(error, UnsupportedError) else str(error)
                     hint = f" ({lacks('mysql', 'SQL that SQLite lacks')})" if number == 1064 else ""
                     self._error(number, state, text + hint)
 
@@ -228,12 +231,12 @@ class Handler(StreamRequestHandler):
         if command == QUERY:
             found = _for_sqlite(text)
             if len(found) > 1:
-                raise _UnsupportedError("several statements in one query")
+                raise UnsupportedError("several statements in one query")
             return self._session.run(found[0]) if found else Result()
         if command == INIT_DB:
             self._session.use(text)
         elif command != PING:
-            raise _UnsupportedError("prepared statements, or other commands than queries as text")
+            raise UnsupportedError("prepared statements, or other commands than queries as text")
         return Result()
 
     def _status(self) -> int:
@@ -276,6 +279,8 @@ def _number(number: int) -> bytes:
 def _value(value: object) -> bytes:
     if value is None:
         return b"\xfb"
+    if isinstance(value, float):
+        value = str(value).removesuffix(".0")
     data = value if isinstance(value, bytes) else str(value).encode()
     return _number(len(data)) + data
 

@@ -13,6 +13,7 @@ import sqlite3
 import struct
 from collections.abc import Iterator
 from contextlib import closing
+from datetime import date, datetime
 from socketserver import StreamRequestHandler
 
 from nodes.runtime.programs._look_alike import (
@@ -26,6 +27,7 @@ from nodes.runtime.programs._look_alike import (
 )
 from nodes.runtime.programs._sql_counters import split
 from nodes.runtime.programs._sql_folder import Product, Setup, open_folder
+from nodes.runtime.programs._sql_statement import UnsupportedError
 from nodes.runtime.programs.serving import serve
 from nodes.runtime.programs.sql import (
     Databases,
@@ -33,14 +35,13 @@ from nodes.runtime.programs.sql import (
     SqlSession,
     _error_name,
     _plain,
-    _UnsupportedError,
     first_word,
     read_exactly,
     statements,
 )
 
 ENCRYPTION_REQUESTS = (struct.pack(">HH", 1234, 5679), struct.pack(">HH", 1234, 5680))
-TYPES: dict[type, int] = {int: 20, float: 701, bytes: 17, str: 25}
+TYPES: dict[type, int] = {int: 20, float: 701, bytes: 17, str: 25, bool: 16, date: 1082, datetime: 1114}
 SETTINGS = {
     "server_version": "16.0 (capstan)",
     "client_encoding": "UTF8",
@@ -56,6 +57,7 @@ _STATES = {
     "SQLITE_READONLY": "25006",
     "SQLITE_BUSY": "55P03",
     "SQLITE_FULL": "53100",
+    "ZERO": "22012",
     "CONFLICT": "40001",
     "UNSUPPORTED": "0A000",
 }
@@ -82,7 +84,8 @@ class _Session(SqlSession):
     def query(self, found: list[str]) -> Iterator[tuple[Result, str]]:
         """Runs the statements, and yields the result and the tag of each. After an error the caller calls `fail`."""
         for number, statement in enumerate(found, 1):
-            if len(found) > 1 and not self._open and not self.failed:
+            # What RETURNING gives may be refused, and the write has to be undone then.
+            if (len(found) > 1 or re.search(r"(?i)\breturning\b", statement)) and not self._open and not self.failed:
                 self._open = self._implicit = True
             answer = self._statement(statement)
             if number == len(found) and self._implicit:
@@ -199,7 +202,7 @@ class Handler(StreamRequestHandler):
         except sqlite3.Error as error:
             session.fail()
             state = "25P02" if isinstance(error, _AbortedError) else _STATES.get(_error_name(error), "42000")
-            why = lacks("postgres", str(error)) if isinstance(error, _UnsupportedError) else str(error)
+            why = lacks("postgres", str(error)) if isinstance(error, UnsupportedError) else str(error)
             self._error("ERROR", state, why, lacks("postgres", "SQL that SQLite lacks") if state == "42000" else "")
 
     def _rows(self, result: Result) -> None:
@@ -230,6 +233,10 @@ class Handler(StreamRequestHandler):
 def _value(value: object) -> bytes:
     if value is None:
         return struct.pack(">i", -1)
+    if isinstance(value, bool):
+        value = "t" if value else "f"
+    elif isinstance(value, float | datetime):
+        value = re.sub(r"(\.\d*[1-9])0+$|\.0$", r"\1", str(value))
     data = (f"\\x{value.hex()}" if isinstance(value, bytes) else str(value)).encode()
     return struct.pack(">i", len(data)) + data
 

@@ -9,17 +9,19 @@ from __future__ import annotations
 import os
 import re
 import sqlite3
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from io import BufferedIOBase
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote, unquote
 
 from nodes.runtime.programs._look_alike import image_path
-from nodes.runtime.programs._sql_columns import with_checks
-from nodes.runtime.programs._sql_counters import split, with_counters
+from nodes.runtime.programs._sql_columns import OTHER_FORM, with_checks
+from nodes.runtime.programs._sql_counters import with_counters
+from nodes.runtime.programs._sql_statement import Statement, UnsupportedError
 
 MAX_MESSAGE = 8 * 1024 * 1024
 _NAME = r"[`\"]?([\w-]{1,63})[`\"]?"
@@ -28,11 +30,11 @@ _BEGIN = re.compile(r"(?:begin(?: work| transaction)?|start transaction)\b(.*)")
 _END = re.compile(r"(commit|end|rollback|abort)(?: work| transaction)?")
 _SET_MODES = re.compile(r"set (session (?:characteristics as )?)?transaction (.*)")
 _MODE = re.compile(r" ?(?:isolation level (serializable|repeatable read|read (?:un)?committed)|read (only|write)) ?,?")
-_MISCOMPUTED = {
-    r"\bcast \( .{,400}? as (?:date|(?:date)?time|timestamp(?:tz)?|interval|uuid|jsonb?|bool(?:ean)?) \)": "this CAST",
-    r"\bcurrent_(?:date|time|timestamp) [-+]|[-+] current_(?:date|time|timestamp)\b": "arithmetic with dates",
-    r"\bdefault (?:current|session)_user\b": "the user as a default",
-}
+_TABLES = "(SELECT name, sql FROM sqlite_master UNION ALL SELECT name, sql FROM sqlite_temp_master)"
+_DECLARED = (
+    f"SELECT t.name, c.name, c.type FROM {_TABLES} t, pragma_table_info(t.name) c"
+    " WHERE instr(?, ' ' || lower(t.name) || ' ')"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +47,7 @@ class Result:
     last_id: int = 0
 
     def type_of(self, column: int) -> type:
-        """int, float, bytes or str. SQLite has types for values, not for columns."""
+        """Returns the type of the values, or str if they differ. SQLite has types for values, not for columns."""
         found = {type(row[column]) for row in self.rows if row[column] is not None}
         return found.pop() if len(found) == 1 else str
 
@@ -63,8 +65,8 @@ class Databases:
         return sorted(unquote(path.stem) for path in self._folder.glob("*.db"))
 
 
-class _UnsupportedError(sqlite3.NotSupportedError):
-    """Something that only the real image does. The text names it."""
+class _ZeroError(sqlite3.DataError):
+    """A division by zero."""
 
 
 class _ConflictError(sqlite3.OperationalError):
@@ -72,8 +74,8 @@ class _ConflictError(sqlite3.OperationalError):
 
 
 def _error_name(error: sqlite3.Error) -> str:
-    """Returns SQLite's name for an error, such as SQLITE_CONSTRAINT_UNIQUE, or else CONFLICT or UNSUPPORTED."""
-    own: dict[type, str] = {_ConflictError: "CONFLICT", _UnsupportedError: "UNSUPPORTED"}
+    """Returns SQLite's name for an error, such as SQLITE_CONSTRAINT_UNIQUE, or else one of those below."""
+    own: dict[type, str] = {_ConflictError: "CONFLICT", UnsupportedError: "UNSUPPORTED", _ZeroError: "ZERO"}
     return own.get(type(error)) or str(getattr(error, "sqlite_errorname", ""))
 
 
@@ -87,7 +89,7 @@ class _Modes:
     def changed(self, text: str) -> _Modes:
         """Returns these modes with the clauses of a BEGIN or SET TRANSACTION applied."""
         if rest := _MODE.sub("", text).strip():
-            raise _UnsupportedError(f"the transaction mode {rest.upper()}")
+            raise UnsupportedError(f"the transaction mode {rest.upper()}")
         modes = self
         for isolation, access in _MODE.findall(text):
             modes = replace(modes, isolation=isolation) if isolation else replace(modes, read_only=access == "only")
@@ -100,8 +102,8 @@ class SqlSession:
     _default = _Modes()
     _writes_leave_snapshot = False
     """At REPEATABLE READ a write acts on the newest data, as in MySQL, instead of failing."""
-    _ignores_case = False
-    """Texts are compared without regard to case, as in MySQL."""
+    _mysql = False
+    """Statements have MySQL's meaning, and not PostgreSQL's."""
 
     def __init__(self, databases: Databases, name: str, version: str) -> None:
         self._databases = databases
@@ -122,7 +124,7 @@ class SqlSession:
         if name == self._name:
             return
         if self._open and not self._only_read:
-            raise _UnsupportedError("a transaction in two databases")
+            raise UnsupportedError("a transaction in two databases")
         old, self._connection, self._name = self._connection, self._connect(name), name
         old.close()
 
@@ -141,7 +143,7 @@ class SqlSession:
             if not (match[1] and self._open):
                 self._modes = self._modes.changed(match[2])
         elif first_word(statement) in ("SET", "BEGIN", "START", "COMMIT", "END", "ABORT"):
-            raise _UnsupportedError(" ".join(plain.split("=")[0].split()[:3]).upper())
+            raise UnsupportedError(" ".join(plain.split("=")[0].split()[:3]).upper())
         elif match := re.fullmatch(rf"create\s+database\s+(if not exists )?{_NAME}", statement, re.IGNORECASE):
             if match[2] not in self._databases.names():
                 self._databases.file(match[2]).touch()
@@ -166,12 +168,18 @@ class SqlSession:
 
     def _execute(self, statement: str) -> Result:
         word, connection = first_word(statement), self._connection
-        _refuse_miscomputed(statement)
+        if not word:
+            raise UnsupportedError("a statement that begins with no keyword")
+        names = re.sub(r"[^\w-]", " ", f" {statement.lower()} ")
+        # A view whose table is gone has no columns to look up, and must still be dropped.
+        declared = [] if word == "DROP" else connection.execute(_DECLARED, (names,)).fetchall()
+        parsed = Statement(statement, declared, mysql=self._mysql)
+        statement = parsed.for_sqlite()
         if word in ("CREATE", "ALTER"):
             try:
-                statement = with_checks(with_counters(statement), ignore_case=self._ignores_case)
+                statement = with_counters(with_checks(statement, mysql=self._mysql))
             except ValueError:
-                raise _UnsupportedError("a counter that is not the whole primary key of a new table") from None
+                raise UnsupportedError("a counter that is not the whole primary key of a new table") from None
         if word == "SAVEPOINT" and not self._open:
             raise sqlite3.OperationalError("SAVEPOINT can only be used in transaction blocks")
         reads = word in ("SELECT", "VALUES")
@@ -183,11 +191,20 @@ class SqlSession:
         try:
             cursor = self._past_conflict(statement) if began and snapshot else connection.execute(statement)
             rows = tuple(cursor)
+        except sqlite3.Error as error:
+            if str(error) == "user-defined function raised exception":  # only `_nonzero` raises
+                raise _ZeroError("division by zero") from None
+            if (rule := str(error).removeprefix("CHECK constraint failed: ")).startswith(OTHER_FORM):
+                raise UnsupportedError(rule) from None
+            raise
         finally:
             if began and not connection.in_transaction:  # SQLite has rolled back, as it does on a full disk
                 self._end(commit=False)
         self._only_read = self._only_read and (reads or not self._open)
-        columns = tuple(column[0] for column in cursor.description or ())
+        described = () if word == "ALTER" else cursor.description or ()  # SQLite shows its check of the old rows
+        kinds = list(parsed.columns([column[0] for column in described]))
+        columns = tuple(name for name, _ in kinds)
+        rows = tuple(tuple(map(parsed.convert, row, (kind for _, kind in kinds))) for row in rows)
         last_id = max(cursor.lastrowid or 0, 0) if self._counts_into(statement) else 0
         count = cursor.rowcount
         if word == "WITH" and not columns:  # Python counts only for statements that begin with their verb
@@ -197,8 +214,7 @@ class SqlSession:
     def _counts_into(self, statement: str) -> bool:
         """Whether the statement inserts into a table that has a counter."""
         match = re.match(rf"(?:insert|replace)\b.*?\binto ?{_NAME}", _plain(statement))
-        both = "SELECT name, sql FROM sqlite_master UNION ALL SELECT name, sql FROM sqlite_temp_master"
-        query = f"SELECT 1 FROM ({both}) WHERE lower(name) = ? AND instr(upper(sql), 'AUTOINCREMENT')"
+        query = f"SELECT 1 FROM {_TABLES} WHERE lower(name) = ? AND instr(upper(sql), 'AUTOINCREMENT')"
         return match is not None and bool(self._connection.execute(query, (match[1],)).fetchall())
 
     def _past_conflict(self, statement: str) -> sqlite3.Cursor:
@@ -220,24 +236,39 @@ class SqlSession:
         connection.setlimit(sqlite3.SQLITE_LIMIT_ATTACHED, 0)  # or a client could write any file of the user
         connection.setlimit(sqlite3.SQLITE_LIMIT_LENGTH, MAX_MESSAGE)
         connection.execute("PRAGMA foreign_keys = ON")
-        connection.execute(f"PRAGMA case_sensitive_like = {not self._ignores_case}")
+        connection.execute(f"PRAGMA case_sensitive_like = {not self._mysql}")
         with suppress(sqlite3.OperationalError):  # it stays on; a new file may be locked by another first client
             connection.execute("PRAGMA journal_mode = WAL")
         connection.create_function("version", 0, lambda: self._version)
         connection.create_function("hostname", 0, lambda: os.environ.get("HOSTNAME", ""))
         for function in ("database", "current_database"):
             connection.create_function(function, 0, lambda: name)
+        for function, body in _FUNCTIONS.items():
+            connection.create_function(function, 1, body, deterministic=True)
         return connection
 
 
-def _refuse_miscomputed(statement: str) -> None:
-    """Raises for expressions that SQLite accepts with another meaning: to it the date 2024-01-05 is the number 2024."""
-    if not re.search(r"cast|current_|_user", statement, re.IGNORECASE):
-        return
-    words = " ".join("'" if token[0][0] in "'\"`" else token[0].lower() for token in split(statement)[1])
-    for pattern, what in _MISCOMPUTED.items():
-        if re.search(pattern, words):
-            raise _UnsupportedError(what)
+def _nonzero(divisor: Any) -> Any:
+    if divisor == 0:
+        raise ZeroDivisionError
+    return divisor
+
+
+def _by_letter(change: Callable[[str], str], text: Any) -> Any:
+    """Changes the case of all letters, not only of ASCII ones. As in the real databases, ß does not become SS."""
+    return "".join(c if len(change(c)) > 1 else change(c) for c in text) if isinstance(text, str) else text
+
+
+def _octet_length(value: Any) -> int | None:
+    return None if value is None else len(value if isinstance(value, bytes) else str(value).encode())
+
+
+_FUNCTIONS: dict[str, Callable[[Any], Any]] = {
+    "nonzero": _nonzero,
+    "upper": partial(_by_letter, str.upper),
+    "lower": partial(_by_letter, str.lower),
+    "octet_length": _octet_length,
+}
 
 
 def first_word(statement: str) -> str:
