@@ -19,6 +19,7 @@ from cluster.world.interface import Spec, eventually
 from cluster.world.journal import DELIVER, DROP, SEND, read
 from cluster.world.proc.journal import Journal
 from cluster.world.proc.supervisor.control_protocol import encode_frame
+from cluster.world.proc.transport import peer_socket
 from cluster.world.proc.transport.bus import BusOptions, ZmqBus
 from cluster.world.proc.transport.curve_auth import CurveAuth
 from cluster.world.proc.transport.network_state import NetworkState, VersionPage
@@ -103,6 +104,29 @@ def test_no_message_crosses_a_partition_and_all_do_after_it() -> None:
         drops = [r for r in journal(directory, "a-0") if r[4] == DROP and r[8] == "f1"]
         assert {r[6] for r in drops} == set(SIDES["right"])
         assert all(r[4] != SEND or r[6] in ALL for r in journal(directory, "a-0"))
+
+
+def test_a_first_message_waits_for_a_slow_handshake_but_not_for_a_dead_host(monkeypatch) -> None:
+    """On a busy machine a command's first request, or the answer to it, was lost as if its receiver were down."""
+    monkeypatch.setattr(peer_socket, "_HOLD_FOR_LISTENER", 2 * PATIENCE)
+    with tree() as directory:
+
+        async def scenario(world: ProcWorld) -> None:
+            for name in ("slow", "dead"):
+                await world.start(name, "left", Spec("tests.proc.chatter:run", {"every": 1.0}))
+            client = await world.join("client", "right")
+            await world.pause("slow")
+            await world.crash("dead")
+            lost = []
+            monkeypatch.setattr(client.bus, "lost", lambda kind, peer, id, why: lost.append(peer))
+            for name in ("slow", "dead"):
+                client.bus.send(name, "chat.line", {})
+            await eventually(lambda: "dead" in lost, within=PATIENCE)
+            assert lost == ["dead"]
+            await world.resume("slow")
+            await received(world, "slow", ["client"], 0, 0.0)
+
+        play(directory, scenario)
 
 
 def test_a_paused_process_obeys_new_faults_from_its_first_message_on() -> None:

@@ -36,7 +36,7 @@ from cluster.world.proc.network._sockets import MAPPED as MAPPED
 from cluster.world.proc.network._sockets import MAX_DATAGRAM as MAX_DATAGRAM
 from cluster.world.proc.network._sockets import SocketAddress as SocketAddress
 from cluster.world.proc.network._sockets import in_family, own_address
-from cluster.world.proc.network.ports import _ephemeral_ports, bind_source, local_port
+from cluster.world.proc.network.ports import _ephemeral_ports, _is_taken, bind_source, local_port
 from cluster.world.proc.network.seccomp import SystemCall
 from cluster.world.proc.supervisor.control_protocol import Message, encode_frame
 
@@ -429,11 +429,3 @@ def _report_lost_connect(call: SystemCall) -> int | None:
 
 def _failure(error: OSError) -> int:
     return -(error.errno if error.errno and error.errno > 0 else errno.EINVAL)
-
-
-def _is_taken(kind: int, address: SocketAddress) -> bool:
-    with socket.socket(socket.AF_INET6 if ":" in address[0] else socket.AF_INET, kind) as probe, suppress(OSError):
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, kind == socket.SOCK_STREAM)
-        probe.bind(address)
-        return False
-    return True

@@ -7,6 +7,7 @@ import fcntl
 import os
 import re
 import socket
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
@@ -64,3 +65,12 @@ def bind_source(sock: socket.socket, ip: str) -> None:
     """Give a client its address. The port is chosen at connect, which can reuse those of closed connections."""
     sock.setsockopt(socket.IPPROTO_IP, _IP_BIND_ADDRESS_NO_PORT, 1)
     sock.bind((ip, 0))
+
+
+def _is_taken(kind: int, address: tuple[str, int]) -> bool:
+    """Returns whether a server has this address. It finds that out by binding, so the server notices nothing."""
+    with socket.socket(socket.AF_INET6 if ":" in address[0] else socket.AF_INET, kind) as probe, suppress(OSError):
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, kind == socket.SOCK_STREAM)
+        probe.bind(address)
+        return False
+    return True

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import socket
 from collections import deque
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
@@ -10,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import zmq
 
 from cluster.world.faults import Link
+from cluster.world.proc.network.ports import _is_taken
 from cluster.world.proc.transport.network_state import PeerAddress
 
 if TYPE_CHECKING:
@@ -20,7 +22,9 @@ QUEUE = 1000
 SHARED_QUEUE = 50_000
 """The same for a socket from or to a pack."""
 HOLD = 0.2
-"""Seconds that a message waits for a peer to connect; then it is lost."""
+"""Seconds that a message waits for a peer that does not listen; then it is lost."""
+_HOLD_FOR_LISTENER = 5.0
+"""The same for a peer that listens. It is not down, and on a busy machine a handshake can take seconds."""
 RECONNECT = (10, 100)
 """First and longest wait between attempts to connect, in ms."""
 NOBLOCK = int(zmq.NOBLOCK)
@@ -77,7 +81,7 @@ class PeerSocket:
             return
         self._waiting.append((frame, kind, id, way))
         if self._timer is None:
-            self._timer = self._loop.call_later(HOLD, self._give_up)
+            self._timer = self._loop.call_later(HOLD, self._give_up, self._loop.time() + _HOLD_FOR_LISTENER)
             self._loop.add_reader(self._fd, self._flush)
             self._loop.call_soon(self._flush)  # the signal may have passed already
 
@@ -94,7 +98,10 @@ class PeerSocket:
             self._waiting.popleft()
         self._disarm()
 
-    def _give_up(self) -> None:
+    def _give_up(self, deadline: float) -> None:
+        if self._loop.time() < deadline and _is_taken(socket.SOCK_STREAM, (self.peer.ip, self.peer.port)):
+            self._timer = self._loop.call_later(HOLD, self._give_up, deadline)
+            return
         for _, kind, id, way in self._waiting:
             _lose(way, kind, id, "host is down")
         self._waiting.clear()
