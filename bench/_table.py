@@ -83,6 +83,19 @@ PARTS = {
             Figure("Latency that the relay adds, p50", "added latency, p50"),
         ),
     ),
+    "containers": Part(
+        "--rounds 3",
+        (
+            Figure("A container starts from an unpacked image", "start of a container", "bubblewrap"),
+            Figure("100 pods of one image are ready", "100 pods of one image: all ready"),
+            Figure("Disk that each of them takes", "disk for each pod"),
+            Figure(
+                "GETs of real Redis through its Service, 32 connections",
+                "GETs of Redis through its Service, 32 connections",
+                "plain loopback",
+            ),
+        ),
+    ),
     "dns": Part("--rounds 3 --seconds 0.7", (Figure("DNS answers for a known name", "a name asked before"),)),
     "sim": Part(
         "--rounds 3 --only cluster,runs",

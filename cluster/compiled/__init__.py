@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import sys
+import warnings
 import zlib
 from collections.abc import Sequence
 from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec
@@ -67,6 +68,8 @@ def select(default: str) -> None:
         finder = _Finder(ROOT / LIBRARY)
         if not finder.is_too_late():
             sys.meta_path.insert(0, finder)
+            # mypyc's coroutines cause this since Python 3.12, and as an error it would replace their own exceptions.
+            warnings.filterwarnings("ignore", r"the \(type, exc, tb\) signature of throw", DeprecationWarning)
 
 
 def unmet_wish() -> str:
