@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import ssl
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -57,11 +57,12 @@ class Balancer:
         self._host.links.on_change(self._on_network_change)
         listener = await asyncio.start_server(self._serve, self._config.address, self._config.port, backlog=BACKLOG)
         self._host.note("listening", {})
-        async with listener, asyncio.TaskGroup() as group:
-            for server in self._servers:
-                group.create_task(
-                    HealthProbe(server, tls, self._config.silence, self._on_state_change).run(self._is_reachable)
-                )
+        # Not `async with`: since Python 3.12 its end waits until every client has left.
+        with closing(listener):
+            async with asyncio.TaskGroup() as group:
+                for server in self._servers:
+                    probe = HealthProbe(server, tls, self._config.silence, self._on_state_change)
+                    group.create_task(probe.run(self._is_reachable))
 
     # ── servers ──────────────────────────────────────────────────────────────────────────────────────────────
 

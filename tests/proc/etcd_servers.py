@@ -94,6 +94,7 @@ class EtcdServers:
             cert, key = self.authority.sign("client")
             self.config = Etcd(tuple(self.urls), self.authority.cacert, cert, key)
             self._context = ssl.create_default_context(cafile=self.authority.cacert)
+            self._context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # openssl's usual CA has no key usage
             self._context.load_cert_chain(cert, key)
 
     def start(self, *which: int) -> None:

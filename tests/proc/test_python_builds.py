@@ -13,7 +13,7 @@ ROOT = Path(__file__).resolve().parents[2]
 # Python offers these only if the headers that it was built against had them; without them, closerange takes minutes.
 OPTIONAL = (
     r"os\.(closerange|unshare)|os\.(memfd_create|MFD_\w+|pidfd_open|P_PIDFD|copy_file_range|RWF_\w+|eventfd\w*|getrandom|setns|timerfd_\w+)"
-    r"|signal\.pidfd_send_signal|select\.EPOLLEXCLUSIVE|fcntl\.F_\w*SEAL\w*"
+    r"|setsid=True|signal\.pidfd_send_signal|select\.EPOLLEXCLUSIVE|fcntl\.F_\w*SEAL\w*"
     r"|socket\.(IPPROTO_MPTCP|SO_INCOMING_CPU|TCP_NOTSENT_LOWAT)"
 )
 REMOVE = f"""

@@ -71,6 +71,7 @@ class WebhookClient:
                 found = ssl.create_default_context(cadata=ca.decode() if ca else None)
             except (ssl.SSLError, UnicodeDecodeError, ValueError):
                 raise ValueError("unable to load root certificates: unable to parse bytes as PEM block") from None
+            found.verify_flags &= ~ssl.VERIFY_X509_STRICT  # on since Python 3.13, and stricter than Kubernetes
             self._tls_contexts[ca] = found
         return found
 

@@ -111,6 +111,8 @@ def _callback_failed(handle: HostHandle) -> Any:
     not awaited is only logged."""
 
     def handler(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+        if "in shielded" in context.get("message", ""):  # Python 3.14's report of work whose caller has left
+            return
         loop.default_exception_handler(context)
         error = context.get("exception")
         if error is not None and "handle" in context:

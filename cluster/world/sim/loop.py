@@ -349,6 +349,7 @@ class SimLoop(asyncio.AbstractEventLoop):
         return None
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
-        error = context.get("exception")
-        if isinstance(error, BaseException) and "never retrieved" not in context.get("message", ""):
+        error, message = context.get("exception"), context.get("message", "")
+        # Python 3.14 also reports the error of shielded work whose caller has left. A run must not depend on that.
+        if isinstance(error, BaseException) and "never retrieved" not in message and "in shielded" not in message:
             self.fail(error)

@@ -37,6 +37,7 @@ def tls_context(config: Etcd) -> ssl.SSLContext:
     except (OSError, ssl.SSLError) as error:
         named = config.cacert if place == "--etcd-cacert" else f"{config.cert} and {config.key or 'no key'}"
         raise UsageError(f"{named}: {error}", place=place, remedy="a PEM file that can be read") from None
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # on since Python 3.13, and stricter than etcdctl
     context.set_alpn_protocols(["h2"])
     return context
 

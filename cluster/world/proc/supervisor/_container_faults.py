@@ -223,7 +223,7 @@ class ContainerFaults:
             report, theirs = os.pipe()
             argv = [sys.executable, "-I", "-S", _STRESS, str(os.getpid()), kind, str(amount)]
             try:
-                pid = os.posix_spawn(argv[0], argv, {}, file_actions=[(os.POSIX_SPAWN_DUP2, theirs, 1)], setsid=True)
+                pid = os.posix_spawn(argv[0], argv, {}, file_actions=[(os.POSIX_SPAWN_DUP2, theirs, 1)])
             except OSError as error:
                 os.close(report)
                 return self._out_of_reach(struck, [rule.id], f"no process could be started: {error.strerror}")

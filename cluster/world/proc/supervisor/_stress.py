@@ -45,6 +45,7 @@ def _use_memory(size: int) -> None:
 
 
 if __name__ == "__main__":
+    os.setsid()  # not every build of Python can ask posix_spawn for that
     ctypes.CDLL(None).prctl(1, 9, 0, 0, 0)  # SIGKILL when the parent ends
     if os.getppid() == int(sys.argv[1]):
         if sys.argv[2] == "CPU":
