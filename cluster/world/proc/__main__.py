@@ -30,7 +30,7 @@ the default of 700 objects costs time for nothing. A middle generation of 400,00
 
 
 def main() -> None:
-    gc.set_threshold(*COLLECT)
+    gc.disable()  # imports leave little garbage, and looking for it took a tenth of the boot
     for modules in sys.argv[2:]:
         for module in pkgutil.resolve_name(modules):
             importlib.import_module(module)
@@ -44,8 +44,9 @@ def main() -> None:
     many_files()
     listener = fork_server.listen(layout)
     to_server, to_supervisor = socket.socketpair()
-    gc.collect()
     gc.freeze()
+    gc.set_threshold(*COLLECT)
+    gc.enable()
     pid = os.fork()
     if pid == 0:
         to_supervisor.close()
