@@ -98,32 +98,35 @@ def _serve(sock):
         with suppress(BrokenPipeError):
             os.write(fd, b"%d\n" % number)
 
-    def report_ends(*_):
-        signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCHLD})
+    def report_ends():
         with suppress(ChildProcessError):
             while (ended := os.waitpid(-1, os.WNOHANG))[0]:
                 report(reports[ended[0]], os.waitstatus_to_exitcode(ended[1]))
                 os.close(reports.pop(ended[0]))
-        signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGCHLD})
 
-    signal.signal(signal.SIGCHLD, report_ends)
+    # Python would not run a handler for a signal that comes just before a call that blocks, so the signal wakes a pipe.
+    woken, wake = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+    signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
+    signal.signal(signal.SIGCHLD, lambda number, frame: None)
     while True:
+        if woken in select.select([woken, sock], [], [])[0]:
+            os.read(woken, 4096)
+            report_ends()
+            continue
         request, fds, _, _ = socket.recv_fds(sock, 1 << 20, 5)
         if not request:
             sys.exit()
         *theirs, pipe = fds
-        signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCHLD})  # until the fork is in `reports`
         if (pid := os.fork()) == 0:
             signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-            signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGCHLD})
-            for fd in (pipe, *reports.values()):
+            signal.set_wakeup_fd(-1)
+            for fd in (woken, wake, pipe, *reports.values()):
                 os.close(fd)
             return json.loads(request), theirs
         reports[pid] = pipe
         report(pipe, pid)
         for fd in theirs:
             os.close(fd)
-        signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGCHLD})
 
 
 def _be_cluster(words, fd):

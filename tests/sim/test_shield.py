@@ -5,7 +5,7 @@ import asyncio
 from cluster.world.sim.world import SimWorld
 
 
-def test_an_error_that_nobody_waits_for_any_more():
+def test_an_error_after_the_caller_has_left():
     async def work():
         await asyncio.sleep(2)
         raise OSError("too late")
