@@ -36,6 +36,12 @@ class _NoTls(Interrupted):
     """The server does not speak TLS."""
 
 
+def _tls_context() -> ssl.SSLContext:
+    context = ssl.create_default_context()
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # on since Python 3.13, and stricter than Docker
+    return context
+
+
 def is_loopback(url: str) -> bool:
     host = urlsplit(url).hostname or ""
     try:
@@ -136,7 +142,8 @@ class Remote:
         opener = urllib.request.OpenerDirector()  # it neither follows redirects nor raises for a status
         opener.add_handler(urllib.request.ProxyHandler({} if is_loopback(url) else None))
         opener.add_handler(urllib.request.HTTPHandler())
-        opener.add_handler(urllib.request.HTTPSHandler())
+        if scheme == "https":
+            opener.add_handler(urllib.request.HTTPSHandler(context=_tls_context()))
         try:
             request = urllib.request.Request(url, body, {"User-Agent": "capstan", **headers})
             return cast(http.client.HTTPResponse, opener.open(request, timeout=TIMEOUT))

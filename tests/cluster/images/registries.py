@@ -30,7 +30,7 @@ def skopeo(*words):
 
 
 @contextmanager
-def serving(answer):
+def serving(answer, tls=None):
     """Yields the address of a server. `answer(request)` returns a status, headers and a body."""
 
     class Handler(BaseHTTPRequestHandler):
@@ -43,7 +43,7 @@ def serving(answer):
             self.wfile.write(body)
 
         def handle(self):
-            if self.connection.recv(1, socket.MSG_PEEK) == b"\x16":  # TLS, which is answered as Go's server does
+            if not tls and self.connection.recv(1, socket.MSG_PEEK) == b"\x16":  # answered as Go's server does
                 self.connection.recv(65536)
                 self.wfile.write(b"HTTP/1.1 400 Bad Request\r\n\r\n")
             else:
@@ -53,6 +53,8 @@ def serving(answer):
             pass
 
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        if tls:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
         thread = threading.Thread(target=server.serve_forever, args=(0.01,))
         thread.start()
         try:

@@ -4,6 +4,8 @@ import asyncio
 import json
 import os
 import random
+import ssl
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -17,7 +19,7 @@ from cluster.images.reference import Reference
 from nodes.kubelet.runtime import RuntimeFailure
 from nodes.runtime.image_pull import ImageSource, NodeImages
 from tests.cluster.images.registries import AUTH, forward, push, real_registry, serving, skopeo
-from tests.debian_images import Layer, docker_archive
+from tests.debian_images import Layer, docker_archive, program
 
 pytestmark = pytest.mark.proc
 DATA = random.Random(1).randbytes(300_000)
@@ -139,6 +141,21 @@ def test_plain_http_needs_loopback_or_the_flag(host, monkeypatch, capsys):
     assert pull(f"{host}/public/app:1") == 1
     assert "--plain-http" in capsys.readouterr().err
     assert main(["image", "pull", "--plain-http", f"{host}/public/app:1"]) == 0
+
+
+def test_a_home_made_authority_is_trusted_once_it_is_named(host, monkeypatch, capsys):
+    """The authority has no key usage, as in most recipes for a private registry. Docker accepts that."""
+    new = [program("openssl", "openssl"), "req", "-x509", "-nodes", "-newkey", "ed25519"]
+    subprocess.run([*new, "-subj", "/CN=ca", "-keyout", "ca.key", "-out", "ca.pem"], check=True)
+    signed = ["-CA", "ca.pem", "-CAkey", "ca.key", "-addext", "subjectAltName=IP:127.0.0.1"]
+    subprocess.run([*new, *signed, "-subj", "/CN=registry", "-keyout", "tls.key", "-out", "tls.pem"], check=True)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain("tls.pem", "tls.key")
+    with serving(lambda request: forward(host, request), tls) as front:
+        assert pull(f"{front}/public/app:1") == 1
+        assert "SSL_CERT_FILE" in capsys.readouterr().err
+        monkeypatch.setenv("SSL_CERT_FILE", "ca.pem")
+        assert pull(f"{front}/public/app:1") == 0
 
 
 def test_nodes_download_once_and_only_when_they_may(host, tmp_path):
