@@ -28,6 +28,9 @@ select n in (7, 0), n between 0 and 9, n is not null, name like 'a%' as a, done 
 select coalesce(done, false), case when n > 0 then true else false end from item order by id
 select case when done then 1 else 0 end, case n when 7 then 'x' end label from item order by id
 with big as (select id, n > 1 as is_big from item) select * from big order by id
+select *, n > 0, 8 / id = 4, true, null, (select max(day) from log), n = 7 as seven, w * 2, * from item order by id
+select * from (select n > 0, count(*) from item group by n order by n) s
+update item set n = n where id = 1 returning *, n > 0, n = 7 as seven, *
 select distinct done from item order by 1
 select n from item order by n
 select n from item order by n desc, id limit 2 offset 1

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import closing, suppress
 from datetime import date, datetime
 from decimal import ROUND_HALF_UP, Decimal
+from functools import cached_property
 from itertools import pairwise
 
 from nodes.runtime.programs._sql_counters import split
@@ -71,8 +72,8 @@ class Statement:
             kind = next(kind for start, kind in _KINDS.items() if re.match(start, declared_type.lower()))
             if table.lower() in named and kind is not str:
                 self._kinds[column.lower()] = kind
-        lists = [self._list(at + 1) for at, word in enumerate(self._words) if word == "select"]
-        for items in sorted(lists, key=lambda items: items[-1].stop):
+        self._lists = [self._list(at + 1) for at, word in enumerate(self._words) if word in ("select", "returning")]
+        for items in sorted(self._lists, key=lambda items: items[-1].stop):
             for expression, alias in map(self._unalias, items):
                 kind = self._kind(expression)
                 if alias and kind is not str:
@@ -84,6 +85,12 @@ class Statement:
         """Returns the text that SQLite runs. Raises UnsupportedError."""
         self._refuse_forms()
         self._refuse_values()
+        gaps = [self._text[left.end() : right.start()] for left, right in pairwise(self._tokens)]
+        return "".join(gap + word for gap, word in zip(["", *gaps], self._translated, strict=False))
+
+    @cached_property
+    def _translated(self) -> list[str]:
+        """The text that SQLite gets in the place of each token."""
         words, mysql = self._words, self._mysql
         # PostgreSQL folds names to lower case.
         out = [token[0] if mysql or token[0][0] in "'`" else token[0].lower() for token in self._tokens]
@@ -104,8 +111,7 @@ class Statement:
             for term in self._list(at + 2) if pair == ("order", "by") and not mysql else ():
                 if term and words[term[-1] - 1] != "nulls":
                     out[term[-1]] += " NULLS FIRST" if words[term[-1]] == "desc" else " NULLS LAST"
-        gaps = [self._text[left.end() : right.start()] for left, right in pairwise(self._tokens)]
-        return "".join(gap + word for gap, word in zip(["", *gaps], out, strict=False))
+        return out
 
     def columns(self, names: list[str]) -> Iterator[tuple[str, type]]:
         """Yields the real name and the kind of each column of the result, given SQLite's names."""
@@ -118,11 +124,19 @@ class Statement:
             for number, item in enumerate(items)
             if not stars or not stars[0] <= number <= stars[-1]
         }
+        # An expression between two stars, or in a subquery, has no known position, but SQLite names it by its text.
+        computed = {
+            "".join("".join(self._translated[item.start : item.stop]).split()): item
+            for each in self._lists
+            for item in each
+            if stars and item and (not self._is_column(item) or self._words[item.start] in ("true", "false", "null"))
+        }
         for number, name in enumerate(names):
-            if number not in listed:
+            item = listed.get(number) or computed.get("".join(name.split()))
+            if not item:
                 yield name, self._kinds.get(name.lower(), str)
                 continue
-            expression, alias = self._unalias(listed[number])
+            expression, alias = self._unalias(item)
             yield name.strip("`") if alias else self._title(expression), self._kind(expression)
 
     def convert(self, value: object, kind: type) -> object:
