@@ -54,7 +54,7 @@ class ImageSource:
             if others and (is_pinned or reference.name not in CATALOGUE):
                 tags = [each.digest or each.tag for each in others]
                 why = f"{reference}: not found (its tags are {', '.join(tags[:20])})"
-        if policy == "Never" and (self.strict or self.pull):
+        if policy == "Never" and (why or self.strict or self.pull):
             raise _never_pulled(image)
         if why:
             raise pull_failure(image, why)

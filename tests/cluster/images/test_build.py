@@ -117,6 +117,7 @@ def test_command_and_args_replace_entrypoint_and_cmd(command, args, argv):
         ("Nginx", "Always", "", "InvalidImageName"),
         ("nginx", "Never", "", "ErrImageNeverPull"),
         ("shop:1", "Never", "", ""),
+        ("shop:2", "Never", "ErrImageNeverPull", "ErrImageNeverPull"),
     ],
 )
 def test_what_can_be_pulled(image, policy, lenient, strict):
