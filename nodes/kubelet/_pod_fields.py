@@ -11,11 +11,11 @@ from dataclasses import dataclass
 from typing import Any
 
 import cluster.api.core.kinds  # noqa: F401 - declares the pod's schema
+from cluster.api._service_account import SERVICE_ACCOUNT
 from cluster.api.schema import REGISTRY, ListOf, Struct, Type
 from nodes.kubelet.observed_state import Object
 
 EVENT_REASON = "FieldsNotApplied"
-SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
 DEFAULT_CAPABILITIES = frozenset(
     ("AUDIT_WRITE", "CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "KILL", "MKNOD", "NET_BIND_SERVICE")
 ) | {"SETFCAP", "SETGID", "SETPCAP", "SETUID", "SYS_CHROOT"}

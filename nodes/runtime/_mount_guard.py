@@ -12,9 +12,9 @@ import posixpath
 import re
 from collections.abc import Iterator, Mapping, Sequence
 
+from cluster.api._service_account import SERVICE_ACCOUNT
 from nodes.kubelet.runtime import ContainerSpec, RuntimeFailure
 
-SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
 """Admission mounts it in every container, and it exists on a machine that is itself a pod."""
 
 _VARIABLE = re.compile(r"""\$(?:(\w+)|\{(\w+)\})["']?|\)["']""")

@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from cluster.api._service_account import SERVICE_ACCOUNT
 from cluster.experiments.nemesis.action import ActionContext, ActionFunction, ActionResult, change, join_names
 from cluster.scenario.actions import _VOLUME_CALLS
 from cluster.units import format_duration
@@ -65,7 +66,10 @@ def _check_volume(act: ActionContext, chosen: Chosen, volume: str) -> None:
         for mount in container.get("volumeMounts") or ()
     )
     wanted = volume.rstrip("/")
-    if wanted not in paths and (wanted or (chosen and not paths)):
+    if wanted in paths:
+        return
+    paths.pop(SERVICE_ACCOUNT, None)  # admission adds it to every container, so it counts only if it is named
+    if wanted or (chosen and not paths):
         remedy = f"one of {', '.join(paths)}" if paths else "name a container that has `volumeMounts`"
         place = f" at {volume}" if wanted else ""
         raise act.usage_error(f"there is no volume{place} in {_describe(act, chosen)}", remedy)

@@ -129,6 +129,17 @@ def test_what_cannot_be_meant_is_refused(cluster, entry, why):
     assert cluster.status().rules == ()
 
 
+def test_the_mount_of_the_service_account_counts_as_a_volume_only_if_it_is_named(cluster):
+    path = "/var/run/secrets/kubernetes.io/serviceaccount"
+    app = {"name": "app", "image": "nginx", "volumeMounts": [{"name": "token", "mountPath": path}]}
+    cluster.apply(pod("db", app, volumes=[{"name": "token", "emptyDir": {}}]))
+    cluster.wait("pods app=db ready = 1")
+    with pytest.raises(UsageError, match="there is no volume in pod/default/db; name a container that has"):
+        cluster.fault("disk", "pod:db", way="full")
+    cluster.fault("disk", "pod:db", way="error", volume=path)
+    assert len(cluster.status().rules) == 1
+
+
 def test_a_volume_that_the_container_does_not_mount_is_refused_with_those_that_it_does(cluster):
     app, side = ({"name": n, "image": "nginx", "volumeMounts": [{"name": "v", "mountPath": f"/{n}/"}]} for n in "ab")
     cluster.apply(pod("db", app, side, volumes=[{"name": "v", "emptyDir": {}}]))
