@@ -14,7 +14,7 @@ from pathlib import Path
 from cluster.images._oci import this_platform
 
 MOUNT_POINTS = ("dev", "proc", "tmp")
-"""Bubblewrap cannot make them in a root that is read-only."""
+"""Empty folders that the image needs as mount points, because bubblewrap cannot make them in a read-only root."""
 
 
 def write_archive(file: Path, name: str, programs: Sequence[str]) -> None:

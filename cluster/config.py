@@ -215,11 +215,11 @@ class ClusterSpec:
     strict_images: bool = False
     """An image or tag that is neither built in nor built fails to be pulled."""
     dns: bool = False
-    """`up` installs kube-dns, and pods ask it. Simulated pods do not."""
+    """Whether `up` installs kube-dns as the name server of pods. Simulated pods look up no names."""
     dns_upstream: str = ""
     """Servers for other names than the cluster's: IP[:PORT],... or the path of a resolv.conf."""
     ingress: bool = False
-    """`up` installs the controller for Ingresses and Gateways. It needs real pods."""
+    """Whether `up` installs the controller for Ingresses and Gateways, which needs real pods."""
     cloud: bool = False
     """There is a pretend cloud, and a cloud-controller-manager on each master."""
     replace: Mapping[str, str] = field(default_factory=dict)
@@ -231,7 +231,7 @@ class ClusterSpec:
     worker_numbers: tuple[int, ...] = ()
     """The N of each worker-N, once `node add` or `node remove` has left a gap in the numbers."""
     pull: bool = False
-    """Kubelets download the images that were neither loaded nor built. Without it they ask no registry."""
+    """Whether kubelets download the images that were neither loaded nor built. If not, they contact no registry."""
 
     def __post_init__(self) -> None:
         checks = (

@@ -22,11 +22,11 @@ from cluster.scenario.model import Scenario
 from cluster.scenario.semantics import walk_steps
 
 _CONFIGURING = ("command", "args", "env", "envFrom", "volumeMounts")
-"""The fields by which a manifest can tell a built-in image a name."""
+"""The fields of a container through which a manifest can give a built-in image a DNS name to look up."""
 
 
 def with_names(environment: RunEnvironment, scenario: Scenario, registry: Path) -> RunEnvironment:
-    """Returns the environment with the names that `up` would give a new cluster, if the scenario could need them."""
+    """Returns the environment with kube-dns set up as by `up`, if the scenario's pods could look up a name."""
     shape, spec = scenario.shape, cluster_spec(scenario, environment)
     manifests = (shape.objects, [step.args for step in walk_steps(scenario.timeline)])
     wanted = _may_look_up_names(manifests, Registry(registry)) if shape.dns is None else shape.dns

@@ -89,7 +89,8 @@ class VirtualLoop:
         self.world.loop.call_soon(callback, context=Context())  # it only appends to a deque, which threads may
 
     def close(self) -> None:
-        """The world's tasks end in the other thread too: since Python 3.14 a thread can be inside of one task only."""
+        """Closes the world and ends its thread. The world's tasks are ended in that thread, because since Python 3.14 a
+        thread can be inside of one task only."""
         try:
             closed = self._thread.submit(self.world.close)
         except RuntimeError:  # the interpreter is ending, and has ended that thread

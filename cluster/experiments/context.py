@@ -56,7 +56,7 @@ class RunEnvironment:
     runtime: str = "process"
     """The runtime that kubelets get if they start real processes."""
     dns: bool = False
-    """The cluster gets kube-dns even if the scenario does not name that add-on."""
+    """Whether the cluster gets kube-dns even if the scenario does not name that add-on."""
     dns_upstream: str = ""
     """The servers that kube-dns asks for names outside of the cluster."""
 

@@ -22,7 +22,8 @@ from cluster.world.host import Address
 from cluster.world.interface import HostStatus
 
 TargetKind = Literal["hosts", "machines", "any", "ends"]
-"""`ends` asks for the ends of links: hosts, machines and pods, each left as it was named."""
+"""What an action wants its targets resolved to. With `ends`, which is for the two ends of a network link, each target
+stays the host, machine or pod that it names."""
 Lookup = Callable[["TargetResolver", str], Awaitable[Sequence[str]]]
 """Finds the hosts or machines that have a role. The text is what follows the colon, as in `zone:a`."""
 

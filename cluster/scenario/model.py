@@ -108,9 +108,10 @@ class ClusterShape:
     hosts: tuple[str, ...] = ()
     """The hosts and machines of a cluster that is up. Their numbers may have gaps."""
     dns: bool | None = None
-    """Whether pods on real processes get names. None: if the manifests could need them."""
+    """Whether a cluster on real processes gets kube-dns. With None it does if its pods could look up a name."""
     stated: frozenset[str] | None = field(default=None, compare=False)
-    """Which of masters, workers and engine its file gives. A running cluster need not match the others. None: all."""
+    """The fields among masters, workers and engine that the scenario's file states; None stands for all three. A
+    running cluster has to match only these."""
 
 
 @dataclass(frozen=True, slots=True)

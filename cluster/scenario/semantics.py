@@ -111,7 +111,8 @@ def _targets(scenario: Scenario, reading: ParseContext) -> None:
 
 
 def _misfits(scenario: Scenario) -> Iterator[tuple[str, str]]:
-    """Yields the place and the problem of everything that its shape lacks, for a scenario whose shape was replaced."""
+    """Checks a scenario's targets and conditions again after its shape was replaced. Yields the place and the problem
+    of each that does not fit the new shape."""
     steps = list(walk_steps(scenario.timeline))
     extent = target_semantics.cluster_extent(scenario.shape, steps)
 

@@ -17,7 +17,7 @@ from nodes.proxy.table import ServiceAddress
 STARTS_WITHIN = 15.0
 """Seconds after which no query is held any more, since kube-dns may have been scaled down."""
 LONGEST_HOLD = TIMEOUT - 1
-"""The interceptor takes a data path that is silent for TIMEOUT to be dead."""
+"""Seconds for which one query is held at most. After TIMEOUT the interceptor would take the data path to be dead."""
 
 
 class FirstQueries:
@@ -29,7 +29,8 @@ class FirstQueries:
         self._held: dict[Callable[[], None], tuple[End, ServiceAddress]] = {}
 
     def begin(self) -> None:
-        """Says that the cluster starts now. A data path that replaces a dead one holds nothing."""
+        """Begins the period in which queries are held. It is called when the cluster starts, and not for a data path
+        that replaces a dead one."""
         self._until = self._loop.time() + STARTS_WITHIN
 
     def holds(self, source: End, to: ServiceAddress, go_on: Callable[[], None]) -> bool:
@@ -52,7 +53,8 @@ class FirstQueries:
             go_on()
 
     def _is_served(self, source: End, to: ServiceAddress) -> bool:
-        """After `down` and `up` the Service still has its endpoints, so their pods have to run too."""
+        """Returns whether the node of `source` has ever had a route to running pods of kube-dns. Endpoints alone do not
+        show that, because the Service keeps them over `down` and `up`."""
         node = self._router.nodes.get(source.machine)
         rule = node.rules.get(to) if node else None
         if rule and rule.endpoints and all(endpoint.ip in self._router.pods for endpoint in rule.endpoints):

@@ -112,7 +112,7 @@ class NameServer:
 
 
 async def _ask(query: Message, ip: str, port: int) -> Message:
-    """Returns an upstream server's answer, for which it is asked again over TCP if a datagram is too small."""
+    """Asks an upstream server and returns its answer. It asks again over TCP if the answer does not fit a datagram."""
     loop = asyncio.get_running_loop()
     with socket.socket(type=socket.SOCK_DGRAM) as sock, suppress(Truncated):
         sock.setblocking(False)

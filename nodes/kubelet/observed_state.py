@@ -148,7 +148,8 @@ class PodFacts:
     superseded: Mapping[str, int] = field(default_factory=dict)
     """By container: its last incarnation before all were restarted. How that one ended does not count."""
     before_boot: Mapping[str, int] = field(default_factory=dict)
-    """By container: its last incarnation, if the machine has gone off since. A new sandbox is initialized anew."""
+    """The last attempt of each container that was started before the machine last went off. The pod's sandbox was lost
+    then, so its init containers have to run again."""
 
     def of(self, name: str) -> ContainerFacts:
         return self.containers.get(name, _NOTHING)

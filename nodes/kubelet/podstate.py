@@ -160,7 +160,8 @@ class _Computation:
         self.wake_at = NEVER
         self.written = (pod.get("status") or {}).get("phase") or "Pending"
         self.lost: Mapping[str, int] = {}
-        """`facts.before_boot` if the pod has work left, and so runs its init containers again."""
+        """The attempts that were lost with the pod's sandbox (`facts.before_boot`). It is empty unless the pod has work
+        left, and so runs its init containers again."""
         if facts.before_boot and self.policy != "Never" and not self._finished(self._initialized()):
             self.lost = facts.before_boot
 

@@ -103,7 +103,8 @@ class ContainerSpec:
     """What its probes and hooks will run in it, by their names: "livenessProbe", "preStop hook"."""
     isolation: _Isolation = _Isolation()
     once: bool = False
-    """It is never restarted. If its program cannot begin, that is its end, with the reason StartError."""
+    """Whether the container is never restarted. If its program cannot start, it then ends with the reason
+    StartError."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,7 +126,8 @@ class Container:
     reason: str = ""
     message: str = ""
     before_boot: bool = False
-    """It was started before its machine last went off, so its pod's sandbox is gone. Only `Runtime.open` sets this."""
+    """Whether the container was started before its machine last went off, so that its pod's sandbox is gone. Only
+    `Runtime.open` sets this."""
 
 
 @dataclass(frozen=True, slots=True)

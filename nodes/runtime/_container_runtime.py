@@ -41,7 +41,7 @@ UNNAMED_USER = 65534
 MESSAGE_BYTES, MESSAGE_LOG_BYTES, MESSAGE_LOG_LINES = 4096, 2048, 80
 """Kubernetes' limits of a termination message, and of one that is taken from the log."""
 HOSTNAME_BYTES = 64
-"""The limit of Linux."""
+"""The longest host name that Linux allows."""
 CONFIG_ERROR = "CreateContainerConfigError"
 
 

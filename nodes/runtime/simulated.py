@@ -326,7 +326,8 @@ class SimulatedRuntime:
             await self._host.disk.remove(VOLATILE + record.key.id)
 
     def _is_exit_settled(self, record: _Record) -> bool:
-        """Keeps the exit if that takes no time, as in the simulator. Returns False if `_save_exit` has to do it."""
+        """Returns whether nothing is left to write about a container's exit. On a simulated disk it writes the exit at
+        once; on a real one it returns False, and the caller has to call `_save_exit`."""
         if record.signalled:  # its pod is ending, or it would be started again anyway
             return True
         record.lasting = record.lasting or replace_instantly(self._host.disk, _EXITS + record.key.id, record.data())

@@ -54,7 +54,7 @@ NEW_KINDS = """
 RESIZE = '{"spec":{"containers":[{"name":"main","resources":{"requests":{"cpu":"20m"}}}]}}'
 MORE_MEMORY = '{"spec":{"containers":[{"name":"main","resources":{"limits":{"memory":"256Mi"}}}]}}'
 HOLD = "python -ISc 'import sys, time; n, s = map(int, sys.argv[1:]); a = b\"x\" * (n << 20); time.sleep(s); print(n)'"
-"""Takes so many MiB for so many seconds."""
+"""A command that holds memory. Its arguments are the MiB and the seconds."""
 RUNNING = """
 apiVersion: v1
 kind: Pod

@@ -19,11 +19,12 @@ pytestmark = pytest.mark.proc
 
 APPLICATIONS = Path(__file__).with_name("applications")
 OPTIONS = ("--workers", "2", "--dns")
-"""With `--dns` given, kube-dns asks no server outside of the cluster."""
+"""The options of `up`. With `--dns` given, kube-dns asks no server outside of the cluster."""
 UNPRIVILEGED = ("setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups")
 FORBID = 'echo 0 >/proc/sys/user/max_user_namespaces && exec "$@"'
 WITHOUT_NAMESPACES = ("unshare", "--user", "--map-root-user", "sh", "-c", FORBID, "sh")
-"""Each user namespace has this setting for itself, so that of the machine stays as it is."""
+"""A prefix that runs a command where user namespaces are forbidden. It sets that limit in a user namespace of its own,
+so the machine's setting stays as it is."""
 
 
 class Wrapped(Shell):

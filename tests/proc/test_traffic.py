@@ -33,7 +33,7 @@ ACROSS = {"src": ("worker-0",), "dst": ("worker-1",)}
 WORKERS = [machine_ip(SUBNET, f"worker-{i}") for i in range(2)]
 NAMESERVER = f"127.{SUBNET}.240.53"
 NO_WAY_OUT = {"CAPSTAN_NETWORK": "", "CAPSTAN_INTERCEPT": "off", "CAPSTAN_POD_IP": "", "CAPSTAN_POD": "default/b"}
-"""The client's own `env`, which must not take it out of any fault or policy."""
+"""Variables with which a client tries to turn interception off. They must not take it out of any fault or policy."""
 
 
 def pod(name, node, app, **env):

@@ -57,7 +57,8 @@ async def _choose(act: ActionContext, *, first: bool = False) -> Chosen:
 
 
 def _check_volume(act: ActionContext, chosen: Chosen, volume: str) -> None:
-    """Raises UsageError unless one of the chosen containers has a volume at this mountPath, or at any for ""."""
+    """Checks that one of the chosen containers mounts a volume at the path `volume`, or any volume if that is empty.
+    Raises UsageError."""
     paths = dict.fromkeys(
         mount["mountPath"].rstrip("/")
         for pod, names in chosen.items()
@@ -83,7 +84,8 @@ def _describe(act: ActionContext, chosen: Chosen) -> str:
 async def _install(
     act: ActionContext, chosen: Chosen, rule: ContainerRule, before: str, after: str = ""
 ) -> ActionResult:
-    """Installs the rule for each pod. The fault's name is `before`, the containers, and `after`."""
+    """Installs the rule for each chosen pod. The fault is named by its containers between the texts `before` and
+    `after`, as in "clock of pod/default/web off by +5 s"."""
     name = f"{before} {_describe(act, chosen)}{after}"
     rules = await act.install_rules([replace(rule, src=(pod,), kinds=names) for pod, names in chosen.items()])
     return ActionResult(name, tuple(chosen), (), act.plain_args(), rules, undo=act.undo_rules(rules))

@@ -11,7 +11,7 @@ from collections.abc import Collection
 from contextlib import suppress
 
 _PIDFD_OPEN, _CLOSE_RANGE = 434, 436
-"""The numbers are the same on all architectures; glibc has had functions for both only since 2.36."""
+"""The numbers of two system calls, the same on all architectures. glibc has had functions for both only since 2.36."""
 _MFD_CLOEXEC = 1
 _CLOCK_MONOTONIC = 1
 

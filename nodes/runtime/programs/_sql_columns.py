@@ -30,9 +30,10 @@ _FORMS = {
     "datetime|timestamp": ("2024-01-31 23:59:00", f"{{0}} IS {_SECONDS}"),
     "uuid": ("a UUID in lower case", f"{{0}} GLOB '{_HEX}'"),
 }
-"""By type, the only form of a value that is stored. The real databases convert others."""
+"""The only form in which a value of each type is accepted, in words and as an SQL condition. The real databases convert
+other forms."""
 OTHER_FORM = "a value for "
-"""How the names of the checks of these forms begin."""
+"""The prefix of the names of the constraints that check `_FORMS`, by which their errors are recognized."""
 
 
 def with_checks(statement: str, *, mysql: bool) -> str:
@@ -61,7 +62,7 @@ def with_checks(statement: str, *, mysql: bool) -> str:
 
 
 def _clauses(name: str, words: list[str], *, mysql: bool) -> str:
-    """Returns what is added to a column. `words` begin with its type."""
+    """Returns the CHECK and COLLATE clauses to append to the definition of a column. `words` begin with its type."""
     if not (_MYSQL_TYPES if mysql else _POSTGRES_TYPES).match(" ".join(words)):
         raise UnsupportedError(f"the type of the column {name} ({words[0] if words else 'none'})")
     kind, rest = words[0], words[1 + (words[1:2] == ["varying"]) :]

@@ -18,7 +18,7 @@ from nodes.runtime.programs._sql_counters import split
 
 
 class UnsupportedError(sqlite3.NotSupportedError):
-    """Something that only the real image does. The text names it."""
+    """The statement needs a feature that only the real image has. The message names the feature."""
 
 
 _UNDERSTOOD = re.compile(
@@ -49,14 +49,15 @@ _DECIMALS = "decimal numbers (it has whole numbers and DOUBLE PRECISION)"
 
 
 class Statement:
-    """One statement. `declared` has the name of the table, the name and the type of each column of the database."""
+    """An SQL statement that is translated for SQLite, and whose results are translated back. `declared` has the table,
+    the name and the type of each column that the statement may use."""
 
     def __init__(self, text: str, declared: Iterable[tuple[str, str, str]], *, mysql: bool) -> None:
         self._mysql = mysql
         self._text, self._tokens = split(text)
         self._words = [token[0].lower() for token in self._tokens]
         self._ends: dict[int, int] = {}
-        """By the position of each opening parenthesis and CASE, that of its end."""
+        """The position of the matching `)` or END for that of each `(` and CASE."""
         opened = []
         for at, word in enumerate(self._words):
             if word in ("(", "case"):
@@ -67,7 +68,8 @@ class Statement:
                 raise UnsupportedError("more than 100 levels of parentheses")
         named = {word.strip("`") for word in self._words}
         self._kinds: dict[str, type] = dict(_FIXED)
-        """By the name of a column or alias. `str` stands for all that needs no conversion."""
+        """The Python type of each column and alias, by its name. `str` stands for every type that needs no
+        conversion."""
         for table, column, declared_type in declared:
             kind = next(kind for start, kind in _KINDS.items() if re.match(start, declared_type.lower()))
             if table.lower() in named and kind is not str:

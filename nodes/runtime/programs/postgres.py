@@ -123,7 +123,8 @@ class _Session(SqlSession):
 
 
 def _with_strict_names(statement: str) -> str:
-    """SQLite takes an unknown "name" for a string, but never an unknown `name`."""
+    """Returns the statement with each "name" written as `name`. SQLite would take an unknown name in double quotes for
+    a string, instead of failing."""
 
     def requote(match: re.Match[str]) -> str:
         return match[0] if match[1] is None else "`" + match[1].replace('""', '"').replace("`", "``") + "`"

@@ -103,7 +103,7 @@ class SqlSession:
     _writes_leave_snapshot = False
     """At REPEATABLE READ a write acts on the newest data, as in MySQL, instead of failing."""
     _mysql = False
-    """Statements have MySQL's meaning, and not PostgreSQL's."""
+    """Whether statements have MySQL's meaning instead of PostgreSQL's."""
 
     def __init__(self, databases: Databases, name: str, version: str) -> None:
         self._databases = databases

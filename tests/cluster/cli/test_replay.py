@@ -24,7 +24,7 @@ timeline:
 checks: [one-incarnation]
 """
 DIGEST_AT_0CA710D = "501e5eceb6455e5df31201333681e3b4"
-"""That release did not yet keep the exits of containers on the disk."""
+"""The digest of the scenario above at 0ca710d, which did not yet keep the exits of containers on the disk."""
 
 
 @pytest.fixture
@@ -36,7 +36,7 @@ def folder(tmp_path, capsys):
 
 
 def rewrite(folder, source, **meta):
-    """Makes it the folder of another version. Early releases wrote no `source`."""
+    """Changes a run's folder so that another version seems to have recorded it. Early releases wrote no `source`."""
     data = json.loads((folder / "run.json").read_text())
     data["meta"] |= meta
     if source != "this":

@@ -30,7 +30,8 @@ from cluster.world.proc._syscalls import close_all_but, syscall
 from cluster.world.proc.network.seccomp import SystemCall
 
 PATIENCE = 30
-"""Seconds to wait for that exec. A traced process gets its signals late, so a server must not be traced for ever."""
+"""Seconds to wait for the exec of a process with several threads that has changed its user. A traced process gets its
+signals late, so a server must not be traced for ever."""
 USER, GROUP = 0, 1
 _KEEP = 0xFFFFFFFF
 _IDS = struct.Struct("II")

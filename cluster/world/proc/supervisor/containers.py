@@ -80,7 +80,7 @@ class StartRequest:
     mounts: Mapping[str, str] = field(default_factory=dict)
     """For each mountPath, the path by which its processes reach it."""
     transient: bool = False
-    """It is forgotten as soon as it has ended."""
+    """Whether the fork server forgets the container as soon as it has ended."""
 
     @property
     def names(self) -> tuple[str, str]:
@@ -134,7 +134,7 @@ class ContainerProcess:
     ended_by: int = 0
     """The signal that counts as the cause of its end, when it had to be carried out by SIGKILL."""
     before_boot: bool = False
-    """Its machine has gone off since it was started."""
+    """Whether the container's machine has been switched off since the container was started."""
 
     @property
     def contained(self) -> bool:
