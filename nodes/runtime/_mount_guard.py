@@ -15,8 +15,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from cluster.api._service_account import SERVICE_ACCOUNT
 from nodes.kubelet.runtime import ContainerSpec, RuntimeFailure
 
-"""Admission mounts it in every container, and it exists on a machine that is itself a pod."""
-
 _VARIABLE = re.compile(r"""\$(?:(\w+)|\{(\w+)\})["']?|\)["']""")
 """A variable of the shell with the quote that may close it, or the end of a quoted command substitution."""
 _URL_HOST = re.compile(r"://(?!/)")
@@ -31,6 +29,7 @@ def refuse_machine_paths(spec: ContainerSpec, argv: Sequence[str], env: Mapping[
     mountPath too. `argv` and `env` are what manifest and image give the container, without the runtime's own."""
     for mount in spec.mounts:
         path = posixpath.normpath("/" + mount.path.lstrip("/"))
+        # Admission mounts SERVICE_ACCOUNT in every container, and it exists on a machine that is itself a pod.
         if path in ("/", SERVICE_ACCOUNT) or not os.path.lexists(path):
             continue
         for place, text in _texts(spec, argv, env):
