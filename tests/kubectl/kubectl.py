@@ -22,6 +22,9 @@ import yaml
 from tests.kubectl.row import Row
 from tests.proc.harness import PATIENCE, Shell, running, until
 
+LAZY_COLLECTOR = {"GOGC": "off", "GOMEMLIMIT": "128MiB"}
+"""Go collects garbage only near that limit, which saves a third of the CPU of a usual kubectl command."""
+
 
 def found() -> str:
     """Where kubectl is; the test is skipped, or fails where one is required, when there is none."""
@@ -98,7 +101,7 @@ class Kubectl:
 
     def _env(self, **more: str) -> dict[str, str]:
         kept = {name: os.environ[name] for name in ("PATH", "LANG", "TMPDIR") if name in os.environ}
-        return {**kept, "HOME": str(self.home), "KUBECONFIG": str(self.config), **more}
+        return {**kept, **LAZY_COLLECTOR, "HOME": str(self.home), "KUBECONFIG": str(self.config), **more}
 
 
 def _wrong(row: Row, status: int, text: str) -> str:
