@@ -98,12 +98,12 @@ async def soak(folder: Path, minutes: float, keep: int = 0) -> tuple[list[Look],
         await cluster.start_members()
         began = time.monotonic()
         writing = asyncio.create_task(write(cluster, writes, began + 60 * minutes))
-        compact_to = 0
+        compact_to = compacted = 0
         for step in range(1, steps + 1):
             await asyncio.sleep(began + 60 * minutes * step / steps - time.monotonic())
-            if compact_to:
+            if compact_to > compacted:  # on a busy machine, a short step may see no write
                 await cluster.store.compact(compact_to)
-            compact_to = writes.revision
+            compacted, compact_to = compact_to, writes.revision
             looks.append(await look(cluster))
             last = looks[-1]
             words = f"rss {last.rss:.1f} MB, disk {last.disk:.1f} MB, {last.segments:.0f} segments, lag {last.lag:.0f}"

@@ -44,14 +44,14 @@ timeline:
 - await: kubelet-1 is down
   within: 5s
 - killAfter: {targets: holder:kube-scheduler, kinds: [lease.renew], n: 2, restart: 0}
+- await: lease kube-scheduler changed hands
+  within: 20s
 - api: {way: error, probability: 20%}
   for: 1s
 - clockJump: {targets: [master-0], by: 3s}
   for: 1s
 - clockDrift: {targets: [master-1], rate: 1.2}
   for: 1s
-- await: lease kube-scheduler changed hands
-  within: 20s
 - await: store has a leader
   within: 20s
 - moveLeader: {}
