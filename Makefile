@@ -14,7 +14,7 @@ SIDE_BY_SIDE := --no-print-directory --keep-going --output-sync=recurse
 # Tests start hundreds of commands, and each would compile its modules anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: tour quick test soak durations pure plain cores core-types check coverage sim proc bench bytecode clean
+.PHONY: tour quick test soak durations pure plain cores core-types mypy-cache test-cache check coverage sim proc bench bytecode clean
 
 tour: bytecode
 	$(BIN)/python launch.py tour
@@ -52,6 +52,14 @@ cores: $(VENV)/.installed
 
 core-types: $(VENV)/.installed
 	$(BIN)/python -m cluster.compiled.build --check
+
+# Fills mypy's cache ahead of `make check`, which reports what mypy finds.
+mypy-cache: $(VENV)/.installed
+	@$(BIN)/mypy >/dev/null || true
+
+# Compiles the tests and their libraries once; in a new checkout every worker of a lane would, all at the same time.
+test-cache: $(VENV)/.installed bytecode
+	@$(BIN)/python -m pytest --collect-only -q >/dev/null || true
 
 # The raft core's own tests run every line and branch of it, without the help of chance; what they no longer do is named.
 coverage: $(VENV)/.installed
