@@ -6,10 +6,10 @@ Must not know who writes. Steps are counted before and after each operation that
 from __future__ import annotations
 
 from collections.abc import Iterator
-from copy import deepcopy
+from copy import copy
 from random import Random
 
-from cluster.world.sim.disk import DiskState, SimDisk
+from cluster.world.sim.disk import DiskState, SimDisk, SimFile
 
 
 class Crash(BaseException):
@@ -21,6 +21,15 @@ def blank(*, immediate: float = 0.0) -> DiskState:
     platter = DiskState(Random(0))
     platter.sync_seconds, platter.immediate = (0.0, 0.0), immediate
     return platter
+
+
+def copied(platter: DiskState) -> DiskState:
+    """Returns a platter that shares nothing with this one. `deepcopy` would go through the generator's 625 numbers."""
+    other = copy(platter)
+    other.rng = Random(0)
+    other.rng.setstate(platter.rng.getstate())
+    other.files = {name: SimFile(bytearray(f.data), f.durable, f.reserved) for name, f in platter.files.items()}
+    return other
 
 
 class CrashingDisk(SimDisk):
@@ -81,7 +90,7 @@ class CrashingDisk(SimDisk):
 def aftermaths(platter: DiskState, variants: int) -> Iterator[DiskState]:
     """Copies of the platter as a crash may leave it: nothing of what was not synced, and `variants` drawn ones."""
     for number in range(-1, variants):
-        left = deepcopy(platter)
+        left = copied(platter)
         left.rng = Random(number)
         left.crash(lose_all=number < 0)
         yield left

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Coroutine
-from copy import deepcopy
 from dataclasses import dataclass, field
 from random import Random
 from typing import Any
@@ -22,7 +21,7 @@ from store.server.storage import RecoveredState, Storage
 from store.snapshot.files import SnapshotFiles
 from store.snapshot.format import SnapshotError, snapshot_name
 from store.wal import format as wal_format
-from tests.store.crashingdisk import Crash, CrashingDisk, aftermaths, blank
+from tests.store.crashingdisk import Crash, CrashingDisk, aftermaths, blank, copied
 
 MEMBERS = Configuration(("m0", "m1", "m2"), ("m3",), (), (7, 8, 9, 0))
 LIMIT = 400
@@ -189,14 +188,14 @@ def test_a_crash_at_every_step_keeps_what_was_acknowledged_and_invents_nothing(i
 async def check(left: DiskState, model: Model, place: str) -> None:
     """What is there is one of the states that were written since the last acknowledgement; it can be gone on from;
     and a crash while recovering changes nothing."""
-    before = deepcopy(left)
+    before = copied(left)
     storage, recovered = await Storage.open(SimDisk(left), LIMIT)
     found = state_of(storage, recovered)
     assert found in model.states, place
-    counting = CrashingDisk(deepcopy(before))
+    counting = CrashingDisk(copied(before))
     await Storage.open(counting, LIMIT)
     for step in range(counting.steps):
-        again = deepcopy(before)
+        again = copied(before)
         with pytest.raises(Crash):
             await Storage.open(CrashingDisk(again, step), LIMIT)
         again.crash()
@@ -241,7 +240,7 @@ def test_a_flipped_bit_anywhere_in_the_log_is_refused_with_file_and_offset() -> 
         for name in SimDisk(platter).names("wal/"):
             scan = wal_format.scan(name, bytes(platter.files[name].data), last=True)
             for at in range(scan.size):
-                left = deepcopy(platter)
+                left = copied(platter)
                 left.files[name].data[at] ^= 1 << at % 8
                 with pytest.raises(wal_format.WalError) as caught:
                     await Storage.open(SimDisk(left), LIMIT)
@@ -280,7 +279,7 @@ def test_a_flipped_bit_anywhere_in_a_snapshot_is_found_at_start_when_sent_and_wh
         for at in range(len(whole)):
             platter.files[name].data[at] ^= 1 << at % 8
             with pytest.raises(SnapshotError, match=name):
-                await Storage.open(SimDisk(deepcopy(platter)), LIMIT)
+                await Storage.open(SimDisk(copied(platter)), LIMIT)
             with pytest.raises(SnapshotError, match=name):
                 list(storage.snapshots.parts(meta))
             with pytest.raises(SnapshotError, match=name):
@@ -379,7 +378,7 @@ def test_appending_goes_on_while_a_sync_is_under_way_and_over_the_end_of_a_segme
             await asyncio.sleep(0.3)
             storage.append(None, entries(index, 1))
         await syncing
-        left = deepcopy(platter)
+        left = copied(platter)
         left.crash(lose_all=True)
         assert (await Storage.open(SimDisk(left), LIMIT))[1].entries[:1] == entries(1, 1)
         await storage.sync()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from cluster.checkers.registry import CHECKS
-from tests.test_architecture import read
+from tests.test_architecture import ROOT, Module
 from tests.zoo.bugs import ALL
 from tests.zoo.bugs.store import PROOF
 from tests.zoo.known_seeds import KNOWN_SEEDS
@@ -42,7 +42,10 @@ def test_every_scenario_has_a_bug() -> None:
 
 
 def test_nothing_that_is_installed_imports_the_tests() -> None:
-    for module in read("capstan", "cluster", "store", "nodes", "bench"):
+    paths = [path for top in ("capstan", "cluster", "store", "nodes", "bench") for path in (ROOT / top).rglob("*.py")]
+    suspects = [Module(p.relative_to(ROOT).as_posix(), text) for p in paths if "tests" in (text := p.read_text())]
+    assert suspects
+    for module in suspects:
         assert not [name for name, _ in module.imports if name.partition(".")[0] == "tests"], module.where
 
 

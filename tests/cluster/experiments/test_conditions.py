@@ -29,10 +29,10 @@ def test_each_example_of_the_table_can_be_evaluated() -> None:
             for predicate in subject.predicates.values():
                 assert await holds(predicate.example) in (True, False, None), predicate.example
 
-    in_cluster(body)
+    in_cluster(body, within=0.1)
 
 
-def in_cluster(body: Callable[[SimWorld, Holds], Coroutine[Any, Any, None]]) -> None:
+def in_cluster(body: Callable[[SimWorld, Holds], Coroutine[Any, Any, None]], within: float = 1.0) -> None:
     scenario = make_scenario(shape=with_nginx(), workload="", seconds=1000.0)
     with SimWorld(4, tolerate_exits=True) as world:
         runner = Runner(world, scenario, 4)
@@ -45,7 +45,7 @@ def in_cluster(body: Callable[[SimWorld, Holds], Coroutine[Any, Any, None]]) -> 
 
             async def holds(text: str) -> bool | None:
                 """Now or in a moment: replicas are never quite at the same place."""
-                return await conditions.wait(parse(text), 1.0)
+                return await conditions.wait(parse(text), within)
 
             await body(world, holds)
             task.cancel()

@@ -382,9 +382,12 @@ def test_reordered_messages_truncate_logs_and_multiply_traffic() -> None:
     play(story)
 
 
+KNOWN_SEEDS = {"": 4, "cuts": 3, "power": 2}
+
+
 def found(nemesis: str, clients: int = 3) -> Tale:
-    """The first tale whose history is not linearizable."""
-    for seed in range(8):
+    """The first tale whose history is not linearizable. The seed that was last known to give one is tried first."""
+    for seed in sorted(range(8), key=lambda seed: seed != KNOWN_SEEDS.get(nemesis, 0)):
         tale = Tale(seed, nemesis, clients=clients).run()
         if tale.verdict == "illegal":
             assert "is not linearizable" in tale.message
