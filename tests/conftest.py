@@ -16,10 +16,6 @@ from hypothesis import HealthCheck, settings
 
 from tests import examples, lanes
 
-# How fast a loaded machine draws examples decides no test.
-settings.register_profile("capstan", deadline=None, suppress_health_check=[HealthCheck.too_slow])
-settings.load_profile("capstan")
-
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--lane", choices=lanes.LANES, help="run only the tests of this part of `make test`")
@@ -29,6 +25,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     examples.is_soaking = lanes.asked_seeds(config) > 1
+    # How fast a loaded machine draws examples decides no test.
+    settings.register_profile(
+        "capstan", max_examples=examples.examples(100), deadline=None, suppress_health_check=[HealthCheck.too_slow]
+    )
+    settings.load_profile("capstan")
+    gc.set_threshold(20_000, 10, 10)
     # A shell has what it starts in the background ignore Ctrl-C, and so would the commands that are tried here.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -46,7 +48,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     for item in items:
         if item.nodeid.startswith(lanes.PLAIN):
             item.add_marker("plain")
-        elif item.nodeid.startswith(lanes.CORE) and not lanes.seed_of(item):
+        elif item.nodeid.startswith(lanes.CORE) and not (lanes.seed_of(item) or item.nodeid in lanes.FURTHER_SEEDS):
             item.add_marker("core")
     if lane := config.getoption("--lane"):
         items[:] = _of_lane(lane, items)
@@ -73,7 +75,6 @@ def pytest_collection_finish() -> None:
     """Modules and ten thousand test items stay to the end: no collection of garbage needs to walk through them."""
     gc.collect()
     gc.freeze()
-    gc.set_threshold(20_000, 10, 10)
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
@@ -90,8 +91,12 @@ def rewrite(request: pytest.FixtureRequest) -> bool:
 
 
 @pytest.hookimpl(wrapper=True, trylast=True)
-def pytest_runtest_teardown(item: pytest.Item) -> Generator[None, None, None]:
-    """Sockets that a library leaves open are collected in the test that excuses them, not in one that comes later."""
+def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> Generator[None, None, None]:
+    """Sockets that a library leaves open are collected in the test that excuses them, not in one that comes later.
+    What a file's tests leave in caches stays to the end, like the modules."""
     yield
     if item.get_closest_marker("filterwarnings"):
         gc.collect()
+    if nextitem and nextitem.path != item.path and item.config.getoption("--lane") in ("plain", "pure"):
+        gc.collect()
+        gc.freeze()

@@ -22,6 +22,8 @@ CORE = (
     "tests/cluster/test_wire",
 )
 """These test the cores, and so run on plain and on compiled ones. `make coverage` runs raft's tests on plain ones."""
+FURTHER_SEEDS = ("tests/store/proof/test_proof.py::test_the_runs_cover_rare_events",)
+"""These run further seeds of another test of the cores, and so on compiled ones only."""
 ALL_PROC = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.proc\b", re.MULTILINE)
 
 

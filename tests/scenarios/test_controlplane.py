@@ -13,6 +13,7 @@ from cluster.api.views import is_pod_active, pod_ready
 from cluster.errors import StatusError
 from cluster.world.faults import Partition
 from cluster.world.interface import eventually
+from tests.examples import cases
 from tests.scenarios.clusters import NGINX, Cluster, run_scenario
 from tests.scenarios.event_log import Object
 
@@ -44,7 +45,7 @@ def is_new(c: Cluster) -> bool:
     return {pod["spec"]["containers"][0]["image"] for pod in c.pods()} == {"nginx:1.27"}
 
 
-@pytest.mark.parametrize("after", [1, 2, 4])
+@pytest.mark.parametrize("after", cases(2, soak=(1, 4)))
 @pytest.mark.parametrize("lease", ["kube-controller-manager", "kube-scheduler"])
 def test_a_leader_crashes_in_the_middle_of_a_rollout(lease: str, after: int) -> None:
     """`after`: the number of new pods at which the leader crashes."""

@@ -20,6 +20,7 @@ from cluster.world.faults import Partition
 from cluster.world.interface import eventually
 from cluster.world.sim import SimWorld
 from store.client.client import StoreClient
+from tests.examples import cases
 from tests.scenarios.clusters import manifest
 
 SPEC = ClusterSpec(engine="eventual", runtime="simulated", timing=PROFILES["fast"])
@@ -133,6 +134,7 @@ def test_the_cap_experiment_with_a_running_cluster() -> None:
 
 def test_simulation_speed() -> None:
     """The replicas of an idle cluster exchange few messages."""
+    seconds = max(cases(10, soak=(60,)))
     with SimWorld(1) as world:
 
         async def boot_and_run() -> int:
@@ -141,8 +143,8 @@ def test_simulation_speed() -> None:
             await wait_nodes_ready(client, workers(SPEC))
             scout = StoreClient(Rpc(await world.join("scout", "client")), members(SPEC))
             before = (await scout.status("store-0")).applied
-            await asyncio.sleep(60.0)
+            await asyncio.sleep(seconds)
             return (await scout.status("store-0")).applied - before
 
         batches = world.run(boot_and_run())
-        assert batches < 60 * 40, "a batch, and a sync, for each few writes of the cluster"
+        assert batches < seconds * 40, "a batch, and a sync, for each few writes of the cluster"

@@ -19,6 +19,7 @@ from cluster.history.run import Run
 from cluster.scenario.generated.gallery import page
 from cluster.scenario.model import Scenario
 from cluster.scenario.reader import read
+from tests.examples import cases
 
 ROOT = Path(__file__).resolve().parents[2]
 FILES = {file.stem: file for file in sorted((ROOT / "scenarios").glob("*.yaml"))}
@@ -65,7 +66,9 @@ def test_two_pods_of_one_name_run_if_the_machine_was_not_off(name: str) -> None:
     scenario = load(name)
     outage = takewhile(lambda step: step.action != "heal", scenario.timeline)
     steps = tuple(replace(s, action="isolate") if s.action == "poweroff" else s for s in outage)
-    _, verdict = play(replace(scenario, timeline=steps), 0)
+    # Only a reboot brings a deleted node back; without one, healing would wait a minute for it.
+    reboot = next(replace(s, name="reboot", after=5.0) for s in scenario.timeline if s.action == "poweroff")
+    _, verdict = play(replace(scenario, timeline=(*steps, reboot)), 0)
     findings = {result.finding.check: result.finding for result in verdict.results}
     assert findings["one-running-pod-per-identity"].outcome == "violated"
 
@@ -127,7 +130,7 @@ def test_a_scenario_whose_fault_has_no_effect_is_unknown() -> None:
 # ── what scenarios have found ──
 
 
-@pytest.mark.parametrize("rng", range(3))
+@pytest.mark.parametrize("rng", cases(0, soak=(1, 2)))
 def test_a_restarted_kubelet_with_a_stale_apiserver_starts_no_deleted_pod(rng: int) -> None:
     """Its first list came from an old cache, and web-0 ran twice (kubernetes/kubernetes#59848)."""
     run, verdict = play(load("stale-apiserver"), rng)
@@ -141,7 +144,7 @@ def test_a_restarted_kubelet_with_a_stale_apiserver_starts_no_deleted_pod(rng: i
     assert started == []
 
 
-@pytest.mark.parametrize("rng", [3, 4])
+@pytest.mark.parametrize("rng", cases(3, soak=(4,)))
 def test_a_create_that_succeeded_with_an_error_is_not_repeated(rng: int) -> None:
     """A ReplicaSet of 5 had 6 pods."""
     _, verdict = play(load("api-errors"), rng)
@@ -149,7 +152,7 @@ def test_a_create_that_succeeded_with_an_error_is_not_repeated(rng: int) -> None
     assert said["replicas-not-exceeded"].outcome == "ok", said["replicas-not-exceeded"].summary
 
 
-@pytest.mark.parametrize("rng", [1, 2])
+@pytest.mark.parametrize("rng", cases(1, soak=(2,)))
 def test_late_news_of_a_new_leader_is_no_violation(rng: int) -> None:
     _, verdict = play(load("master-lost"), rng)
     said = {j.finding.check: j.finding for j in verdict.results}

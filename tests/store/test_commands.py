@@ -55,7 +55,7 @@ def test_transactions_survive_the_wire(txn: Any) -> None:
         assert tuple(requests.txn_of("store.txn", body)) == (7, compares, success, failure)
 
 
-@settings(max_examples=100)
+@settings(max_examples=examples(100))
 @given(ranges(), st.sampled_from(commands.READ_MODES))
 def test_ranges_survive_the_wire(query: Range, read: str) -> None:
     body = wire(requests.range_request(query, 0, read))
@@ -64,7 +64,7 @@ def test_ranges_survive_the_wire(query: Range, read: str) -> None:
     assert requests.range_of(wire(requests.range_request(query, 9, read)))[0].revision == 9
 
 
-@settings(max_examples=100)
+@settings(max_examples=examples(100))
 @given(puts())
 def test_puts_survive_the_wire(put: Put) -> None:
     CHECKS["store.put"](wire(requests.put_request(3, *op_row(put)[1:])))

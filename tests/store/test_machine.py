@@ -32,6 +32,7 @@ from store.server.commands import ALARM, COMPACT, GRANT, NOSPACE, REVOKE, WRITE_
 from store.server.sessions import CLIENTS, WINDOW
 from store.server.state_machine import PAGE, StateMachine
 from store.snapshot import state
+from tests.examples import examples
 from tests.store.mvcc.strategies import TXNS
 
 
@@ -84,7 +85,7 @@ def operation_of(serial: int, what: tuple[str, Any]) -> list[Any]:
     return [ALARM, "client", serial, args, NOSPACE]
 
 
-@settings(max_examples=120, deadline=None)
+@settings(max_examples=examples(120), deadline=None)
 @given(OPERATIONS, st.integers(0, 25), st.integers(1, 4))
 def test_two_members_agree_also_when_one_starts_from_a_snapshot(steps: list[Any], cut: int, batch: int) -> None:
     one, other = StateMachine(quota_bytes=60), StateMachine(quota_bytes=60)

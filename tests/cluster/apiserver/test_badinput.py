@@ -14,6 +14,7 @@ from cluster.apiserver.arguments import Arguments
 from cluster.apiserver.registry.decoder import require_well_formed
 from cluster.errors import StatusError
 from tests.cluster.apiserver.cluster import Cluster, config_map, deployment, pod, service, simulate
+from tests.examples import examples
 
 VERBS = ("get", "list", "table", "create", "update", "update-status", "patch", "patch-status", "delete", "bind")
 SUBVERBS = ("delete-collection", "update-scale", "get-scale", "update-finalize", "evict", "renew")
@@ -92,7 +93,7 @@ def ask(kind: str, verb: str, body: Any) -> list[str]:
     return said
 
 
-@settings(max_examples=60, deadline=None, suppress_health_check=list(HealthCheck))
+@settings(max_examples=examples(60), deadline=None, suppress_health_check=list(HealthCheck))
 @given(st.sampled_from(sorted(KINDS)), st.sampled_from(VERBS + SUBVERBS), bodies)
 def test_any_body_on_any_verb(kind: str, verb: str, body: Any) -> None:
     answer, namespaces, watch = ask(kind, verb, body)
@@ -102,7 +103,7 @@ def test_any_body_on_any_verb(kind: str, verb: str, body: Any) -> None:
     assert watch == ""
 
 
-@settings(max_examples=30, deadline=None, suppress_health_check=list(HealthCheck))
+@settings(max_examples=examples(30), deadline=None, suppress_health_check=list(HealthCheck))
 @given(st.lists(damaged(), min_size=10, max_size=10))
 def test_damaged_objects(objects: list[dict[str, Any]]) -> None:
     """Ten a world, since each world costs its boot: created, and used as the update of a good one."""

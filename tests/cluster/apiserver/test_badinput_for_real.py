@@ -14,6 +14,7 @@ from cluster.errors import REASONS, StatusError
 from tests.cluster.apiserver.real import Real, on_real_store
 from tests.cluster.apiserver.test_badinput import GOOD, SUBVERBS, VERBS, bodies, damaged, json
 from tests.cluster.apiserver.test_reading_for_real import Seen
+from tests.examples import examples
 
 PATHS = st.sampled_from(
     ("/spec", "/metadata/name", "/metadata/labels", "/spec/ports/0", "/spec/containers/-", "/kind", "", "/", "/~2", "x")
@@ -61,7 +62,7 @@ async def answered(client: Client, kind: str, verb: str, body: Any) -> StatusErr
     return None
 
 
-@settings(max_examples=25, deadline=None, suppress_health_check=list(HealthCheck))
+@settings(max_examples=examples(25), deadline=None, suppress_health_check=list(HealthCheck))
 @given(st.lists(aimed() | anything, min_size=12, max_size=12))
 def test_malformed_requests_are_answered_and_harm_nothing(requests: list[tuple[str, str, Any]]) -> None:
     """What was refused has changed nothing; a watcher saw what was not refused, and no more."""

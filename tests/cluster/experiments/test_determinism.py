@@ -5,10 +5,12 @@ from __future__ import annotations
 import os
 import subprocess  # noqa: TID251  # another interpreter is another process
 import sys
+from functools import cache
 from pathlib import Path
 
 from cluster.experiments.runner import simulate
 from tests.cluster.experiments.scenarios import make_scenario, simulated, step, with_nginx
+from tests.examples import cases
 
 ROOT = Path(__file__).resolve().parents[3]
 SCENARIO = make_scenario(
@@ -26,16 +28,21 @@ PROGRAM = (
 )
 
 
+@cache
+def first_run():
+    return simulate(SCENARIO, 11)
+
+
 def test_the_same_seed_gives_the_same_run_and_another_seed_another_one() -> None:
-    one, again, other = (simulate(SCENARIO, seed) for seed in (11, 11, 12))
+    one, again, other = first_run(), simulate(SCENARIO, 11), simulate(SCENARIO, 12)
     assert one == again
     assert one.meta.digest != other.meta.digest
     assert one.meta.complete, one.meta.problem
 
 
 def test_the_hash_seed_changes_nothing() -> None:
-    expected = simulate(SCENARIO, 11).meta.digest
-    for hash_seed in ("0", "4711"):
+    expected = first_run().meta.digest
+    for hash_seed in cases("4711", soak=("0",)):
         environment = {**os.environ, "PYTHONHASHSEED": hash_seed, "PYTHONPATH": str(ROOT)}
         done = subprocess.run(
             [sys.executable, "-c", PROGRAM], env=environment, cwd=ROOT, capture_output=True, text=True, check=True

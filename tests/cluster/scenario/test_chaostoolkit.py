@@ -18,6 +18,7 @@ from cluster.scenario.chaostoolkit import writer as chaostoolkit_writer
 from cluster.scenario.model import Scenario
 from cluster.scenario.yaml_source import FileError
 from tests.cluster.scenario.stories import scenarios
+from tests.examples import examples
 
 HEAD = "capstan: 1\ntitle: A story\nchecks: [one-leader-per-term]\nworkload: register\n"
 
@@ -139,7 +140,7 @@ def test_our_own_experiments_are_read_without_loss(file: Any) -> None:
     )
 
 
-@settings(max_examples=30)
+@settings(max_examples=examples(30))
 @given(scenarios())
 def test_so_is_any_scenario(scenario: Scenario) -> None:
     text = chaostoolkit_writer.dump(scenario, omitted=[])
@@ -243,7 +244,7 @@ ANYTHING = st.recursive(
 )
 
 
-@settings(max_examples=50)
+@settings(max_examples=examples(50))
 @given(
     st.lists(
         st.fixed_dictionaries(
@@ -286,7 +287,7 @@ FIELDS = [
 ]
 
 
-@settings(max_examples=60)
+@settings(max_examples=examples(60))
 @given(st.sampled_from(KINDS), ANYTHING | st.dictionaries(st.sampled_from(FIELDS), ANYTHING, max_size=6))
 def test_any_resource_is_reported_and_never_a_traceback(kind: str, spec: Any) -> None:
     body = {"apiVersion": "chaos-mesh.org/v1alpha1", "kind": kind, "metadata": {"name": "x"}, "spec": spec}

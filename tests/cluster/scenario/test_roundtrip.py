@@ -19,6 +19,7 @@ from cluster.scenario.model import Scenario, Step
 from cluster.scenario.reader import read
 from cluster.scenario.sections import CLUSTER, STEADY, STEP, TOP, WORKLOAD
 from tests.cluster.scenario.stories import SECONDS, SHARES, scenarios
+from tests.examples import examples
 
 
 def placeless(scenario: Scenario) -> Scenario:
@@ -35,14 +36,14 @@ def placeless(scenario: Scenario) -> Scenario:
     )
 
 
-@settings(max_examples=40)
+@settings(max_examples=examples(40))
 @given(scenarios())
 def test_a_scenario_is_read_as_it_was_written(scenario: Scenario) -> None:
     text = writer.dump(scenario)
     assert placeless(read(text, "f.yaml")) == scenario
 
 
-@settings(max_examples=40)
+@settings(max_examples=examples(40))
 @given(scenarios())
 def test_writing_twice_writes_the_same(scenario: Scenario) -> None:
     text = writer.dump(scenario)
@@ -95,19 +96,19 @@ def only_usage_errors(text: str) -> None:
     assert "f.yaml" in said
 
 
-@settings(max_examples=50)
+@settings(max_examples=examples(50))
 @given(st.dictionaries(st.sampled_from(KEYS), ANYTHING, max_size=6))
 def test_any_data_under_known_keys_is_reported_and_never_a_traceback(data: dict[str, Any]) -> None:
     only_usage_errors(yaml.safe_dump({"capstan": 1, **data}))
 
 
-@settings(max_examples=50)
+@settings(max_examples=examples(50))
 @given(st.lists(st.dictionaries(st.sampled_from(KEYS), ANYTHING, min_size=1, max_size=3), max_size=4))
 def test_any_timeline_is_reported_and_never_a_traceback(data: list[dict[str, Any]]) -> None:
     only_usage_errors(yaml.safe_dump({"capstan": 1, "timeline": data}))
 
 
-@settings(max_examples=50)
+@settings(max_examples=examples(50))
 @given(st.text(alphabet=st.sampled_from("ab:-[]{}&*!|>'\"#%@`, \n\t<0\u0085\ufeff"), max_size=60))
 def test_any_text_is_reported_and_never_a_traceback(text: str) -> None:
     only_usage_errors(text)

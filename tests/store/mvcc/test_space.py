@@ -56,7 +56,7 @@ def test_limits_orders_and_filters_are_as_the_twin_says(steps: list[Any], querie
         assert outcome(partial(space.range, query)) == outcome(partial(twin.read, query))
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=examples(60), deadline=None)
 @given(STEPS, STEPS, SEGMENTS)
 def test_a_view_of_the_past_stays_true_while_writes_go_on(before: list[Any], after: list[Any], segment: int) -> None:
     space, twin = play(before, segment)
@@ -66,7 +66,7 @@ def test_a_view_of_the_past_stays_true_while_writes_go_on(before: list[Any], aft
         step(space, twin, what)
 
 
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=examples(100), deadline=None)
 @given(STEPS, SEGMENTS, st.integers(0, 4))
 def test_events_are_the_differences_between_revisions(steps: list[Any], segment: int, limit: int) -> None:
     space, twin = play(steps, segment)
@@ -86,7 +86,7 @@ def test_events_are_the_differences_between_revisions(steps: list[Any], segment:
             assert events[len(some)].kv.mod_revision > some[-1].kv.mod_revision
 
 
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=examples(100), deadline=None)
 @given(STEPS, STEPS, SEGMENTS, SEGMENTS)
 def test_a_loaded_dump_is_the_same_space(before: list[Any], after: list[Any], one: int, other: int) -> None:
     space, twin = play(before, one)
@@ -102,7 +102,7 @@ def test_a_loaded_dump_is_the_same_space(before: list[Any], after: list[Any], on
         assert copy.range(EVERYTHING, revision) == space.range(EVERYTHING, revision)
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=examples(60), deadline=None)
 @given(STEPS, STEPS)
 def test_a_dump_is_of_the_moment_when_it_was_taken(before: list[Any], after: list[Any]) -> None:
     space, twin = play(before)
@@ -114,7 +114,7 @@ def test_a_dump_is_of_the_moment_when_it_was_taken(before: list[Any], after: lis
     assert later._replace(base=list(later.base), events=list(later.events)) == at_once
 
 
-@settings(max_examples=50, deadline=None)
+@settings(max_examples=examples(50), deadline=None)
 @given(STEPS)
 def test_compacting_everything_leaves_nothing_but_what_is_live(steps: list[Any]) -> None:
     space, twin = play(steps)
