@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import asyncio
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
 import pytest
@@ -15,10 +16,13 @@ from tests.zoo.bug import Bug
 from tests.zoo.scenarios import SCENARIOS, Scenario
 from tests.zoo.simulated_cluster import SimulatedCluster
 
+_LOOKS = (0.15, 0.3, 0.6, 1.0)
+"""When a run is judged before its end, as shares of the time that its activities take."""
+
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """`digest`: a hash of every message of the run."""
+    """`digest`: a hash of every message of the run; "" if it was ended early."""
 
     run: Run
     verdict: Verdict
@@ -31,19 +35,40 @@ class Result:
         return {finding.check: finding for finding in findings if finding.outcome == "violated"}
 
 
-def run_scenario(name: str, seed: int, bug: Bug | None = None) -> Result:
-    """Exceptions of components are raised."""
+def run_scenario(name: str, seed: int, bug: Bug | None = None, *, early: Collection[str] = ()) -> Result:
+    """Exceptions of components are raised. The checks named in `early` also judge the run while it goes on, and their
+    first violation ends it."""
     scenario = SCENARIOS[name]
     with pytest.MonkeyPatch.context() as patch, SimWorld(seed, keep_records=False) as world:
         if bug is not None:
             bug.install(patch)
         cluster = SimulatedCluster(world, name, seed, scenario.shape)
-        world.run(_boot_and_run(cluster, scenario))
+        if result := world.run(_boot_and_run(cluster, scenario, early)):
+            return result
         run = cluster.run()
         return Result(run, evaluate(run, scenario.checks), world.digest())
 
 
-async def _boot_and_run(cluster: SimulatedCluster, scenario: Scenario) -> None:
+async def _boot_and_run(cluster: SimulatedCluster, scenario: Scenario, early: Collection[str]) -> Result | None:
+    """Returns the result of the look that has ended the run, if one has."""
     await cluster.boot()
+    checks = [request for request in scenario.checks if request.check in early]
+    task, found = asyncio.current_task(), None
+    assert task is not None
+
+    def look() -> None:
+        nonlocal found
+        run = cluster.run()
+        if (result := Result(run, evaluate(run, checks), "")).violated:
+            found = result
+            task.cancel()
+
+    for share in _LOOKS if checks else ():
+        asyncio.get_running_loop().call_later(share * scenario.seconds, look)
     activities = {f"{at}-{activity.__name__}": activity for at, activity in enumerate(scenario.activities)}
-    await cluster.run_activities(activities, scenario.seconds, scenario.settle)
+    try:
+        await cluster.run_activities(activities, scenario.seconds, scenario.settle)
+    except asyncio.CancelledError:
+        if found is None:
+            raise
+    return found

@@ -5,7 +5,7 @@ An exception does not count as found: the search goes on with the next seed. In 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 
 import pytest
@@ -51,18 +51,18 @@ class FalseAlarm:
     message: str
 
 
-def find(bug: Bug, seeds: Iterable[int]) -> Found | NotFound:
-    """Run the scenario of the bug until the check of the bug finds it."""
-    return _find_in_store(bug, seeds) if bug.scenario == PROOF else _find_in_cluster(bug, seeds)
+def find(bug: Bug, seeds: Iterable[int], *, early: bool = False) -> Found | NotFound:
+    """Run the scenario of the bug until the check of the bug finds it. With `early` a run may end as soon as it has."""
+    return _find_in_store(bug, seeds) if bug.scenario == PROOF else _find_in_cluster(bug, seeds, early)
 
 
-def _find_in_cluster(bug: Bug, seeds: Iterable[int]) -> Found | NotFound:
+def _find_in_cluster(bug: Bug, seeds: Iterable[int], early: bool) -> Found | NotFound:
     count = crashes = 0
     others: dict[str, str] = {}
     for seed in seeds:
         count += 1
         try:
-            violated = run_scenario(bug.scenario, seed, bug).violated
+            violated = run_scenario(bug.scenario, seed, bug, early=(bug.check,) if early else ()).violated
         except Exception as error:
             crashes += 1
             others.setdefault(type(error).__name__, str(error))
@@ -96,13 +96,14 @@ def _find_in_store(bug: Bug, seeds: Iterable[int]) -> Found | NotFound:
     return NotFound(bug.name, count, crashes, tuple(f"{name}: {message}" for name, message in others.items()))
 
 
-def run_healthy(scenario: str, seed: int) -> FalseAlarm | None:
-    """Run the scenario without a planted bug, and return the first violation."""
+def run_healthy(scenario: str, seed: int, *, early: Collection[str] = ()) -> FalseAlarm | None:
+    """Run the scenario without a planted bug, and return the first violation. The checks named in `early` also judge
+    the run while it goes on."""
     try:
         if scenario == PROOF:
             run_seed(seed)
             return None
-        violated = run_scenario(scenario, seed).violated
+        violated = run_scenario(scenario, seed, early=early).violated
     except Violation as violation:
         return FalseAlarm(scenario, seed, violation.check, str(violation))
     except Exception as error:

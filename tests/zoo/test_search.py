@@ -19,6 +19,17 @@ CLUSTER = [name for name, bug in ALL.items() if bug.scenario != PROOF]
 RUNS = sorted({(ALL[name].scenario, KNOWN_SEEDS[name]) for name in CLUSTER} | set(FIXED))
 FIRST_RUNS = sorted({min(run for run in RUNS if run[0] == scenario) for scenario, _ in RUNS} | set(FIXED))
 """Each scenario once, and the seeds that have shown an error. With more seeds, as in `make soak`, all of RUNS run."""
+SAFETY = frozenset(
+    """
+    addresses-distinct autoscaler-in-bounds autoscaler-shrinks-late bound-once bound-to-what-is claims-keep-volumes
+    controllers-spare crash-backoff created-once cronjob-runs-once deletion-announced finalizers-held foreground-waits
+    job-pods-counted-once no-overcommit nothing-new-on-not-ready-nodes one-holder-per-lease one-incarnation
+    one-running-pod-per-identity one-writer-per-volume own-status placed-as-asked ports-distinct ready-after-probe
+    replicas-not-exceeded rollout-available statefulset-in-order statefulset-partition status-apart taints-respected
+    """.split()
+)
+"""Checks of what must never happen. Nothing later makes up for their violation, so a run with a bug ends there, unless
+more seeds were asked for. The runs without a bug show that these checks do not object to an unfinished run as such."""
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
@@ -27,8 +38,9 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 
 
 @pytest.mark.parametrize("name", CLUSTER)
-def test_the_check_finds_the_bug_and_explains_it(name: str) -> None:
-    found = find(ALL[name], chain((KNOWN_SEEDS[name],), range(MORE_SEEDS)))
+def test_the_check_finds_the_bug_and_explains_it(name: str, pytestconfig: pytest.Config) -> None:
+    early = ALL[name].check in SAFETY and asked_seeds(pytestconfig) <= 1
+    found = find(ALL[name], chain((KNOWN_SEEDS[name],), range(MORE_SEEDS)), early=early)
     assert isinstance(found, Found), f"run `launch.py zoo {name}`: {found}"
     assert found.check == ALL[name].check
     assert found.message
@@ -36,4 +48,4 @@ def test_the_check_finds_the_bug_and_explains_it(name: str) -> None:
 
 
 def test_no_violation_without_a_bug(scenario: str, number: int) -> None:
-    assert run_healthy(scenario, number) is None
+    assert run_healthy(scenario, number, early=SAFETY) is None
