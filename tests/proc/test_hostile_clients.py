@@ -23,7 +23,7 @@ from cluster.pki.ca import Subject, issue_certificate
 from cluster.pki.token_keys import TokenKeys, new_signing_key
 from cluster.topology import API_PORT
 from tests.cluster.apiserver.rest.request_generator import Maker
-from tests.cluster.apiserver.rest.serialization.test_hostile_bodies import bomb
+from tests.cluster.apiserver.rest.serialization.aliases import bomb
 from tests.cluster.apiserver.rest.valid_objects import SOUND
 from tests.proc.harness import PATIENCE, running, until
 from tests.proc.test_https_server import MAPS, HttpsClient, post, request

@@ -14,6 +14,7 @@ import pytest
 from cluster.apiserver.rest.http_messages import HttpRequest, HttpResponse
 from cluster.apiserver.rest.serialization.protobuf import MEDIA
 from tests.cluster.apiserver.cluster import config_map, pod
+from tests.cluster.apiserver.rest.serialization.aliases import bomb
 from tests.cluster.apiserver.rest.serialization.test_protobuf import body as protobuf_of
 from tests.cluster.apiserver.rest.test_handlers import Browser, browse
 
@@ -35,12 +36,6 @@ def a_map(**fields: Any) -> bytes:
 
 def a_pod(**spec: Any) -> bytes:
     return json.dumps(pod("x", **spec)).encode()
-
-
-def bomb(levels: int, width: int = 9) -> bytes:
-    lines = ["a0: &a0 [" + ",".join("x" * width) + "]"]
-    lines += [f"a{i}: &a{i} [{','.join([f'*a{i - 1}'] * width)}]" for i in range(1, levels)]
-    return "\n".join(lines).encode()
 
 
 def deeper(times: int) -> bytes:
