@@ -121,7 +121,11 @@ def test_every_seed_has_one_result_though_a_worker_is_killed_in_the_middle(tmp_p
     assert (tally.repeated_seeds, tally.divergences, tally.lost) == (2, [], [])
 
 
-def test_a_seed_that_kills_every_worker_is_named_and_the_others_are_done(tmp_path: Path) -> None:
+def test_a_seed_that_kills_every_worker_is_named_and_the_others_are_done(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # Dask gives a task up when it has killed two workers, instead of four: each new one costs a second.
+    monkeypatch.setenv("DASK_DISTRIBUTED__SCHEDULER__ALLOWED_FAILURES", "1")
     with dask(tmp_path, 1) as cluster:
         pool = DaskPool(job(deadly=[5]), cluster.where)
         try:

@@ -269,11 +269,12 @@ def test_without_namespaces_up_falls_back_and_a_real_image_waits(tmp_path):
         assert "plain processes here (--runtime process): no real images, and pods see and can change" in lost
         assert remedy.startswith("Namespaces are forbidden (")
         assert not shell.wrapper or "`sudo sysctl user.max_user_namespaces=15000` allows them" in remedy
-        shell.run("apply", "-f", APPLICATIONS / "nginx.yaml")
-        shell.shows("CreateContainerError", "get", "pods")
-        [pod] = shell.data("get", "pods")["items"]
+        client = Shell(tmp_path)  # its commands cost less, and these ask only the cluster
+        client.run("apply", "-f", APPLICATIONS / "nginx.yaml")
+        client.shows("CreateContainerError", "get", "pods")
+        [pod] = client.data("get", "pods")["items"]
         waiting = pod["status"]["containerStatuses"][0]["state"]["waiting"]
         assert 'image "nginx:debian" needs the runtime `container`' in waiting["message"]
         assert "namespaces are forbidden" in shell.attempt("doctor").text.lower()
         # Built-in images still run, also on a port below 1024, which root of a user namespace may not bind.
-        shell.shows("1/1", "get", "pods", "-n", "kube-system", "-l", "k8s-app=kube-dns")
+        client.shows("1/1", "get", "pods", "-n", "kube-system", "-l", "k8s-app=kube-dns")

@@ -46,9 +46,13 @@ spec:
           args: [-c, fsync=off]
           env: [{name: POSTGRES_PASSWORD, valueFrom: {secretKeyRef: {name: db, key: password}}}]
           ports: [{containerPort: 5432}]
-          readinessProbe:
+          startupProbe:
             exec: {command: [pg_isready, --host, 127.0.0.1, --username, postgres]}
             periodSeconds: 1
+            timeoutSeconds: 30
+            failureThreshold: 300
+          readinessProbe:
+            exec: {command: [pg_isready, --host, 127.0.0.1, --username, postgres]}
             timeoutSeconds: 30
           volumeMounts:
             - {name: data, mountPath: /var/lib/postgresql/data}
