@@ -34,7 +34,7 @@ def until(holds, what=None):
     while not (found := holds()):
         waited = time.monotonic() - began
         assert waited < PATIENCE, f"not within {PATIENCE:g} s: {what() if callable(what) else what or holds}"
-        time.sleep(min(0.02 + waited / 4, 0.5))  # the longer it takes, the less CPU goes into asking
+        time.sleep(min(0.02 + waited / 4, 1.0))  # the longer it takes, the less CPU goes into asking
     return found
 
 
