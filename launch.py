@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import sys
 from typing import NoReturn
@@ -33,7 +34,9 @@ def main() -> None:
     from cluster.cli.main import main as run
 
     try:
-        sys.exit(run(sys.argv[1:]))
+        status = run(sys.argv[1:])
+        gc.freeze()  # the interpreter's last collections would take a seventh of a short command's time
+        sys.exit(status)
     except compiled.PlainCoresNeeded:
         os.environ[compiled.VARIABLE] = compiled.PLAIN
     finally:
