@@ -25,6 +25,9 @@ FLAGS = (
     "--disable-component-update",
     "--disable-default-apps",
     "--disable-extensions",
+    # The address bar's pages and spare renderers would cost seconds of CPU at each start.
+    "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI,SpareRendererForSitePerProcess,"
+    "BackForwardCache,RenderDocument,ProactivelySwapBrowsingInstance",
     "--disable-quic",
     "--disable-sync",
     "--disable-translate",
