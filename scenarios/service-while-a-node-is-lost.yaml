@@ -8,7 +8,7 @@ teaches: |
   third request fail for the grace period.
 worlds: [proc]
 cluster:
-  masters: 3
+  masters: 1
   workers: 3
   objects: [deployment-spread.yaml]
 workload:
