@@ -13,19 +13,20 @@ from typing import Any
 
 import pytest
 
-from tests.clients import operator as its_module
 from tests.clients.place import GROUP, LEAVES_SOCKETS, PLURAL, VERSION, Place, needed, pond
 from tests.proc import harness
 
 pytestmark = [pytest.mark.proc, LEAVES_SOCKETS]
 HERE = (GROUP, VERSION, "default", PLURAL)
+OPERATOR = Path(__file__).with_name("operator.py")
+"""Not imported: kopf would cost seconds in each process that collects the tests."""
 
 
 @contextmanager
 def operating(place: Place) -> Iterator[Path]:
     """The operator runs; where it says what it does."""
     log = place.folder / "operator.log"
-    words = [sys.executable, "-m", "kopf", "run", "--standalone", "--namespace", "default", str(its_module.__file__)]
+    words = [sys.executable, "-m", "kopf", "run", "--standalone", "--namespace", "default", str(OPERATOR)]
     with log.open("wb") as file:
         process = subprocess.Popen(words, env={**os.environ, "KUBECONFIG": place.config}, stdout=file, stderr=file)
         try:
