@@ -5,9 +5,9 @@ import json
 import pytest
 
 import bench.api
-import bench.boot
 import bench.check
 import bench.containers
+import bench.dns
 import bench.failover
 import bench.links
 import bench.memory
@@ -18,7 +18,7 @@ import bench.store_turn
 import bench.traffic
 import bench.ui
 import bench.workloads
-from bench.boot import NAME, launch
+from bench.boot import NAME
 from cluster.cli.bench import NAMES
 from cluster.cli.main import main
 from cluster.world.proc._sandbox import support
@@ -40,6 +40,7 @@ OPTIONS = {
     "api": ("--seconds", "0.2"),
     "dns": ("--seconds", "0.1"),
     "store": ("--seconds", "0.2", "--clients", "2", "--only", "puts,etcd"),
+    "sim": ("--only", "cluster,compiled,large"),  # test_sim.py runs the other parts
     "traffic": ("--seconds", "0.05"),
     "ui": ("--only", "history"),
     "workloads": ("--only", "statefulset"),
@@ -49,6 +50,7 @@ OPTIONS = {
     "day": ("--minutes", "6"),
 }
 SMALL_UP = {
+    bench.dns: ("--profile", "kubernetes"),
     bench.failover: ("--workers", "1", "--profile", "kubernetes", "--no-dns"),
     bench.links: ("--workers", "1", "--profile", "kubernetes", "--no-dns"),
     bench.containers: ("--workers", "2"),
@@ -58,6 +60,8 @@ SMALL_UP = {
 }
 """What is added to the `up` of each."""
 IN_PROCESS = ("check", "day")
+HERE = [name for name in NAMES if name != "boot"]
+"""test_table.py runs `bench boot`, in its full size."""
 
 
 def forked_launch(shell, options):
@@ -69,12 +73,7 @@ def forked_launch(shell, options):
     return forked
 
 
-def small_launch(*words):
-    """`bench boot` starts interpreters of its own, as that is what it measures."""
-    return launch(*words, *(harness.SMALL if words[0] == "up" else ()))
-
-
-@pytest.mark.parametrize("name", [n if n in IN_PROCESS else pytest.param(n, marks=pytest.mark.proc) for n in NAMES])
+@pytest.mark.parametrize("name", [n if n in IN_PROCESS else pytest.param(n, marks=pytest.mark.proc) for n in HERE])
 def test_a_benchmark_gives_rows_with_figures(name, tmp_path, monkeypatch, capsys, few_keys):
     if name == "containers":
         debian_images.program("redis-server", "redis-server")
@@ -86,9 +85,9 @@ def test_a_benchmark_gives_rows_with_figures(name, tmp_path, monkeypatch, capsys
     for module, constants in SMALL.items():
         for constant, value in constants.items():
             monkeypatch.setattr(module, constant, value)
-    monkeypatch.setattr(bench.boot, "launch", small_launch)
     for module, options in SMALL_UP.items():
-        monkeypatch.setattr(module, "launch", forked_launch(harness.Shell(tmp_path, NAME), options))
+        shell = harness.Shell(tmp_path, bench.dns.NAME if module is bench.dns else NAME)
+        monkeypatch.setattr(module, "launch", forked_launch(shell, options))
     assert main(["bench", name, "--rounds", "1", *OPTIONS.get(name, ()), "-o", "json"]) in (0, 1)
     said = capsys.readouterr()
     assert said.out, said.err

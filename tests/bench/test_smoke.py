@@ -42,8 +42,9 @@ def sound(row: Row) -> bool:
 
 
 @pytest.mark.proc
-def test_the_store_beside_etcd(tmp_path: Path) -> None:
-    comparison, rows = compared(tmp_path, *KINDS, "watch", "etcd")
+def test_loads_and_failovers_of_the_store_beside_etcd(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(bench.store, "KILLS", 2)
+    comparison, rows = compared(tmp_path, *KINDS, "watch", "failover", "etcd")
     names = ["puts, 2 clients", "txns, 2 clients, p99", "mixed, 2 clients, event to each of 100, p99"]
     for name in [*names, "watch, 100 watchers, event to the last, p99", "append of 4 KB and fdatasync"]:
         assert sound(rows[name]), rows[name]
@@ -58,12 +59,6 @@ def test_the_store_beside_etcd(tmp_path: Path) -> None:
     assert mixed.cores.servers >= mixed.cores.leader
     assert not (tmp_path / "bench" / "capstan").exists()
     assert not (tmp_path / "bench" / "etcd").exists()
-
-
-@pytest.mark.proc
-def test_failover(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(bench.store, "KILLS", 2)
-    comparison, rows = compared(tmp_path, "failover", "etcd")
     assert sound(rows["kill -9 of the leader to the next acknowledged write"])
     assert len(comparison.results.failovers["capstan"]) == 2
     if etcd.program() is not None:

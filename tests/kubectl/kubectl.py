@@ -23,7 +23,7 @@ from tests.kubectl.row import Row
 from tests.proc.harness import PATIENCE, Shell, running, until
 
 LAZY_COLLECTOR = {"GOGC": "off", "GOMEMLIMIT": "128MiB"}
-"""Go collects garbage only near that limit, which saves a third of the CPU of a usual kubectl command."""
+"""Go collects garbage only near that limit, which saves about a quarter of the CPU of a usual kubectl command."""
 
 
 def found() -> str:

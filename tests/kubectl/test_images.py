@@ -159,7 +159,7 @@ def test_postgres(server):
 @pytest.fixture
 def lenient(tmp_path):
     """A cluster without --strict-images."""
-    with cluster(tmp_path, "--profile", "fast", "--subnet", OTHER_SUBNET) as one:
+    with cluster(tmp_path, "--subnet", OTHER_SUBNET) as one:
         yield one
 
 

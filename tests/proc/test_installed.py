@@ -20,6 +20,9 @@ from cluster.campaign.dask_pool import source
 from cluster.experiments.run_directory import load
 from cluster.experiments.runner import simulate
 from cluster.scenario import files
+from cluster.world.proc.process_table import root_processes
+from tests.proc.harness import Shell
+from tests.proc.test_shipped_scenarios import outcomes
 
 pytestmark = pytest.mark.proc
 
@@ -134,9 +137,12 @@ def test_a_campaign_has_workers(installed: Installed) -> None:
     assert told["outcomes"] == {"holds": 2}
 
 
-def test_a_scenario_runs_on_real_processes(installed: Installed) -> None:
-    told = json.loads(installed.run("run", STORY, "--world", "proc", "-o", "json"))
+def test_a_scenario_has_the_simulators_outcomes_on_real_processes(installed: Installed, tmp_path: Path) -> None:
+    told = json.loads(installed.run("run", STORY, "--world", "proc", "--out", "real", "-o", "json"))
     assert (told["world"], told["outcome"]) == ("proc", "holds")
+    assert outcomes(told) == outcomes(Shell(tmp_path).data("run", STORY, "--world", "sim", "--no-report"))
+    cluster = installed.folder / "real" / "cluster"
+    assert (root_processes(cluster), cluster.exists()) == ([], False)
 
 
 def test_the_engines_are_compared(installed: Installed) -> None:

@@ -1,4 +1,7 @@
-"""A few shipped stories on real processes: a partition of the store, a pod's identity, a lagging apiserver."""
+"""Two shipped stories on real processes: a pod's identity and a lagging apiserver.
+
+test_installed.py does the same with a partition of the store.
+"""
 
 import json
 
@@ -14,7 +17,7 @@ def outcomes(verdict):
     return verdict["outcome"], [(check["check"], check["said"]) for check in verdict["checks"]]
 
 
-@pytest.mark.parametrize("name", ["minority-with-leader", "identity-forced", "stale-apiserver"])
+@pytest.mark.parametrize("name", ["identity-forced", "stale-apiserver"])
 def test_outcomes_on_real_processes_are_those_of_the_simulator(name, tmp_path):
     shell, cluster = Shell(tmp_path), tmp_path / "run" / "cluster"
     simulated = shell.data("run", name, "--world", "sim", "--no-report")
