@@ -15,12 +15,11 @@ from cluster.cli import output as out
 from cluster.errors import UsageError
 from cluster.images._load import load, new_name
 from cluster.images._pull import pull
-from cluster.images.build import build
+from cluster.images.build import _declared_arguments, build
 from cluster.images.catalogue import CATALOGUE, why_missing
 from cluster.images.reference import Reference
 from cluster.images.registry import REGISTRY, Registry, StoredImage
 from cluster.program import _command_line
-from cluster.units import format_size
 
 
 def local_registry() -> Registry:
@@ -106,7 +105,10 @@ def _pull_command(image: str, plain_http: bool) -> None:
 def build_command(folder: Path, tag: str, file: Path | None, args: tuple[str, ...]) -> None:
     """Build an image from a Dockerfile. RUN needs a loaded or pulled image in FROM."""
     registry, reference = local_registry(), new_name(tag)
-    image = build(registry, reference, folder, file or folder / "Dockerfile", parse_pairs(args, "--build-arg"))
+    file, given = file or folder / "Dockerfile", parse_pairs(args, "--build-arg")
+    for name in sorted(given.keys() - _declared_arguments(file)):
+        print(f"warning: --build-arg {name} has no effect, since {file} has no `ARG {name}`", file=sys.stderr)
+    image = build(registry, reference, folder, file, given)
     registry.prune()
     _report("built", reference, image)
 
@@ -157,7 +159,7 @@ def _prune_command() -> None:
 
 
 def _size(count: int) -> str:
-    return f"{count / 10**6:.1f}MB" if count >= 10**5 else format_size(count)
+    return f"{count / 10**6:.1f}MB" if count >= 10**5 else f"{count / 1000:.1f}KB" if count >= 1000 else f"{count}B"
 
 
 def _report(verb: str, reference: Reference, image: StoredImage) -> None:

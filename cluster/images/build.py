@@ -48,6 +48,13 @@ def build(registry: Registry, reference: Reference, context: Path, file: Path, a
         return registry.add(reference, replace(builder.config, size=size), Path(files))
 
 
+def _declared_arguments(file: Path) -> set[str]:
+    """Returns the names that the ARG instructions of a Dockerfile declare."""
+    lines = [rest for _, word, rest in _instructions(_read(file)) if word == "ARG"]
+    words = (word for line in lines for word in re.findall(r"""(?:"[^"]*"|'[^']*'|\S)+""", line))
+    return {word.partition("=")[0].strip("\"'") for word in words}
+
+
 def _build_layers(
     registry: Registry, reference: Reference, first: _Builder, file: Path, instructions: list[tuple[int, str, str]]
 ) -> StoredImage:
@@ -108,6 +115,7 @@ class _Builder:
         self._given = args
         self._args = {"PATH": PATH}
         self._own_cmd = False
+        self._why_built_in = ""
         self._count = self._bytes = 0
         ignore = context / ".dockerignore"
         self._ignored = [line.strip() for line in _read(ignore).splitlines()] if ignore.exists() else []
@@ -138,8 +146,8 @@ class _Builder:
     def carry_out(self, word: str, rest: str) -> None:
         steps = self._steps()
         if word == "RUN":
-            remedy = "`image pull` or `image load` the image of FROM, so that it is not a built-in one"
-            raise UsageError("it would change this machine, not the image", remedy=remedy)
+            remedy = "`image pull` or `image load` the image of FROM first"
+            raise UsageError(f"it would change this machine, not the image{self._why_built_in}", remedy=remedy)
         if word in WITHOUT_EFFECT:
             return
         if word not in steps:
@@ -185,11 +193,13 @@ class _Builder:
         if own := self._registry.find(reference):
             shutil.copytree(own.files, self._files, dirs_exist_ok=True)
             self.config, self._bytes = own.config, own.config.size
+            self._why_built_in = f": {reference} was built on the built-in image {own.config.base}"
         elif reference.repository == "scratch":
             self.config = ImageConfig("scratch")
         elif why := why_missing(reference):
             raise UsageError(why, remedy="`image pull` or `image load` it first, or take one that `image ls` shows")
         else:
+            self._why_built_in = f": {reference} is a built-in image here, because none of that name was loaded"
             port = CATALOGUE[reference.name].port
             self.config = ImageConfig(reference.name, ports=(port,) if port else ())
 

@@ -55,10 +55,22 @@ class ImageSource:
                 tags = [each.digest or each.tag for each in others]
                 why = f"{reference}: not found (its tags are {', '.join(tags[:20])})"
         if policy == "Never" and (why or self.strict or self.pull):
-            raise _never_pulled(image)
+            raise _never_pulled(image, self._hint(image))
         if why:
-            raise pull_failure(image, why)
+            raise pull_failure(image, why + self._hint(image))
         return None
+
+    def _hint(self, image: str, *, only_real: bool = False) -> str:
+        """Returns the end of a message about a missing image, which names those here whose names end as its does."""
+        reference = reference_of(image)
+        if reference is None or not self.registry:
+            return ""
+        try:
+            alike = [each for each in Registry(self.registry).references() if each.name == reference.name]
+        except (UsageError, OSError):
+            return ""
+        names = [str(each) for each in alike if each != reference and (not only_real or self._real(each))]
+        return f"; did you mean {' or '.join(names[:5])}, which you have here?" if names else ""
 
     def _real(self, reference: Reference) -> StoredImage | None:
         """Returns the registry's image of that name if it is a real one, and whole."""
@@ -91,6 +103,13 @@ class NodeImages:
         real, copy = None if reference is None else self._source._real(reference), self.find(image)
         return real is not None and (copy is None or copy.id != real.id)
 
+    def _warning(self, image: str, warning: str) -> str:
+        """Completes the warning, which may be empty, for a container whose image this node does not have."""
+        hint = self._source._hint(image, only_real=not warning)
+        if hint and not warning:
+            return f'image "{image}" was not loaded, so the built-in one runs{hint}'
+        return warning + hint
+
     async def _download(self, image: str, policy: str, secrets: Sequence[bytes]) -> None:
         """Asks the image's remote registry, if `up --pull` and the policy say so. Raises RuntimeFailure."""
         reference = reference_of(image)
@@ -104,7 +123,7 @@ class NodeImages:
                 try:
                     await asyncio.to_thread(pull, Registry(self._source.registry), reference, secrets=secrets)
                 except UsageError as error:
-                    raise pull_failure(image, str(error)) from error
+                    raise pull_failure(image, f"{error}{self._source._hint(image)}") from error
 
     def _needs_download(self, reference: Reference, policy: str) -> bool:
         source = self._source
@@ -122,7 +141,7 @@ class NodeImages:
         """As `ImageSource.resolve`, but the node's copy."""
         copy, found = self.find(image), self._source.resolve(image, policy)
         if found is None and policy == "Never" and is_absent(image):  # else a placeholder would stand in
-            raise _never_pulled(image)
+            raise _never_pulled(image, self._source._hint(image))
         try:
             if found is not None:
                 if copy is not None and copy.id == found.id:
@@ -152,8 +171,9 @@ def pull_failure(image: str, why: str) -> RuntimeFailure:
     return RuntimeFailure("ErrImagePull", f'failed to pull and unpack image "{image}": {why}')
 
 
-def _never_pulled(image: str) -> RuntimeFailure:
-    return RuntimeFailure("ErrImageNeverPull", f'Container image "{image}" is not present with pull policy of Never')
+def _never_pulled(image: str, hint: str) -> RuntimeFailure:
+    text = f'Container image "{image}" is not present with pull policy of Never{hint}'
+    return RuntimeFailure("ErrImageNeverPull", text)
 
 
 def unpack(files: Path, home: Path) -> None:

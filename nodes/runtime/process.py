@@ -141,6 +141,7 @@ class ProcessRuntime:
         kept: dict[str, Any] = {"image": spec.image, "ip": spec.ip, "typed": spec.stdin or spec.tty, "tty": spec.tty}
         kept["once"] = spec.stdin and spec.stdin_once
         chosen, request = await self._describe(spec, built, kept)
+        warning = chosen.warning if built else self._built._warning(spec.image, chosen.warning)
         id = built.id if built else image_id(spec.image)
         kept["id"] = id = PLACEHOLDER_ID + short_name(spec.image) if chosen.builtin == PLACEHOLDER else id
         kept["room"] = HEADROOM if request.get("builtin") else 0
@@ -160,13 +161,14 @@ class ProcessRuntime:
             if failure.reason in ("Unreachable", KEPT_DOWN):
                 self._files.remove(spec.key)
                 raise
-            why = f": {why_not_found(spec.image)}" if _is_missing(failure, chosen.argv) and built is None else ""
+            is_missing = _is_missing(failure, chosen.argv) and built is None
+            why = f": {self._built._warning(spec.image, why_not_found(spec.image))}" if is_missing else ""
             text = _start_error(failure, chosen.argv) + why
             if spec.once and failure.reason != "ESRCH":  # that is the machine's doing, and not the program's
                 return self._could_not_start(spec, id, text)
             self._files.remove(spec.key)
             raise RuntimeFailure("RunContainerError", text) from failure
-        container = Container(spec.key, "running", answer["started"], spec.image, id, spec.ip, message=chosen.warning)
+        container = Container(spec.key, "running", answer["started"], spec.image, id, spec.ip, message=warning)
         container = self._containers.setdefault(spec.key, container)
         if chosen.builtin in BUILTINS.values():
             await self._first_line(spec.key)

@@ -62,6 +62,7 @@ def test_each_instruction(capsys):
         ("CMD x", "Dockerfile:1: CMD: there is no image yet"),
         ("FROM ngnix", "repository does not exist"),
         ("FROM nginx\n\nRUN true", "Dockerfile:3: RUN: it would change this machine"),
+        ("FROM debian:12\nRUN true", "debian:12 is a built-in image here, because none of that name was loaded"),
         ("FROM nginx\nCOPY ../outside /", "is not in"),
         ("FROM nginx\nCOPY link /", "leads out of the folder"),
         ("FROM nginx\nCOPY big /", "100 MB"),
@@ -159,3 +160,11 @@ def test_a_mount_hides_the_files_of_the_image(tmp_path):
     (tmp_path / "data").symlink_to("volume")
     unpack(stored().files, tmp_path)
     assert list((tmp_path / "volume").iterdir()) == []
+
+
+def test_a_build_warns_of_an_undeclared_argument_and_gives_the_size_a_unit(capsys):
+    given = ["--build-arg=A=1", "--build-arg=B=1", "--build-arg=C=1"]
+    assert build('ARG A="x C=y" B\nFROM python\nCOPY app.py /', "shop:1", *given) == 0
+    said = capsys.readouterr()
+    assert said.err == "warning: --build-arg C has no effect, since Dockerfile has no `ARG C`\n"
+    assert said.out.endswith(", 8B)\n")

@@ -17,6 +17,7 @@ from cluster.cli.main import main
 from cluster.images import _layer, _streams
 from cluster.images._stack import OPAQUE, Stack, children
 from cluster.images.reference import Reference
+from nodes.kubelet.runtime import RuntimeFailure
 from nodes.runtime.image_pull import ImageSource, NodeImages
 from tests.cluster.images.registries import skopeo
 from tests.debian_images import Layer, configuration, digest, docker_archive
@@ -273,3 +274,16 @@ def test_a_line_that_cannot_be_done_is_named(line, message, capsys, tmp_path):
     assert "Dockerfile:3" in error
     assert message in error
     assert sorted(local_registry().root.rglob("*")) == before
+
+
+def test_messages_about_a_missing_image_name_loaded_ones_with_its_last_name(tmp_path):
+    assert load(usual("example.test/team/srv:1")) == load(usual("busybox:latest")) == 0
+    root, hint = str(local_registry().root), "; did you mean example.test/team/srv:1, which you have here?"
+    node = NodeImages(ImageSource(root), tmp_path / "node")
+    assert node._warning("srv:1", "absent") == f"absent{hint}"
+    assert "the built-in one runs; did you mean busybox:latest" in node._warning("busybox:1.36", "")
+    assert node._warning("nginx", "") == ""
+    for policy in ("Always", "Never"):
+        with pytest.raises(RuntimeFailure) as failure:
+            ImageSource(root, strict=True).resolve("srv:1", policy)
+        assert failure.value.message.endswith(hint)
