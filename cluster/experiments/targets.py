@@ -16,7 +16,7 @@ from cluster.api.meta import labels_of, name_of, namespace_of
 from cluster.errors import UsageError
 from cluster.experiments.observer import Observer, leader_of
 from cluster.scenario.model import Target, TargetTerm
-from cluster.scenario.target import LEASES, describe, parse, selector
+from cluster.scenario.target import LEASES, _or_pod, describe, parse, selector
 from cluster.world.faults import POD
 from cluster.world.host import Address
 from cluster.world.interface import HostStatus
@@ -142,7 +142,7 @@ class TargetResolver:
         known = [*self._machines(), *self._hosts]
         near = difflib.get_close_matches(word, known, n=1)
         remedy = f"did you mean {near[0]!r}?" if near else f"one of {', '.join(known)}"
-        raise UsageError(f"there is no machine or host {word!r}", remedy=remedy)
+        raise UsageError(f"there is no machine or host {word!r}", remedy=_or_pod(remedy, word, near))
 
     async def by_kind(self, word: str) -> Sequence[str]:
         """All hosts of a component: kubelet-0, kubelet-1, ... for "kubelet"."""

@@ -219,7 +219,19 @@ def _named(word: str) -> str:
         raise UsageError(
             f"{word!r} is a pattern, not a name", remedy="all hosts of a kind are kind:kubelet, kind:store, ..."
         )
-    raise UsageError(f"{word!r} is not a name of a host or machine", remedy=_REMEDY)
+    kind, _, name = word.partition("/")
+    remedy = _REMEDY
+    if _POD.fullmatch(name):  # as kubectl names an object
+        labels = f"name pods by their labels, as pods:LABEL=VALUE (such as pods:app={name.rpartition('/')[2]})"
+        remedy = f"write pod:{name}" if kind in ("pod", "pods", "po") else f"{labels}, or one as pod:[NAMESPACE/]NAME"
+    raise UsageError(f"{word!r} is not a name of a host or machine", remedy=remedy)
+
+
+def _or_pod(remedy: str, word: str, near: list[str]) -> str:
+    """Adds to the remedy for an unknown name how a pod is named, unless the word is nearly one of the names `near`."""
+    if difflib.get_close_matches(word, near, cutoff=0.75):
+        return remedy
+    return f"{remedy} (for a pod write pod:{word}, for several pods:LABEL=VALUE)"
 
 
 def _argument(role: str, spec: Role, arg: str) -> str:
