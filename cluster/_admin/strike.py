@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+from contextlib import suppress
 from copy import copy
 from dataclasses import replace
 
@@ -10,7 +12,7 @@ from cluster.experiments.context import RunContext
 from cluster.experiments.evidence import confirm_faults
 from cluster.experiments.observer import Observer
 from cluster.experiments.run_log import RunLog
-from cluster.experiments.timeline import Timeline
+from cluster.experiments.timeline import ActiveFault, Timeline
 from cluster.scenario import semantics
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import Condition, Scenario
@@ -18,6 +20,24 @@ from cluster.units import parse_duration
 
 MARGIN = 120.0
 """Seconds over what the entry may take, after which its rules end by themselves even if this process is gone."""
+_LOOK_EVERY = 0.25
+"""Seconds between two looks at whether a fault is still in force."""
+
+
+class _SharedTimeline(Timeline):
+    """A timeline on a cluster that others use too: a fault is over as soon as one of them has healed it."""
+
+    async def _undo_at(self, fault: ActiveFault, time: float) -> None:
+        # The last look comes well before the rules expire by themselves.
+        while fault.result.rules and fault in self._active_faults and time - self._log.now() > 2 * _LOOK_EVERY:
+            await asyncio.sleep(_LOOK_EVERY)
+            with suppress(UsageError, OSError):  # undoing reports a cluster that does not answer
+                in_force = {rule.id for rule in await self.context.world._rules_in_force()}
+                left = time - self._log.now()
+                if in_force.isdisjoint(fault.result.rules) and left > _LOOK_EVERY and fault in self._active_faults:
+                    self._log.add_timeline_event(f"{fault.result.name} was healed {left:.1f} s before its end")
+                    return await self._undo(fault)
+        return await super()._undo_at(fault, time)
 
 
 def with_duration(scenario: Scenario, lasting: float | str, option: str) -> Scenario:
@@ -41,10 +61,13 @@ async def strike(standing: RunContext, scenario: Scenario, seed: int) -> RunLog:
     waits = sum(s.within for s in steps if s.action == "await" or s.when is not None)
     began = world.time()
     context = copy(standing)  # with the same connections, but a log and an end of its own
-    context.scenario, context.seed, context.log = scenario, seed, RunLog(lambda: world.time() - began)
+    is_shared, entry = context.environment.name == "proc", scenario.timeline[0]
+    # A single fault is over when it is undone, however early. Other entries last as long as they say.
+    context.scenario = replace(scenario, seconds=0.0) if is_shared and not entry.steps and not entry.every else scenario
+    context.seed, context.log = seed, RunLog(lambda: world.time() - began)
     context.deadline = began + semantics.minimum_duration(scenario.timeline) + waits + MARGIN
     observer = Observer(context)
-    timeline = Timeline(context, observer)
+    timeline = (_SharedTimeline if is_shared else Timeline)(context, observer)
     try:
         if any(isinstance(c, Condition) for s in steps for c in (s.when, s.until, s.args.get("condition"))):
             await observer.start()

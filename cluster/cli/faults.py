@@ -4,6 +4,7 @@ timeline on the running cluster, and leaves it in force; `faults` lists the rule
 from __future__ import annotations
 
 import asyncio
+import errno
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
@@ -23,11 +24,17 @@ from cluster.errors import UsageError
 from cluster.experiments._injector import read, undo
 from cluster.experiments.evidence import _rule_links, describe_changes
 from cluster.experiments.targets import TargetResolver, select_amount
-from cluster.scenario.actions import DISTRIBUTIONS
+from cluster.scenario.actions import _VOLUME_CALLS, DISTRIBUTIONS
 from cluster.scenario.model import ClusterShape, Target
 from cluster.scenario.target import _names_pods, parse, parse_groups
-from cluster.units import parse_duration, parse_share
-from cluster.world._container_rules import CONTAINER_RULES
+from cluster.units import format_duration, parse_duration, parse_share
+from cluster.world._container_rules import (
+    CONTAINER_RULES,
+    ContainerClock,
+    StressContainer,
+    VolumeFault,
+    describe_stress,
+)
 from cluster.world.faults import POD, Partition, to_data
 from cluster.world.ruleset import Count, is_traffic
 
@@ -345,7 +352,8 @@ async def loss_command(share: str, **flags: Any) -> None:
 async def faults_command(output: str, cluster: str) -> None:
     """List the faults in force, with the number of messages, connections or calls that each hit and let through.
 
-    KINDS: of messages, or the names of containers.
+    Faults on containers have a table of their own.
+    KINDS: of messages, files or objects.
     CONNECTIONS: of the TCP and UDP connections that it met, how many it hit."""
     async with Session(cluster) as session:
         if hides_faults(session.folder):
@@ -356,22 +364,59 @@ async def faults_command(output: str, cluster: str) -> None:
         if rules:
             await warn_of_unreached(session)
     for r in rules:
-        counts = evidence.get(r["id"], ())
-        r.update(_totals(counts), connections=_totals([count for count in counts if is_traffic(count[1])]))
+        _add_counts(r, evidence.get(r["id"], ()))
     if output == "json":
         print(out.to_json(rules))
-    elif not rules:
-        print("No faults in force.")
     else:
-        rows = []
-        for r in rules:
-            left = f"{r['expires'] - status['now']:.1f} s" if r["expires"] else "until healed"
+        print(_tables(rules, status["now"]) or "No faults in force.")
+
+
+_COUNTED = {VolumeFault.TYPE: "call", ContainerClock.TYPE: "reading"}
+"""What a fault on containers counts, unless it is the containers themselves."""
+
+
+def _add_counts(rule: dict[str, Any], counts: Sequence[Count]) -> None:
+    rule.update(_totals(counts), connections=_totals([count for count in counts if is_traffic(count[1])]))
+    if rule["type"] in CONTAINER_RULES and rule["type"] not in _COUNTED:
+        rule["hit"] = len({count[0] for count in counts if count[2]})  # the evidence also has each refused start
+
+
+def _tables(rules: Sequence[Mapping[str, Any]], now: float) -> str:
+    links, containers = [], []
+    for r in rules:
+        left = f"{r['expires'] - now:.1f} s" if r["expires"] else "until healed"
+        if r["type"] in CONTAINER_RULES:
+            hit = f"{r['hit']} {_COUNTED.get(r['type'], 'container')}{'s' * (r['hit'] != 1)}"
+            pod, names = _links(r).removeprefix(POD), ",".join(r["kinds"]) or "all"
+            containers.append([r["id"], _container_fault(r), pod, names, left, hit, str(r["passed"])])
+        else:
             totals = [str(r["hit"]), str(r["passed"]), f"{r['connections']['hit']}/{sum(r['connections'].values())}"]
-            rows.append([r["id"], r["type"], _links(r), ",".join(r["kinds"]) or "any", left, *totals])
-        print(out.render_table(["ID", "FAULT", "LINKS", "KINDS", "LASTS", "HIT", "PASSED", "CONNECTIONS"], rows))
-        for r in rules:
-            for line in r.get("outOfReach", ()):
-                print(f"{r['id']}: {line}")
+            fault = f"{r['type']}:{r['way']}" if "way" in r else r["type"]
+            links.append([r["id"], fault, _links(r), ",".join(r["kinds"]) or "any", left, *totals])
+    tables = (
+        (["ID", "FAULT", "LINKS", "KINDS", "LASTS", "HIT", "PASSED", "CONNECTIONS"], links),
+        (["ID", "FAULT", "POD", "CONTAINERS", "LASTS", "HIT", "PASSED"], containers),
+    )
+    text = "\n\n".join(out.render_table(header, rows) for header, rows in tables if rows)
+    return text + "".join(f"\n{r['id']}: {line}" for r in rules for line in r.get("outOfReach", ()))
+
+
+def _container_fault(r: Mapping[str, Any]) -> str:
+    """Says what a rule for containers does."""
+    match r["type"]:
+        case VolumeFault.TYPE:
+            error = errno.errorcode.get(r["error"], f"error {r['error']}")
+            effect = error if r["error"] else f"+{format_duration(r['seconds'])}"
+            share = f"{r['probability'] * 100:g}% of " if r["probability"] < 1 else ""
+            calls = "all calls" if set(r["calls"]) == set(_VOLUME_CALLS) else ",".join(r["calls"])
+            files = f" ({','.join(r['files'])})" if r["files"] else ""
+            return f"disk {r['way']}: {effect} on {share}{calls} in {r['volume'] or 'all volumes'}{files}"
+        case ContainerClock.TYPE:
+            offset = f"{'-' if r['offset'] < 0 else '+'}{format_duration(abs(r['offset']))}"
+            return f"clock {offset}" + (f", on and off every {format_duration(r['period'])}" if r["period"] else "")
+        case StressContainer.TYPE:
+            return f"stress with {describe_stress(r['cpu'], r['memory'])}"
+    return str(r["type"]).removeprefix("container-")
 
 
 def _totals(counts: Sequence[Count]) -> dict[str, int]:

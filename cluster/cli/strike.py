@@ -16,6 +16,7 @@ from cluster.cli.traffic import warn_of_unreached
 from cluster.experiments.run_log import RunLog
 from cluster.scenario import semantics
 from cluster.scenario.actions import ACTIONS, FieldSpec
+from cluster.scenario.notes import _fields_without_effect
 
 
 class _Strike(click.Command):
@@ -59,6 +60,8 @@ async def strike_command(text: str, lasting: str, seed: int, cluster: str) -> in
     condition holds; the exit status is 0 if it did, 1 if it did not, 2 if that is unknown."""
     async with opened(cluster) as running:
         scenario = await running._read(text, lasting, "--for")
+        for _, note in _fields_without_effect(scenario):
+            print(f"warning: {note}", file=sys.stderr)
         if any(ACTIONS[step.action].group == "network" for step in semantics.walk_steps(scenario.timeline)):
             await warn_of_unreached(running._session)
         return _print_result(await running._strike(scenario, seed))
@@ -81,6 +84,7 @@ def _print_result(log: RunLog) -> int:
         status = max(status, 1)
         print(f"error: {log.problem}", file=sys.stderr)
     for event in log.timeline_events:
-        print(f"{event.text}{': ' + event.outcome if event.outcome else ''}")
+        if not any(fault.error and event.text.endswith(fault.error) for fault in log.faults):
+            print(f"{event.text}{': ' + event.outcome if event.outcome else ''}")
         status = max(status, {"violated": 1, "unknown": 2}.get(event.outcome, 0))
     return status

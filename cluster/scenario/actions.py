@@ -20,6 +20,7 @@ FieldType = Literal[
     "duration",
     "share",
     "number",
+    "cores",
     "integer",
     "flag",
     "word",
@@ -38,7 +39,8 @@ FieldType = Literal[
 """target: one Target; targets: a tuple of them (a union); groups: a tuple of tuples of Targets, with "rest" for
 all machines that no other group names; duration: seconds; share: 0 to 1 ("30%"); words: fnmatch patterns or names;
 object: an API object, the path of a manifest, or a list of them: a tuple of objects; bytes: a size or a rate
-("1Mbit", "64KB"). The last five are parts of a scenario, never of an action."""
+("1Mbit", "64KB"); cores: a number, or thousandths ("200m").
+The last five are parts of a scenario, never of an action."""
 
 _LONGEST = 30 * 24 * 3600.0
 """Seconds of a duration, and of a timeline: room for a weekly schedule. More is taken for a typing error."""
@@ -268,7 +270,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "container",
         {
             "targets": _targets_field("pods"),
-            "cpu": FieldSpec("number", "cores, such as 0.5", 0.0, least=0, most=64),
+            "cpu": FieldSpec("cores", "such as 0.5 or 500m", 0.0, least=0, most=64),
             "memory": FieldSpec("bytes", "such as 256Mi", 0.0, most=1e12),
             "containers": FieldSpec("words", "names of the containers; default: each pod's first", ()),
         },
@@ -333,7 +335,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "way": FieldSpec("word", "kind of failure", required=True, choices=(*DISK_FAULTS, "error")),
             "probability": FieldSpec("share", "probability for each sync of a host, or each call of a pod", 1.0),
             "by": FieldSpec("duration", "slow: delay of each of them", 0.05),
-            "files": FieldSpec("words", "only these files (patterns such as wal/*)", ()),
+            "files": FieldSpec("words", "only these files or folders, from the top of the disk or volume: wal/*", ()),
             "containers": _CONTAINERS,
             "volume": FieldSpec("text", "of pods: only the volume at this mountPath", ""),
             "calls": FieldSpec("words", "of pods: these calls instead of the way's own", (), choices=_VOLUME_CALLS),

@@ -145,6 +145,13 @@ def _number(_: FieldSpec, part: YamlPart, __: ParseContext) -> float:
     return float(text)
 
 
+def _cores(_: FieldSpec, part: YamlPart, __: ParseContext) -> float:
+    text = _text(part, "a number of cores")
+    if not _NUMBER.fullmatch(text.removesuffix("m")):
+        raise UsageError(f"{text!r} is not a number of cores", remedy="such as 0.5 or 500m")
+    return float(text[:-1]) / 1000 if text.endswith("m") else float(text)
+
+
 def _integer(_: FieldSpec, part: YamlPart, __: ParseContext) -> int:
     text = _text(part, "a whole number")
     if not _INTEGER.fullmatch(text):
@@ -218,6 +225,7 @@ _READERS: Mapping[str, Callable[[FieldSpec, YamlPart, ParseContext], Any]] = {
     "duration": _duration,
     "share": _share,
     "number": _number,
+    "cores": _cores,
     "integer": _integer,
     "flag": _flag,
     "word": _word,

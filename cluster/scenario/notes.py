@@ -8,6 +8,7 @@ from itertools import pairwise
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import Scenario, Step, Target
 from cluster.scenario.semantics import possible_worlds, walk_steps
+from cluster.scenario.target_semantics import _ignored_fields
 
 WORKER_ROLES = ("workers", "zone", "label", "node-of", "nodes-of")
 
@@ -18,6 +19,7 @@ def notes(scenario: Scenario) -> Iterator[tuple[str, str]]:
     if worlds != scenario.worlds:
         yield scenario.place, f"its workloads and actions run in {' and '.join(worlds)} only"
     yield from _early_waits(scenario.timeline)
+    yield from _fields_without_effect(scenario)
     for step in walk_steps(scenario.timeline):
         if step.action == "sequence":
             yield from _early_waits(step.steps)
@@ -29,6 +31,12 @@ def notes(scenario: Scenario) -> Iterator[tuple[str, str]]:
             yield step.place, text + ("; the sim has none: use --world proc" if "sim" in worlds else "")
         if step.action == "delay" and step.args.get("jitter") and step.args.get("distribution") == "exponential":
             yield step.place, "an exponential delay has no jitter; leave it out, or use uniform or normal"
+
+
+def _fields_without_effect(scenario: Scenario) -> Iterator[tuple[str, str]]:
+    """Yields a note for each field that its way ignores. It is no error, because stored scenarios may have one."""
+    for step in walk_steps(scenario.timeline):
+        yield from ((step.place, f"{text}; {remedy}") for text, remedy in _ignored_fields(step))
 
 
 def _early_waits(steps: Sequence[Step]) -> Iterator[tuple[str, str]]:

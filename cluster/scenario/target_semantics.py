@@ -15,7 +15,7 @@ from functools import lru_cache
 from cluster.errors import UsageError
 from cluster.scenario.actions import _VOLUME_FAULTS, ACTIONS
 from cluster.scenario.model import ClusterShape, Condition, Step, Target, TargetTerm
-from cluster.scenario.target import COMPONENTS, ROLES, _is_pod, describe, parse_amount
+from cluster.scenario.target import COMPONENTS, ROLES, _is_pod, _or_pod, describe, parse_amount
 
 Problem = tuple[str, str]
 NEEDS_CLUSTER = ("leases", "pods", "nodes", "links")
@@ -130,9 +130,8 @@ def _name(name: str, extent: ClusterExtent) -> Problem | None:
         known = [n for kind in (*COMPONENTS, "master", "worker") for n in _all(kind, extent)[:50]]
         roles = [*(r for r, spec in ROLES.items() if not spec.argument), *(s.example for s in ROLES.values())]
         near = difflib.get_close_matches(name, [*known, *roles], n=1)
-        return f"there is no host or machine {name!r}", f"did you mean {near[0]!r}?" if near else _range(
-            "store", extent
-        )
+        remedy = f"did you mean {near[0]!r}?" if near else _range("store", extent)
+        return f"there is no host or machine {name!r}", _or_pod(remedy, name, near) if extent.workers else remedy
     count = extent.count_of(match[1])
     exists = match[0] in _all(match[1], extent) if extent.shape.hosts else int(match[2]) < count
     if exists and str(int(match[2])) == match[2]:
@@ -270,15 +269,43 @@ def _containers(step: Step) -> Iterator[Problem]:
         yield "pods and hosts in one entry", "two entries"
     elif args.get("disk") == "wipe":
         yield "the volumes of a pod are not wiped", "`delete` its PersistentVolumeClaim"
-    elif step.action == "stress" and not args.get("cpu") and not args.get("memory"):
-        yield "neither cpu nor memory", "such as cpu: 0.5, or memory: 256Mi"
+    elif step.action == "stress":
+        cpu, memory = args.get("cpu") or 0, args.get("memory") or 0
+        if not cpu and not memory:
+            yield "neither cpu nor memory", "such as cpu: 0.5, or memory: 256Mi"
+        if 0 < cpu < 0.01:
+            yield f"{cpu:g} cores are too few to matter", "at least 10m, such as cpu: 500m"
+        if 0 < memory < 10**6:
+            yield f"{memory:g} bytes of memory are too few to matter", "at least 1MB, such as memory: 256Mi"
     elif step.action == "disk":
+        yield from _ignored_fields(step)
         if args.get("way") not in (*_VOLUME_FAULTS, None):
             yield f"the volume of a pod cannot {args['way']}", f"one of {', '.join(_VOLUME_FAULTS)}"
         if args.get("way") == "slow" and args.get("errno"):
             yield "a slow call does not fail", "leave out errno, or write way: error"
         if args.get("volume") and not args["volume"].startswith("/"):
             yield f"{args['volume']!r} is no mountPath", "such as /data"
+
+
+_FIELDS_OF_WAYS: dict[str, dict[str, tuple[str, ...]]] = {
+    "disk": {"by": ("slow",)},
+    "cloud": {"by": ("slow",)},
+    "api": {
+        "by": ("slow",),
+        "code": ("error",),
+        **dict.fromkeys(("probability", "verbs", "kinds", "users"), ("slow", "overloaded", "error", "missed")),
+    },
+}
+"""By action, the fields that only some of its ways read, with those ways."""
+
+
+def _ignored_fields(step: Step) -> Iterator[Problem]:
+    """Yields the fields that the entry sets although its way does not read them."""
+    way = step.args.get("way")
+    for name, ways in _FIELDS_OF_WAYS.get(step.action, {}).items():
+        default = ACTIONS[step.action].fields[name].default
+        if way and way not in ways and step.args.get(name, default) != default:
+            yield f"`{name}` has no effect with way: {way}", f"leave it out, or write way: {' or '.join(ways)}"
 
 
 def _amount(word: str) -> Iterator[Problem]:

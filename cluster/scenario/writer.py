@@ -130,6 +130,7 @@ _WRITERS: Mapping[str, Callable[[Any], Any]] = {
     "share": format_share,
     "bytes": lambda size: format_size(size) if size == int(size) else format_number(size),
     "number": _number,
+    "cores": _number,
     "condition": lambda condition: condition.text,
     "conditions": lambda conditions: [c.text for c in conditions],
 }

@@ -7,8 +7,10 @@ own (`nodes/runtime/_simulated_faults.py`). A count is (container, what happened
 from __future__ import annotations
 
 import errno
+import posixpath
 from collections.abc import Mapping
 from dataclasses import dataclass
+from fnmatch import fnmatchcase
 from typing import Any, ClassVar
 
 from cluster.world.faults import POD, Link, Rule, from_data
@@ -68,7 +70,8 @@ class ContainerClock(ContainerRule):
 class VolumeFault(ContainerRule):
     """Each of these `calls` on a file of a volume takes `seconds` longer, or fails with `error`, with `probability`.
 
-    `volume` is a mountPath, or "" for all volumes. `files` are fnmatch patterns of paths below the mountPath."""
+    `volume` is a mountPath, or "" for all volumes but the one at `spared`. `files` are fnmatch patterns of files or
+    folders; those that are not absolute begin at the mountPath."""
 
     TYPE: ClassVar[str] = "container-volume"
     volume: str = ""
@@ -77,6 +80,25 @@ class VolumeFault(ContainerRule):
     error: int = errno.EIO
     seconds: float = 0.0
     probability: float = 1.0
+    spared: str = ""
+    way: str = ""
+    """What the entry called it; only for people to read."""
+
+    def covers(self, mount: str, inside: str) -> bool:
+        """Returns whether the rule is for the file at the path `inside` of the volume whose mountPath is `mount`."""
+        mount = mount.rstrip("/")
+        if mount != self.volume.rstrip("/") if self.volume else mount == self.spared:
+            return False
+        return not self.files or any(
+            fnmatchcase(f"{mount}/{inside}/" if pattern.startswith("/") else f"{inside}/", _with_contents(pattern))
+            for pattern in self.files
+        )
+
+
+def _with_contents(pattern: str) -> str:
+    """Returns a pattern for what this one names and all that is below it, in paths that end with a slash."""
+    pattern = posixpath.normpath(pattern)
+    return "*" if pattern in (".", "/") else f"{pattern}/*"
 
 
 CONTAINER_RULES: Mapping[str, type[ContainerRule]] = {
@@ -97,3 +119,8 @@ def any_rule_from_data(data: Mapping[str, Any]) -> Rule:
 def container_label(pod: str, container: str) -> str:
     """Returns what the evidence calls a container."""
     return f"container {container} of {pod}"
+
+
+def describe_stress(cpu: float, memory: int) -> str:
+    """Returns the amounts of a stress in words, such as "0.5 CPU and 64 MiB"."""
+    return " and ".join([*([f"{cpu:g} CPU"] if cpu else []), *([f"{memory / 2**20:.0f} MiB"] if memory else [])])

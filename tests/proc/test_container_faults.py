@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 import capstan
+from cluster.api._service_account import SERVICE_ACCOUNT
 from tests.proc.harness import PATIENCE, running, until
 
 pytestmark = pytest.mark.proc
@@ -159,8 +160,16 @@ def test_a_volume_fails_and_is_slow(shell, cluster):
         with cluster.fault("disk", app.target, way="full", volume="/data"):
             app.says("error")
         app.says("written")
-        with cluster.fault("disk", app.target, way="error", calls="open", errno=13, files="f"):
+        with cluster.fault("disk", app.target, way="error", calls="open", errno=13, files="/data/f"):
             app.says("Permission denied")
+        with shell.start("strike", f"{{disk: '{app.target}', way: error, for: 1h}}") as strike:
+            app.says("Input/output error")
+            shell.run("exec", app.name, "-c", "app", "--", "cat", f"{SERVICE_ACCOUNT}/namespace")
+            shell.shows("disk error: EIO on all calls in all volumes", "faults")
+            shell.run("heal")
+            assert "s before its end" in strike.wait().text
+        refused = shell.attempt("strike", f"{{disk: '{app.target}', way: full, volume: /none, for: 1s}}")
+        assert refused.text.count("there is no volume") == 1
         with cluster.fault("disk", app.target, way="slow", by="1h", volume="/other") as fault:
             until(lambda: fault.hits)
             before = app.lines()

@@ -6,6 +6,8 @@ Each installs one rule for each pod (cluster/world/_container_rules.py), so that
 from __future__ import annotations
 
 import errno
+import posixpath
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
@@ -21,6 +23,8 @@ from cluster.world._container_rules import (
     PauseContainer,
     StressContainer,
     VolumeFault,
+    container_label,
+    describe_stress,
 )
 from cluster.world.faults import POD
 
@@ -56,9 +60,9 @@ async def _choose(act: ActionContext, *, first: bool = False) -> Chosen:
     return {pod: wanted or (tuple(names[:1]) if first else ()) for pod, names in present.items()}
 
 
-def _check_volume(act: ActionContext, chosen: Chosen, volume: str) -> None:
-    """Checks that one of the chosen containers mounts a volume at the path `volume`, or any volume if that is empty.
-    Raises UsageError."""
+def _check_volume(act: ActionContext, chosen: Chosen, volume: str) -> list[str]:
+    """Returns the mountPaths that a fault is for: `volume`, or all of the chosen containers if that is empty. Raises
+    UsageError if they mount no such volume."""
     paths = dict.fromkeys(
         mount["mountPath"].rstrip("/")
         for pod, names in chosen.items()
@@ -68,12 +72,41 @@ def _check_volume(act: ActionContext, chosen: Chosen, volume: str) -> None:
     )
     wanted = volume.rstrip("/")
     if wanted in paths:
-        return
+        return [wanted]
     paths.pop(SERVICE_ACCOUNT, None)  # admission adds it to every container, so it counts only if it is named
     if wanted or (chosen and not paths):
         remedy = f"one of {', '.join(paths)}" if paths else "name a container that has `volumeMounts`"
         place = f" at {volume}" if wanted else ""
         raise act.usage_error(f"there is no volume{place} in {_describe(act, chosen)}", remedy)
+    return list(paths)
+
+
+def _check_files(act: ActionContext, mounts: Sequence[str]) -> None:
+    """Raises UsageError for a pattern that no file of these volumes can match."""
+    for given in act.arg("files"):
+        pattern = posixpath.normpath(given)
+        fixed = re.split(r"[*?[]", f"{pattern.rstrip('/')}/")[0]
+        meets = any(fixed.startswith(f"{mount}/") or f"{mount}/".startswith(fixed) for mount in mounts)
+        if fixed.startswith("../") or (fixed.startswith("/") and not meets):
+            remedy = f"a path below {' or '.join(mounts)}, or one that begins there, such as wal/*"
+            raise act.usage_error(f"files: {given} is in no volume that the fault is for", remedy)
+
+
+def _finished(act: ActionContext, chosen: Chosen) -> list[tuple[str, str, int, int]]:
+    """Returns evidence for each container that the entry names and that will not run again."""
+    found = []
+    for pod, names in chosen.items():
+        status = (act.observer.object("Pod", pod.removeprefix(POD)) or {}).get("status", {})
+        sidecars = [each["name"] for each in _containers(act, pod) if each.get("restartPolicy") == "Always"]
+        done = [
+            each["name"]
+            for each in status.get("initContainerStatuses") or ()
+            if each.get("state", {}).get("terminated", {}).get("exitCode") == 0 and each["name"] not in sidecars
+        ]
+        over = status.get("phase") in ("Succeeded", "Failed")
+        ended = [name for name in names if name in act.arg("containers") and (over or name in done)]
+        found += [(container_label(pod.removeprefix(POD), name), "has already ended", 0, 0) for name in ended]
+    return found
 
 
 def _describe(act: ActionContext, chosen: Chosen) -> str:
@@ -88,7 +121,9 @@ async def _install(
     `after`, as in "clock of pod/default/web off by +5 s"."""
     name = f"{before} {_describe(act, chosen)}{after}"
     rules = await act.install_rules([replace(rule, src=(pod,), kinds=names) for pod, names in chosen.items()])
-    return ActionResult(name, tuple(chosen), (), act.plain_args(), rules, undo=act.undo_rules(rules))
+    return ActionResult(
+        name, tuple(chosen), (), act.plain_args(), rules, _finished(act, chosen), undo=act.undo_rules(rules)
+    )
 
 
 async def _in_force(act: ActionContext, chosen: Chosen, kind: type[ContainerRule]) -> Sequence[ContainerRule]:
@@ -117,7 +152,7 @@ async def restart(act: ActionContext) -> ActionResult:
     kills = await _in_force(act, chosen, KillContainer)
     result = await _install(act, chosen, KillContainer(keep_down=False), "restart")
     await act.undo_rules([*result.rules, *(rule.id for rule in kills)])()
-    return replace(result, hits=[(rule.src[0], "may start again", 1, 0) for rule in kills], undo=None)
+    return replace(result, hits=[*result.hits, *((rule.src[0], "may start again", 1, 0) for rule in kills)], undo=None)
 
 
 async def pause(act: ActionContext) -> ActionResult:
@@ -136,10 +171,8 @@ async def resume(act: ActionContext) -> ActionResult:
 
 async def stress(act: ActionContext) -> ActionResult:
     chosen, cpu, memory = await _choose(act, first=True), act.arg("cpu"), int(act.arg("memory"))
-    amounts = [*([f"{cpu:g} CPU"] if cpu else []), *([f"{memory / 2**20:.0f} MiB"] if memory else [])]
-    return await _install(
-        act, chosen, StressContainer(cpu=cpu, memory=memory), "stress", f" with {' and '.join(amounts)}"
-    )
+    rule = StressContainer(cpu=cpu, memory=memory)
+    return await _install(act, chosen, rule, "stress", f" with {describe_stress(cpu, memory)}")
 
 
 async def jump(act: ActionContext) -> ActionResult:
@@ -155,7 +188,7 @@ async def strobe(act: ActionContext) -> ActionResult:
 
 async def disk(act: ActionContext) -> ActionResult:
     chosen, way, volume = await _choose(act), act.arg("way"), act.arg("volume")
-    _check_volume(act, chosen, volume)
+    _check_files(act, _check_volume(act, chosen, volume))
     calls, error = _WAYS[way]
     rule = VolumeFault(
         volume=volume,
@@ -164,6 +197,8 @@ async def disk(act: ActionContext) -> ActionResult:
         error=act.arg("errno") or error,
         seconds=0.0 if error else act.arg("by"),
         probability=act.arg("probability"),
+        spared=SERVICE_ACCOUNT,
+        way=way,
     )
     how = way if error else f"slow by {format_duration(rule.seconds)}"
     return await _install(act, chosen, rule, f"{volume or 'volumes'} of", f": {how}")

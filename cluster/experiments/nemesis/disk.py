@@ -15,9 +15,11 @@ LIE_DURATION = 1.0
 
 async def disk(act: ActionContext) -> ActionResult:
     targets, way = await act.targets("hosts"), act.arg("way")
-    rule = DiskFault(
-        src=targets, kinds=tuple(act.arg("files")), way=way, probability=act.arg("probability"), seconds=act.arg("by")
-    )
+    files = tuple(act.arg("files"))
+    if absolute := [pattern for pattern in files if pattern.startswith("/")]:
+        raise act.usage_error(f"files: {absolute[0]} is on no host's disk", "begin at the disk, as in wal/*")
+    files += tuple(f"{pattern.rstrip('/')}/*" for pattern in files if "*" not in pattern)  # it may name a folder
+    rule = DiskFault(src=targets, kinds=files, way=way, probability=act.arg("probability"), seconds=act.arg("by"))
     running = [
         host for host, s in (await act.context.world.host_statuses()).items() if host in targets and s.state != "down"
     ]

@@ -250,7 +250,7 @@ def _stress_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
             args["cpu"] = workers * mesh.percent(fields.optional("load"), 1.0)
         elif (size := fields.required("size", "such as 256MB")) is not None:
             read = parse_field(ACTIONS["stress"].fields["memory"], size, mesh.reading)
-            args["memory"] = 1.0 if read is INVALID else read
+            args["memory"] = 2.0**20 if read is INVALID else read
         fields.reject_unread({"options": "are those of stress-ng, which does not run here"})
     kinds.reject_unread()
     return [mesh.entry(spec, "stress", args, lasting)]

@@ -92,7 +92,7 @@ def _field(name: str, spec: FieldSpec) -> Schema:
     found = dict(_special(name) or _TYPES[spec.type](spec))
     if spec.doc:
         found["description"] = spec.doc
-    if spec.most is not None and spec.type in ("integer", "number"):
+    if spec.most is not None and spec.type in ("integer", "number", "cores"):
         found["maximum"] = spec.most
     if isinstance(spec.default, str | int | float) and spec.default != "" and spec.type not in ("duration", "share"):
         found["default"] = spec.default
@@ -141,6 +141,7 @@ _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "share": _ref("share"),
     "bytes": _ref("bytes"),
     "number": lambda _: {"type": "number"},
+    "cores": lambda _: {"type": ["number", "string"], "pattern": r"^\d+(\.\d+)?m?$"},
     "integer": lambda _: {"type": "integer"},
     "flag": lambda _: {"type": "boolean"},
     "word": _word,

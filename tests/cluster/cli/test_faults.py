@@ -10,9 +10,14 @@ from typing import Any
 import pytest
 
 from cluster._admin.session import save_spec
+from cluster.cli.faults import _add_counts, _tables
 from cluster.cli.main import main
 from cluster.config import ClusterSpec, Etcd
-from cluster.world.faults import Delay, Loss, Partition, Rule
+from cluster.experiments._injector import read
+from cluster.scenario.model import ClusterShape
+from cluster.scenario.notes import notes
+from cluster.world._container_rules import ContainerClock, KillContainer, VolumeFault
+from cluster.world.faults import Delay, Loss, Partition, Rule, to_data
 from cluster.world.interface import HostStatus
 from cluster.world.proc.layout import Layout
 from store.client.client import MemberStatus
@@ -128,6 +133,10 @@ def test_a_random_choice_is_named_and_is_one_that_can_be_hit(world: RecordingWor
     [
         (["kill", "store-1", "store-9"], 2, "there is no machine or host 'store-9'; did you mean 'store-2'?"),
         (["kill", "leder:store"], 2, "unknown role 'leder' in 'leder:store'; did you mean leader:WHAT?"),
+        (["kill", "db"], 2, "(for a pod write pod:db, for several pods:LABEL=VALUE)"),
+        (["kill", "pod/db"], 2, "; write pod:db"),
+        (["kill", "pod/default/db"], 2, "; write pod:default/db"),
+        (["kill", "deployment/web"], 2, "; name pods by their labels, as pods:LABEL=VALUE (such as pods:app=web)"),
         (["kill", "node-of:web"], 1, "node-of:web: no pod web is on a node now"),
         (["kill", "proxy-0"], 1, "kill: proxy-0 is dead; kill is for hosts that are running, starting or stopped"),
         (
@@ -227,3 +236,33 @@ def test_delay_and_loss_reach_clients_outside_of_the_cluster_too(world: Recordin
     first, second = capsys.readouterr().out.splitlines()
     assert first.startswith("f1: delay of 100ms store-2 -> anyone, in force after ")
     assert second.startswith("f2: loss of 30% anyone <-> worker-1,store-0 [lease.renew], in force after ")
+
+
+def test_the_row_of_a_fault_on_containers_says_what_it_is() -> None:
+    pod = ("pod/default/db",)
+    full = VolumeFault(pod, id="f1", way="full", volume="/data", files=("wal",), error=28, probability=0.5)
+    rules = [full, ContainerClock(pod, id="f2", offset=-7200.0), KillContainer(pod, id="f3", kinds=("redis",))]
+    counts = [[("a", "had a write fail", 3, 4)], [], [("a", "killed", 1, 0), ("a", "kept from starting", 18, 0)]]
+    rows = [to_data(rule) for rule in rules]
+    for row, counted in zip(rows, counts, strict=True):
+        _add_counts(row, counted)
+    assert [re.sub("  +", "|", line.strip()) for line in _tables(rows, 0).splitlines()] == [
+        "ID|FAULT|POD|CONTAINERS|LASTS|HIT|PASSED",
+        "f1|disk full: ENOSPC on 50% of write in /data (wal)|default/db|all|until healed|3 calls|4",
+        "f2|clock -2h|default/db|all|until healed|0 readings|0",
+        "f3|kill|default/db|redis|until healed|1 container|0",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("entry", "ignored"),
+    [
+        ("disk: store-0, way: full, by: 1s", ["by"]),
+        ("disk: store-0, way: slow, by: 1s", []),
+        ("api: stale, by: 1s, code: 503, probability: 0.5, users: a", ["by", "code", "probability", "users"]),
+        ("api: error, code: 503, probability: 0.5, users: a", []),
+    ],
+)
+def test_a_field_that_the_way_ignores_is_noted(entry: str, ignored: list[str]) -> None:
+    said = [note for _, note in notes(read(f"{{{entry}}}", ClusterShape()))]
+    assert re.findall(r"`(\w+)` has no effect", " ".join(said)) == ignored

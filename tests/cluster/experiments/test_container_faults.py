@@ -4,6 +4,7 @@ import pytest
 
 from capstan import Cluster
 from cluster.errors import UsageError
+from cluster.world._container_rules import VolumeFault
 
 PROBE = {"httpGet": {"port": 80}, "periodSeconds": 1, "failureThreshold": 2}
 APP = {"name": "app", "image": "nginx", "readinessProbe": PROBE, "resources": {"limits": {"memory": "64Mi"}}}
@@ -86,7 +87,7 @@ def test_stress_counts_as_usage_and_kills_above_the_limit(cluster):
     def used():
         return cluster._loop.run(ask())["pods"][0]["containers"][0]
 
-    with cluster.fault("stress", "pod:web", cpu=0.499, memory="32Mi"):
+    with cluster.fault("stress", "pod:web", cpu="499m", memory="32Mi"):
         used()
         cluster.sleep(2)
         assert used() == {"name": "app", "cpu": pytest.approx(0.5, abs=0.01), "memory": 10_000_000 + 32 * 2**20}
@@ -116,6 +117,11 @@ def test_a_clock_or_a_disk_that_a_program_does_not_see_is_out_of_reach(cluster, 
         ("kill: store-0, containers: app", "containers is for pods"),
         ("stress: worker-0, cpu: 1", "this action is for pods"),
         ("stress: 'pod:web'", "neither cpu nor memory"),
+        ("stress: 'pod:web', memory: 10", "10 bytes of memory are too few to matter; at least 1MB, such as"),
+        ("stress: 'pod:web', cpu: 1m", "0.001 cores are too few to matter; at least 10m"),
+        ("disk: 'pod:web', way: full, by: 1s", "`by` has no effect with way: full; leave it out, or write way: slow"),
+        ("disk: store-0, way: full, files: /wal", "/wal is on no host's disk"),
+        ("kill: web", "for a pod write pod:web,"),
         ("clockDrift: 'pod:web', rate: 2", "this action is not for pods"),
         ("disk: 'pod:web', way: flip", "the volume of a pod cannot flip"),
         ("disk: 'pod:web', way: full, volume: /data", "no volume at /data in pod/default/web; name a container that"),
@@ -138,6 +144,9 @@ def test_the_mount_of_the_service_account_counts_as_a_volume_only_if_it_is_named
         cluster.fault("disk", "pod:db", way="full")
     cluster.fault("disk", "pod:db", way="error", volume=path)
     assert len(cluster.status().rules) == 1
+    rule = VolumeFault(spared=path)
+    assert (rule.covers(path, "token"), rule.covers("/data", "token")) == (False, True)
+    assert VolumeFault(volume=path, spared=path).covers(path, "token")
 
 
 def test_a_volume_that_the_container_does_not_mount_is_refused_with_those_that_it_does(cluster):
@@ -148,6 +157,29 @@ def test_a_volume_that_the_container_does_not_mount_is_refused_with_those_that_i
         cluster.fault("disk", "pod:db", way="full", volume="/data")
     with pytest.raises(UsageError, match=r"no volume at /b in pod/default/db \[a\]; one of /a$"):
         cluster.fault("disk", "pod:db", way="slow", volume="/b", containers="a")
+    for files in ("/ab/*", "/b/../c", "../a", "/wal"):
+        with pytest.raises(UsageError, match="is in no volume that the fault is for; a path below /a or /b, or"):
+            cluster.fault("disk", "pod:db", way="full", files=files)
     assert cluster.status().rules == ()
-    cluster.fault("disk", "pod:db", way="full", volume="/b")
+    cluster.fault("disk", "pod:db", way="full", volume="/b", files=["/b", "/b/wal/*", "/*/wal", "wal"])
     assert len(cluster.status().rules) == 1
+
+
+@pytest.mark.parametrize("pattern", ["wal", "wal/", "./wal", "wal/*", "w*l", "/data/wal", "/data/wal/*", "*.log"])
+def test_files_are_named_from_the_mount_or_from_the_root_and_a_folder_has_its_contents(pattern):
+    rule = VolumeFault(files=(pattern,))
+    files = ("wal/1.log", "wal/old/2.log", "wal2/1", "base/wal/1", "")
+    assert [rule.covers("/data/", file) for file in files] == [True, True, False, False, False]
+
+
+def test_a_folder_of_a_hosts_disk_has_its_contents(cluster):
+    with cluster.fault("disk", "store-0", way="slow", by="1ms", files="wal") as fault:
+        cluster.apply(pod("db", APP))
+        assert fault.hits
+
+
+def test_a_finished_init_container_is_said_to_have_ended(cluster):
+    cluster.apply(pod("db", APP, initContainers=[{"name": "init", "image": "busybox", "command": ["true"]}]))
+    cluster.wait("pods app=db ready = 1")
+    [fault] = cluster.strike("{kill: 'pod:db', containers: init}", "1s")
+    assert (fault.proof, fault.effect) == ("nothing to hit", "container init of default/db has already ended")

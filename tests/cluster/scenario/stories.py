@@ -77,6 +77,7 @@ def _value(action: str, name: str, spec: FieldSpec) -> st.SearchStrategy[Any]:
         "duration": signed if spec.signed else SECONDS,
         "share": SHARES,
         "number": st.floats(0.01, min(spec.most or 100, 100) if spec.type == "number" else 100, allow_nan=False),
+        "cores": st.floats(0.01, 64),
         "integer": st.integers(1, 9),
         "flag": st.booleans(),
         "word": st.sampled_from(spec.choices) if spec.choices else WORDS,
@@ -110,9 +111,10 @@ def _args(draw: st.DrawFn, action: str) -> dict[str, Any]:
         args |= {"name": "web-0", "labels": ""} if draw(st.booleans()) else {"name": "", "labels": "app=web"}
     if action == "stress":
         args["cpu"] = args["cpu"] or 1.0
+        args["memory"] = args["memory"] and args["memory"] + 10**6
     elif "containers" in table and draw(st.booleans()):
         args |= {"targets": (target("pods:app=web"),)} | ({"disk": "keep"} if "disk" in table else {})
-        args |= {"way": "error", "volume": "/data"} if action == "disk" else {}
+        args |= {"way": "error", "volume": "/data", "by": table["by"].default} if action == "disk" else {}
     elif "containers" in table:
         args |= {name: table[name].default for name in ("containers", "volume", "calls", "errno") if name in table}
         args |= {"way": "full"} if args.get("way") == "error" else {}

@@ -6,7 +6,6 @@ import os
 import struct
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from fnmatch import fnmatchcase
 
 from cluster.world._container_rules import VolumeFault
 from cluster.world.proc._syscalls import syscall
@@ -57,8 +56,7 @@ class Volumes:
             if kind in rule.calls:
                 with suppress(OSError, OverflowError):  # a bad descriptor, address or path, which the kernel reports
                     mount, inside = next(self._find(call.thread, _file_of(call, descriptor, path)), ("", ""))
-                    wanted = mount and rule.volume.rstrip("/") in ("", mount.rstrip("/"))
-                    if wanted and (not rule.files or any(fnmatchcase(inside, pattern) for pattern in rule.files)):
+                    if mount and rule.covers(mount, inside):
                         return kind
         return ""
 
