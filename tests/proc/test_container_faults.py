@@ -108,7 +108,7 @@ def test_a_killed_container_stays_down_until_heal(shell, cluster):
         until(lambda: app.status()["state"].get("waiting", {}).get("reason") == "KeptDown", app.status)
         assert app.status()["lastState"]["terminated"]["exitCode"] == 137
         assert "running" in app.status("side")["state"]
-        assert "container-kill   pod/default/killed   app" in shell.run("faults")
+        assert " kill default/killed app until healed 1 container " in " ".join(shell.run("faults").split())
         shell.run("heal")
         assert in_force(shell) == []
 
