@@ -93,6 +93,8 @@ class Verdict:
     results: tuple[CheckResult, ...] = ()
     runtime: str = ""
     """The runtime under which pods ran, `container` or `process`. It is empty if no real pod ran."""
+    caveats: tuple[str, ...] = ()
+    """A sentence for each placeholder, guess of the simulator or policy that was not enforced."""
 
     @property
     def status(self) -> int:

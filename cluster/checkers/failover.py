@@ -9,13 +9,16 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, fields
 
 from cluster.api import meta
+from cluster.api._pod_selectors import PodSelector, parse_pods, split_namespace
+from cluster.api.selectors import from_workload_selector
 from cluster.checkers.checker import Check, Finding, nothing_to_check
 from cluster.checkers.failover_timeline import FailoverStep, FailoverTimeline, Object
 from cluster.checkers.fault_windows import fault_end, machine_of
 from cluster.checkers.object_checks import journal_events, observer_events
 from cluster.checkers.options import Option, Options
 from cluster.config import Timing
-from cluster.history.run import InjectedFault, Run
+from cluster.errors import StatusError
+from cluster.history.run import InjectedFault, ObjectEvent, Run
 
 NAME = "failover"
 LEADER_LOSS_ACTIONS = ("kill", "pause", "poweroff", "isolate", "loseUnsynced", "crashLoop", "moveLeader")
@@ -46,7 +49,10 @@ def _check_failover(run: Run, options: Options) -> Finding:
     report = _FailoverReport()
     if options["workload"]:
         what = f"faults that took away a node with pods of {options['workload']}"
-        _check_workload_failover(run, options, report)
+        selector = _selector(run, options["workload"])
+        if selector is None or not any(selector.matches(event.object) for event in observer_events(run, "Pod")):
+            return nothing_to_check(NAME, f"pods of {options['workload']}")
+        _check_workload_failover(run, selector, options, report)
     else:
         what = f"faults that took away the leader of {options['role']}"
         _check_leader_failover(run, options, report)
@@ -118,12 +124,13 @@ def _takes_leadership(run: Run, fault: InjectedFault, host: str) -> bool:
 # ── nodes ────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def _check_workload_failover(run: Run, options: Options, report: _FailoverReport) -> None:
-    selector, service = _selector(run, options["workload"]), options["service"] or options["workload"]
+def _check_workload_failover(run: Run, selector: PodSelector, options: Options, report: _FailoverReport) -> None:
+    service = split_namespace(options["service"] or options["workload"])[1]
+    namespace = split_namespace(options["service"])[0] or selector.namespace
     for fault in run.strikes:
-        for node in _lost_nodes(run, fault) if selector and not fault.error else ():
-            timeline = FailoverTimeline(node, selector, service)
-            timeline.start(_pods_at(run, fault.since))
+        for node in () if fault.error else _lost_nodes(run, fault):
+            timeline = FailoverTimeline(node, {}, service)
+            timeline.start(list(filter(selector.matches, _pods_at(run, fault.since))))
             if not timeline.victims:
                 continue
             renewed = fault.since
@@ -131,7 +138,7 @@ def _check_workload_failover(run: Run, options: Options, report: _FailoverReport
                 if event.kind == "Lease":
                     if event.time <= fault.since and meta.name_of(event.object) == node:
                         renewed = event.time if meta.namespace_of(event.object) == NODE_LEASE_NAMESPACE else renewed
-                elif event.time > fault.since:
+                elif event.time > fault.since and _concerns(event, selector, namespace):
                     timeline.feed(event.kind, event.type, event.object, event.time)
             report.looked_at += 1
             _check_steps(
@@ -166,15 +173,25 @@ def _timing(run: Run) -> Timing:
     return Timing(**{name: value for name, value in run.meta.timing.items() if name in known})
 
 
-def _selector(run: Run, workload: str) -> Mapping[str, str]:
-    """The labels of the workload's pods: from a text such as app=web, or from the Deployment of that name."""
-    if "=" in workload:
-        return dict(pair.split("=", 1) for pair in workload.split(","))
+def _selector(run: Run, workload: str) -> PodSelector | None:
+    """Returns what selects the workload's pods: a text such as shop/app=web, or the workload of that name."""
+    namespace, name = split_namespace(workload)
+    if "=" in name or not name:
+        try:
+            return parse_pods(workload)
+        except StatusError:
+            return None
     for event in observer_events(run, "Deployment", "StatefulSet", "ReplicaSet"):
-        if meta.name_of(event.object) == workload:
-            labels: Mapping[str, str] = event.object["spec"]["selector"].get("matchLabels") or {}
-            return labels
-    return {}
+        if meta.name_of(event.object) == name and namespace in ("", meta.namespace_of(event.object)):
+            labels = from_workload_selector(event.object["spec"].get("selector"))
+            return PodSelector(meta.namespace_of(event.object), labels)
+    return None
+
+
+def _concerns(event: ObjectEvent, selector: PodSelector, service_namespace: str) -> bool:
+    if event.kind == "Pod":
+        return selector.matches(event.object)
+    return event.kind == "Node" or service_namespace in ("", meta.namespace_of(event.object))
 
 
 def _lost_nodes(run: Run, fault: InjectedFault) -> Iterator[str]:
@@ -210,7 +227,9 @@ CHECKS: Mapping[str, Check] = {
         ("records", "events", "strikes"),
         {
             "role": Option("word", "the leader's component: store, kube-scheduler, kube-controller-manager", "store"),
-            "workload": Option("text", "check pods instead: the name of a Deployment, or labels such as app=web", ""),
+            "workload": Option(
+                "text", "check pods instead: a Deployment such as shop/web, or labels such as shop/app=web", ""
+            ),
             "service": Option("text", "the Service whose endpoints count; empty: the one named like the workload", ""),
             "within": Option(
                 "duration",

@@ -9,6 +9,7 @@ from typing import Any, Protocol
 
 from cluster.api.meta import revision_of
 from cluster.checkers import failover, raft, run_validity
+from cluster.checkers._grounds import COULD_NOT_START, Grounds
 from cluster.checkers.checker import Check, CheckOutcome, CheckResult, Verdict
 from cluster.checkers.clients import availability, latency, locks, lost_writes, sessions, staleness, watches
 from cluster.checkers.fault_windows import add_causes
@@ -117,12 +118,19 @@ def validate_request(request: CheckRequest) -> None:
 def evaluate(run: Run, checks: Sequence[CheckRequest], clock: Clock | None = None) -> Verdict:
     """The verdict with every check's finding. `clock` (seconds) limits checks that could take long."""
     revisions = _newest_revisions(run)
-    return verdict_of(run, tuple(_evaluate_check(run, request, clock, revisions) for request in checks))
+    grounds = Grounds(run, any(request.check == "faults-hit" and request.expect != "ok" for request in checks))
+    return _verdict(grounds, tuple(_evaluate_check(grounds, request, clock, revisions) for request in checks))
 
 
 def verdict_of(run: Run, results: tuple[CheckResult, ...]) -> Verdict:
     """What the results of checks add up to."""
-    return replace(_add_up(run, results), runtime=run.meta.runtime if run.meta.runtime and _pods_ran(run) else "")
+    return _verdict(Grounds(run, any(r.finding.check == "faults-hit" and r.expected != "ok" for r in results)), results)
+
+
+def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
+    run = grounds.run
+    runtime = run.meta.runtime if run.meta.runtime and _pods_ran(run) else ""
+    return replace(_add_up(run, results, grounds.false_start), runtime=runtime, caveats=grounds.caveats)
 
 
 def _pods_ran(run: Run) -> bool:
@@ -136,14 +144,19 @@ def _pods_ran(run: Run) -> bool:
     )
 
 
-def _add_up(run: Run, results: tuple[CheckResult, ...]) -> Verdict:
+def _add_up(run: Run, results: tuple[CheckResult, ...], false_start: str) -> Verdict:
     wrong = [r for r in results if not r.as_expected and r.finding.outcome != "unknown"]
     if wrong:
         return Verdict("violated", _failure_reason(wrong), results)
     failed = [m for m in run.moments if m.outcome == "violated"]
     if failed:
         return Verdict("violated", f"{failed[0].place or 'timeline'}: {failed[0].text}", results)
-    undecided = [r for r in results if not r.as_expected]
+    if false_start:
+        return Verdict("unknown", f"{COULD_NOT_START}: {false_start}", results)
+    missed = run_validity.missed_entry(run)
+    if missed and run.meta.complete and all(r.finding.check != "faults-hit" for r in results):
+        return Verdict("unknown", missed, results)
+    undecided = sorted((r for r in results if not r.as_expected), key=lambda r: r.finding.check != "faults-hit")
     if undecided:
         return Verdict("unknown", _failure_reason(undecided), results)
     if not run.meta.complete:
@@ -151,8 +164,6 @@ def _add_up(run: Run, results: tuple[CheckResult, ...]) -> Verdict:
     unknown = [m for m in run.moments if m.outcome == "unknown"]
     if unknown:
         return Verdict("unknown", f"{unknown[0].place or 'timeline'}: {unknown[0].text}", results)
-    if all(r.finding.check != "faults-hit" for r in results) and (missed := run_validity.missed_entry(run)):
-        return Verdict("unknown", missed, results)
     if not results:
         return Verdict("unknown", "nothing was checked", results)
     return Verdict("holds", _success_reason(results), results)
@@ -169,10 +180,12 @@ def _newest_revisions(run: Run) -> dict[str, int]:
     }
 
 
-def _evaluate_check(run: Run, request: CheckRequest, clock: Clock | None, revisions: Mapping[str, int]) -> CheckResult:
+def _evaluate_check(
+    grounds: Grounds, request: CheckRequest, clock: Clock | None, revisions: Mapping[str, int]
+) -> CheckResult:
     check = find_check(request.check, request.place)
     options = Options(resolve(check.options, request.options, request.place), clock)
-    finding = add_causes(run, check.judge(run, options))
+    finding = add_causes(grounds.run, grounds.judge(request.check, check, options))
     revision = max((revisions.get(part, 0) for part in check.looks_at), default=0)
     return CheckResult(replace(finding, revision=revision), request.expect, request.because)
 

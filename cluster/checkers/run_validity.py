@@ -40,9 +40,13 @@ def _check_faults_hit(run: Run, options: Options) -> Finding:
 
 def missed_entry(run: Run) -> str:
     """The first entry of the timeline that hit nothing in any of its repetitions, in words; "" if there is none."""
-    hit = {(fault.place, fault.action) for fault in run.strikes if fault.proof == "confirmed"}
-    missed = next((fault for fault in run.strikes if (fault.place, fault.action) not in hit), None)
+    missed = _first_missed(run)
     return f"{missed.place}: {_describe_fault(missed)}" if missed else ""
+
+
+def _first_missed(run: Run) -> InjectedFault | None:
+    hit = {(fault.place, fault.action) for fault in run.strikes if fault.proof == "confirmed"}
+    return next((fault for fault in run.strikes if (fault.place, fault.action) not in hit), None)
 
 
 def _describe_fault(fault: InjectedFault) -> str:
@@ -68,7 +72,7 @@ def _check_steady_state(run: Run, _: Options) -> Finding:
         return Finding("steady-state", "violated", summary, len(conditions), sentences)
     unknown = next((m for m in conditions if m.outcome != "ok"), None)
     if unknown is not None:
-        summary = f"{unknown.text} could not be determined at {unknown.time:.1f} s"
+        summary = f"unknown at {unknown.time:.1f} s: {unknown.text}"
         return Finding("steady-state", "unknown", summary, len(conditions), sentences)
     if not any(m.text.startswith(f"{STEADY_STATE_PREFIX} again") for m in conditions):
         return Finding("steady-state", "unknown", "it was not looked at after healing", len(conditions), sentences)

@@ -253,5 +253,7 @@ def _print_verdict(verdict: Verdict, output: str, torn: str) -> int:
         print("\n".join(describe(result)))
     if verdict.runtime == "process":
         print(f"runtime {_runtime_text(verdict)}")
+    for sentence in verdict.caveats:
+        print(f"not real: {sentence}")
     print(f"{WORDS[verdict.outcome]}: {headline(verdict)}")
     return verdict.status

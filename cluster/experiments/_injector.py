@@ -9,10 +9,11 @@ from __future__ import annotations
 import asyncio
 import json
 from collections.abc import Mapping
+from contextlib import suppress
 from random import Random
 from typing import Any
 
-from cluster.errors import UsageError
+from cluster.errors import StatusError, UsageError
 from cluster.experiments.cluster_setup import check_supported
 from cluster.experiments.context import RunContext
 from cluster.experiments.evidence import _rule_links
@@ -53,8 +54,15 @@ def read(entry: Entry, shape: ClusterShape, place: str = "entry") -> Scenario:
 
 
 async def act(action: ActionContext) -> ActionResult:
+    """Carries out an action. One that fails half way is undone; if that fails too, `_half_done` keeps its undo."""
     name, targets = action.step.action, action.step.args.get("targets") or ()
-    result = await (ON_PODS[name] if name in ON_PODS and _names_pods(targets) else ACTION_FUNCTIONS[name])(action)
+    try:
+        result = await (ON_PODS[name] if name in ON_PODS and _names_pods(targets) else ACTION_FUNCTIONS[name])(action)
+    except BaseException:
+        if action._half_done is not None:
+            with suppress(StatusError, UsageError, OSError):
+                await undo(action._half_done)
+        raise
     result._installed = action._installed
     if ACTIONS[name].group in ("clock", "disk") and _names_machines_by_pods(targets):
         why = f"its containers have a {ACTIONS[name].group} of their own; name them with pod: or pods:"

@@ -3,7 +3,8 @@
 
 The answer is yes, no or None. None means unknown: the object does not exist, or no store member answers. An unknown
 condition does not hold, and its negation does not hold either. A count of nothing is 0, not unknown. A condition on
-objects is unknown while the observer has not yet seen what the run itself has written.
+objects is unknown while the observer has not yet seen what the run itself has written. In a run, so is a
+condition that names nothing which the run has ever seen.
 """
 
 from __future__ import annotations
@@ -13,12 +14,13 @@ import operator
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any
 
+from cluster.api._pod_selectors import parse_pods
 from cluster.api.kinds import lookup
 from cluster.api.meta import condition as condition_of
 from cluster.api.meta import deleting, generation_of, labels_of, name_of, parse_time, revision_of
-from cluster.api.selectors import parse_label_selector
 from cluster.errors import StatusError, UsageError
 from cluster.experiments._kinds import kind_named
+from cluster.experiments._subjects import unmatched
 from cluster.experiments.observer import POLL_INTERVAL, PROBE_TIMEOUT, Observer, leader_of
 from cluster.experiments.targets import TargetResolver
 from cluster.history.run import ObjectEvent
@@ -51,6 +53,8 @@ WATCHED_SUBJECTS = (
     "operations",
 )
 """Subjects whose changes the observer is notified of. All others are polled."""
+_UNMATCHED_INTERVAL = 0.5
+"""Seconds between two looks for the subject of a condition that holds only because there is none."""
 HASH_TIMEOUT = 1.0
 """Timeout, in seconds, of a request for a store member's hash."""
 
@@ -61,12 +65,15 @@ class ConditionEvaluator:
         self.resolver = resolver
         self._before: dict[tuple[str, str], str] = {}
         """("role" or "lease", name) to the host that had it when the latest fault was injected."""
+        self._values: dict[str, ConditionValue] = {}
+        """By the text of a condition: what was seen when it was last evaluated."""
 
     async def holds(self, condition: Condition) -> bool | None:
         """Whether the condition holds now; None if that is unknown."""
         if self._is_behind(condition):
             return None
         value = await SUBJECT[condition.subject](self, condition)
+        self._values[condition.text] = value
         if value is None:
             return None
         if condition.operator and condition.predicate not in ("is", "is on", "is held by", "has taint"):
@@ -90,6 +97,30 @@ class ConditionEvaluator:
             notified = condition.subject in WATCHED_SUBJECTS and not self._is_behind(condition)
             await self.observer.wait_change(left if notified else min(POLL_INTERVAL, left))
 
+    async def _wait_for_known(self, condition: Condition, within: float) -> bool | None:
+        """Waits as `wait` does, but a condition that names nothing which the run has seen is unknown."""
+        loop = asyncio.get_running_loop()
+        end = loop.time() + within
+        while (held := await self.wait(condition, max(0.0, end - loop.time()))) and self._unmatched(condition):
+            if loop.time() >= end:
+                return None
+            await asyncio.sleep(min(_UNMATCHED_INTERVAL, end - loop.time()))  # a controller may yet create it
+        # That something never came to be is an answer, unless the scenario hoped for just that.
+        return None if not held and condition.predicate != "exists" and self._unmatched(condition) else held
+
+    async def _expect(self, condition: Condition, within: float, text: str, place: str, never: bool = False) -> str:
+        """Waits for the condition, or makes sure that it `never` holds. Logs and returns the outcome."""
+        held = await self._wait_for_known(condition, within)
+        if never and held is False and self._unmatched(condition):
+            held = None
+        outcome = "unknown" if held is None else "ok" if held is not never else "violated"
+        self.record(condition, text, place, outcome, within if held is False else 0.0)
+        return outcome
+
+    def _unmatched(self, condition: Condition) -> str:
+        kind = CACHED_KINDS.get(condition.subject)
+        return unmatched(condition, kind, self.observer.context.log.events) if kind else ""
+
     def _is_behind(self, condition: Condition) -> bool:
         return condition.subject in CACHED_KINDS and not self.observer.is_current()
 
@@ -102,12 +133,18 @@ class ConditionEvaluator:
             return max([self.observer.store_revision, *(cache.last_sync_revision(kind) for kind in cache.kinds())])
         return self.observer.store_revision if condition.subject in ("store", "replicas", "object") else 0
 
-    def record(self, condition: Condition, text: str, place: str, outcome: str) -> None:
+    def record(self, condition: Condition, text: str, place: str, outcome: str, in_vain: float = 0.0) -> None:
         """Log the end of a wait, with what it has seen."""
+        value = self._values.get(condition.text)
         if self._is_behind(condition):
             missing = self.observer.missing_revision()
             text += f"; the observer has not seen {f'revision {missing}' if missing else 'any objects'} yet"
-        self.observer.context.log.add_timeline_event(text, place, outcome, self.revision(condition))
+        elif outcome != "ok" and (nothing := self._unmatched(condition)):
+            text += f"; {nothing}"
+        elif outcome != "ok" and type(value) in (int, float):
+            text += f"; seen: {value:g}"
+        about = CACHED_KINDS.get(condition.subject) or ("operations" if condition.subject == "operations" else "")
+        self.observer.context.log.add_timeline_event(text, place, outcome, self.revision(condition), about, in_vain)
 
     async def record_baseline(self, conditions: Sequence[Condition]) -> None:
         """Called before a fault is injected: remember the holders of the roles and leases in these conditions, so that
@@ -148,10 +185,12 @@ class ConditionEvaluator:
         return None if not nodes else count == expected
 
     async def pods(self, c: Condition) -> ConditionValue:
-        namespace, labels = _labels(c.name)
-        pods = [p for p in self.observer.objects("Pod", namespace) if labels.matches(labels_of(p))]
+        wanted = parse_pods(c.name, "default" if c.name else "")
+        pods = [pod for pod in self.observer.objects("Pod", wanted.namespace or None) if wanted.matches(pod)]
         if c.where:
             node = await self.resolver.resolve_one(c.where) if ":" in c.where else c.where
+            if not node:
+                return None
             pods = [pod for pod in pods if _spec(pod).get("nodeName") == node]
         return float(POD_COUNTS[c.predicate](pods))
 
@@ -431,14 +470,6 @@ POD_COUNTS: Mapping[str, Callable[[Sequence[Object]], int]] = {
     "restarts": _restarts,
     "nodes": lambda pods: len({_spec(p)["nodeName"] for p in pods if _spec(p).get("nodeName")}),
 }
-
-
-def _labels(name: str) -> tuple[str | None, Any]:
-    """The namespace (None: all) and the selector in "app=nginx", "kube-system/" or "default/app=nginx"."""
-    where, slash, labels = name.partition("/") if "/" in name.partition("=")[0] else ("", "", name)
-    if slash and "." in where:  # a prefixed label key, example.com/app=nginx
-        where, labels = "", name
-    return where or ("default" if name else None), parse_label_selector(labels)
 
 
 def _holder(lease: Object | None) -> str:

@@ -10,17 +10,21 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from cluster.api.kinds import KINDS as _KINDS
 from cluster.api.meta import revision_of
 from cluster.client.cache import Cache, Scope
 from cluster.client.client import Client
 from cluster.client.informer import Informer
 from cluster.errors import StatusError, UsageError
+from cluster.experiments._store_history import changes
 from cluster.experiments.context import OBSERVER, RunContext
 from cluster.experiments.run_log import RunLog
+from cluster.history.run import _Gap
 from cluster.world.host import Address
 
 if TYPE_CHECKING:
     from store.client.client import MemberStatus
+    from store.engines import Store
 
 KINDS = (
     "Node",
@@ -70,12 +74,14 @@ class Observer:
         self._waiting: list[asyncio.Future[None]] = []
         context.log.on_operation.append(self.notify)
 
-    async def start(self) -> None:
-        """Watch all kinds, where there are apiservers."""
-        if not self.context.has_apiservers:
+    async def start(self, whole_history: bool = False) -> None:
+        """Watch all kinds, where there are apiservers. `whole_history`: make up for what a broken watch has missed."""
+        context = self.context
+        if not context.has_apiservers:
             return
-        client = await self.context.client()
-        self._informers = {k: RecordingInformer(client, k, self.context.log, OBSERVER, self.cache) for k in KINDS}
+        client = await context.client()
+        store = await context.store() if whole_history and context.spec.engine in ("raft", "etcd") else None
+        self._informers = {k: RecordingInformer(client, k, context.log, OBSERVER, self.cache, store) for k in KINDS}
         for kind in KINDS:
             self.cache.on_change(kind, lambda old, new: self._on_event())
         self._watch()
@@ -220,21 +226,55 @@ class Observer:
 
 
 class RecordingInformer(Informer):
-    """An informer that also logs every event of its watch, and the differences that a new list brings."""
+    """An informer that also logs every event of its watch.
 
-    def __init__(self, client: Client, kind: str, log: RunLog, observer: str, cache: Cache) -> None:
+    A watch cannot go on from before an apiserver's start. The changes in between are then read from the history of
+    `store`. What is still missing after that comes as the differences of a new list, and is logged as a gap."""
+
+    def __init__(
+        self, client: Client, kind: str, log: RunLog, observer: str, cache: Cache, store: Store | None = None
+    ) -> None:
         super().__init__(client, kind, cache=cache)
         self._log = log
         self._observer = observer
+        self._store = store
         self._listing = False
+        self._current_at = 0.0
+        """When the cache was last known to be up to date."""
         self.on_change(self._log_difference)
 
     async def _list(self) -> None:
+        answer = await self.client.list(self.kind, resource_version=str(self.revision) if self.revision else "")
+        revision, since, logged = revision_of(answer), self._current_at, len(self._log.events)
+        missing = await self._make_up(revision) if self.has_synced and revision > self.revision else ""
         self._listing = True
         try:
-            await super()._list()
+            self.cache.replace(self.kind, answer["items"], revision)
         finally:
             self._listing = False
+        self._current_at = self._log.now()
+        changed = self.has_synced and any(event.kind == self.kind for event in self._log.events[logged:])
+        if self._observer == OBSERVER and (missing or changed):
+            why = f"its watch broke off, and {missing or 'it read the changes from the store afterwards'}"
+            self._log.gaps.append(_Gap(self.kind, since, self._current_at, why, made_up=not missing))
+        self._mark_synced(revision)
+
+    async def _make_up(self, until: int) -> str:
+        """Takes the changes up to this revision from the store. Returns why that failed, or ""."""
+        if self._store is None:
+            return "this store keeps no history"
+        prefix = _KINDS[self.kind].storage_prefix
+        try:
+            async with asyncio.timeout(SYNC_TIMEOUT):
+                async for key, revision, obj in changes(self._store, prefix, self.revision, until):
+                    namespace, _, name = key.rpartition("/")
+                    old = self.cache.get(self.kind, namespace, name)
+                    if last := obj or old:
+                        type = "DELETED" if obj is None else "ADDED" if old is None else "MODIFIED"
+                        self._take(type, {**last, "metadata": {**last["metadata"], "resourceVersion": str(revision)}})
+        except (StatusError, TimeoutError) as error:
+            return f"the store's history could not be read: {str(error) or 'no answer'}"
+        return ""
 
     def _log_difference(self, old: Mapping[str, Any] | None, new: Mapping[str, Any] | None) -> None:
         if not self._listing:  # `_take` logs the events of the watch
@@ -245,6 +285,7 @@ class RecordingInformer(Informer):
             self._log.add_object_event(self.kind, "DELETED", old, self._observer)
 
     def _take(self, type: str, obj: dict[str, Any]) -> None:
+        self._current_at = self._log.now()
         if type != "BOOKMARK":
             self._log.add_object_event(self.kind, type, obj, self._observer)
         super()._take(type, obj)

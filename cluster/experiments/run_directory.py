@@ -26,7 +26,7 @@ from cluster.checkers.checker import Verdict
 from cluster.errors import UsageError
 from cluster.experiments._source import source
 from cluster.history.record import NEVER, Operation, freeze
-from cluster.history.run import InjectedFault, LinkCount, Meta, ObjectEvent, Run, StoreWatchEvent, TimelineEvent
+from cluster.history.run import InjectedFault, LinkCount, Meta, ObjectEvent, Run, StoreWatchEvent, TimelineEvent, _Gap
 from cluster.report.verdict import from_data, to_data
 from cluster.world.journal import Reader, frame
 
@@ -90,6 +90,7 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
         meta = _meta(data["meta"])
         strikes = tuple(_strike(row) for row in data["strikes"])
         moments = tuple(TimelineEvent(**row) for row in data["moments"])
+        gaps = tuple(_Gap(**row) for row in data.get("gaps", ()))
     except (KeyError, TypeError) as error:
         remedy = "repeat the run: the file is damaged"
         raise UsageError(f"a field is missing or wrong: {error}", place=str(place), remedy=remedy) from None
@@ -104,6 +105,7 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
         events,
         watches,
         data.get("finals") or {},
+        gaps,
     )
     return run, _verdict(directory / VERDICT)
 
@@ -134,6 +136,7 @@ def _write_summary(directory: Path, run: Run, place: str) -> None:
         "strikes": [asdict(strike) for strike in run.strikes],
         "moments": [asdict(moment) for moment in run.moments],
         "finals": dict(run.finals),
+        "gaps": [asdict(gap) for gap in run.gaps],
         "counts": {**counts, "watches": len(run.watches)},
     }
     _replace_text(directory / SUMMARY, json.dumps(data, indent=1, default=_plain))
@@ -168,6 +171,7 @@ def _meta(data: dict[str, Any]) -> Meta:
     known = {field.name for field in fields(Meta)}
     values = {name: value for name, value in data.items() if name in known}
     values["phases"] = {name: tuple(span) for name, span in values.get("phases", {}).items()}
+    values["stand_ins"] = tuple(values.get("stand_ins", ()))
     return Meta(**values)
 
 

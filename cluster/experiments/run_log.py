@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from cluster.history.record import Recorder
-from cluster.history.run import InjectedFault, ObjectEvent, StoreWatchEvent, TimelineEvent
+from cluster.history.run import InjectedFault, ObjectEvent, StoreWatchEvent, TimelineEvent, _Gap
 
 ProgressCallback = Callable[[float, str], None]
 """Called with the time and a line of text for each event of the run."""
@@ -28,6 +28,7 @@ class RunLog:
         self.faults: list[InjectedFault] = []
         self.timeline_events: list[TimelineEvent] = []
         self.events: list[ObjectEvent] = []
+        self.gaps: list[_Gap] = []
         self.watches: list[StoreWatchEvent] = []
         self.phases: dict[str, tuple[float, float]] = {}
         self.finals: dict[str, Any] = {}
@@ -57,8 +58,10 @@ class RunLog:
             self.counting = self.counting or phase == "timeline"
             self.report_progress(f"phase {phase}")
 
-    def add_timeline_event(self, text: str, place: str = "", outcome: str = "", revision: int = 0) -> None:
-        self.timeline_events.append(TimelineEvent(self.now(), text, place, outcome, revision))
+    def add_timeline_event(
+        self, text: str, place: str = "", outcome: str = "", revision: int = 0, about: str = "", in_vain: float = 0.0
+    ) -> None:
+        self.timeline_events.append(TimelineEvent(self.now(), text, place, outcome, revision, about, in_vain))
         seen = f" at revision {revision}" if revision else ""
         self.report_progress(f"{text}{f': {outcome}' if outcome else ''}{seen}")
 

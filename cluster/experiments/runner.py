@@ -85,7 +85,7 @@ class Runner:
         else:
             self.context.initial_states = {name: s.state for name, s in (await self.world.host_statuses()).items()}
         await self._record_machines()
-        await self._observer.start()
+        await self._observer.start(whole_history=True)
         await cluster_setup.wait_ready(self.context, self._observer)
         if self.context.environment.spec is not None:
             await cluster_setup.delete_workload_data(self.context)
@@ -99,15 +99,13 @@ class Runner:
         within = self.scenario.steady.within
         end = loop.time() + within
         for condition in self.scenario.steady.conditions:
-            if not await self._steady("steady state", condition, end - loop.time()):
-                raise TimeoutError(f"the steady state was not reached within {within:g} s: {condition.text}")
+            if await self._steady("steady state", condition, end - loop.time()) != "ok":
+                seen = self.log.timeline_events[-1].text.removeprefix("steady state: ")
+                raise TimeoutError(f"the steady state was not reached within {within:g} s: {seen}")
 
-    async def _steady(self, label: str, condition: Condition, within: float) -> bool | None:
-        conditions = self._timeline.conditions
-        held = await conditions.wait(condition, max(0.0, within))
-        outcome = "ok" if held else "violated" if held is False else "unknown"
-        conditions.record(condition, f"{label}: {condition.text}", condition.place or self.scenario.place, outcome)
-        return held
+    async def _steady(self, label: str, condition: Condition, within: float) -> str:
+        text, place = f"{label}: {condition.text}", condition.place or self.scenario.place
+        return await self._timeline.conditions._expect(condition, max(0.0, within), text, place)
 
     async def _heal(self) -> None:
         """Undo all faults, whatever happened before. Then check the steady state again, if the run had no problem."""
@@ -178,6 +176,7 @@ class Runner:
             events=tuple(log.events),
             watches=tuple(log.watches),
             finals=dict(log.finals),
+            gaps=tuple(log.gaps),
         )
 
     def _meta(self, digest: str) -> Meta:
@@ -200,6 +199,8 @@ class Runner:
             problem=self.log.problem,
             schedule=context.environment.schedule,
             runtime="" if context.spec.runtime == "simulated" else context.spec.runtime,
+            asks_pods=self.workloads.asks_pods,
+            stand_ins=scenario.stand_ins,
         )
 
 

@@ -12,11 +12,12 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from random import Random
 from typing import Any, Literal
 
+from cluster.api._pod_selectors import parse_pods, split_namespace
 from cluster.api.meta import labels_of, name_of, namespace_of
 from cluster.errors import UsageError
 from cluster.experiments.observer import Observer, leader_of
 from cluster.scenario.model import Target, TargetTerm
-from cluster.scenario.target import LEASES, _or_pod, describe, parse, selector
+from cluster.scenario.target import LEASES, _or_pod, describe, parse
 from cluster.world.faults import POD
 from cluster.world.host import Address
 from cluster.world.interface import HostStatus
@@ -161,8 +162,8 @@ class TargetResolver:
 
     async def label(self, pair: str) -> Sequence[str]:
         await self.observer.load("Node")
-        _, wanted = selector(pair)
-        return [name_of(node) for node in self.observer.objects("Node") if wanted.items() <= labels_of(node).items()]
+        wanted = parse_pods(pair).labels
+        return [name_of(node) for node in self.observer.objects("Node") if wanted.matches(labels_of(node))]
 
     async def leader(self, what: str) -> Sequence[str]:
         if what in LEASES:
@@ -195,9 +196,7 @@ class TargetResolver:
 
     async def nodes_of(self, pair: str) -> Sequence[str]:
         await self.observer.load("Pod")
-        where, wanted = selector(pair)
-        found = [p for p in self.observer.objects("Pod") if wanted.items() <= labels_of(p).items()]
-        pods = [pod for pod in found if namespace_of(pod) and where in ("", namespace_of(pod))]
+        pods = filter(parse_pods(pair).matches, self.observer.objects("Pod"))
         return list(dict.fromkeys(str(pod.get("spec", {}).get("nodeName") or "") for pod in pods))
 
     async def pod(self, name: str) -> Sequence[str]:
@@ -206,14 +205,12 @@ class TargetResolver:
 
     async def pods(self, pair: str) -> Sequence[str]:
         await self.observer.load("Pod")
-        where, wanted = selector(pair)
-        found = [p for p in self.observer.objects("Pod") if wanted.items() <= labels_of(p).items()]
-        return [self._pod_name(pod) for pod in found if where in ("", namespace_of(pod))]
+        return [self._pod_name(pod) for pod in filter(parse_pods(pair).matches, self.observer.objects("Pod"))]
 
     async def _pods_on(self, text: str) -> Sequence[str]:
         await self.observer.load("Pod")
-        where, wanted = selector(text)
-        nodes = await self.label(text) if "=" in text else wanted
+        where, node = split_namespace(text)
+        nodes = await self.label(text) if "=" in text else [node]
         found = [pod for pod in self.observer.objects("Pod") if pod.get("spec", {}).get("nodeName") in nodes]
         return [self._pod_name(pod) for pod in found if where in ("", namespace_of(pod))]
 

@@ -80,7 +80,7 @@ class Timeline:
 
     async def _begin(self, step: Step, path: str) -> None:
         """Begin one entry. Returns when the next one may begin."""
-        if step.when is not None and not await self.conditions.wait(step.when, step.within):
+        if step.when is not None and not await self.conditions._wait_for_known(step.when, step.within):
             text = f"{step.action} was left out: not within {step.within:g} s: {step.when.text}"
             self.conditions.record(step.when, text, step.place, "unknown")
             return
@@ -112,7 +112,7 @@ class Timeline:
         while step.repeat == 0 or count < step.repeat:
             if step.until is None:
                 await asyncio.sleep(step.every)
-            elif await self.conditions.wait(step.until, step.every):
+            elif await self.conditions._wait_for_known(step.until, step.every):
                 return
             elif loop.time() >= end:
                 text = f"{step.action} is no longer repeated: not within {step.within:g} s: {step.until.text}"
@@ -159,10 +159,8 @@ class Timeline:
     async def _await(self, step: Step) -> None:
         condition: Condition = step.args["condition"]
         never = step.args.get("expect", "yes") == "never"
-        held = await self.conditions.wait(condition, step.within)
-        outcome = "unknown" if held is None else "ok" if held is not never else "violated"
-        expected = f"never within {step.within:g} s" if never else f"within {step.within:g} s"
-        self.conditions.record(condition, f"await {condition.text} ({expected})", step.place, outcome)
+        text = f"await {condition.text} ({'never ' if never else ''}within {step.within:g} s)"
+        await self.conditions._expect(condition, step.within, text, step.place, never=never)
 
     async def _run_action(self, step: Step, act: ActionContext, path: str) -> None:
         action = ACTIONS[step.action]
@@ -177,7 +175,7 @@ class Timeline:
         except (StatusError, OSError) as problem:
             error = str(problem)
         if error:
-            result = ActionResult(f"{step.action}", args=act.plain_args())
+            result = act._half_done or ActionResult(f"{step.action}", args=act.plain_args())
         if action.group in NON_FAULT_GROUPS and step.action != "delete":
             self._log_write(step, result, error)
             return
@@ -233,7 +231,8 @@ class Timeline:
         for fault in reversed(chosen):
             await self._undo(fault)
 
-    async def _undo(self, fault: ActiveFault) -> None:
+    async def _undo(self, fault: ActiveFault, last_try: bool = False) -> None:
+        """Undoes a fault. If another fault prevents that, as a dead apiserver does an uncordon, it stays in force."""
         if fault not in self._active_faults:
             return
         self._active_faults.remove(fault)
@@ -242,6 +241,9 @@ class Timeline:
             await _injector.undo(fault.result)
         except (StatusError, UsageError, OSError) as error:  # TimeoutError is an OSError
             self._log.report_progress(f"undoing {fault.result.name}: {type(error).__name__}: {error}")
+            if not last_try:
+                self._active_faults.append(fault)
+                return
             self._log.problem = self._log.problem or f"{fault.result.name} could not be undone: {error}"
         self._log.end_fault(fault.number)
         if fault.result.rules:
@@ -252,8 +254,9 @@ class Timeline:
         for task in [*self._repeating, *self._tasks]:
             task.cancel()
         await asyncio.gather(*self._repeating, *self._tasks, return_exceptions=True)
-        for fault in reversed(list(self._active_faults)):
-            await self._undo(fault)
+        for last_try in (False, True):
+            for fault in reversed(list(self._active_faults)):
+                await self._undo(fault, last_try)
 
 
 def _conditions(steps: Sequence[Step]) -> list[Condition]:

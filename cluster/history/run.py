@@ -45,6 +45,10 @@ class Meta:
     """The sim's message latencies: "" random, "pct:3" by priority (`cluster.world.sim.schedule`)."""
     runtime: str = ""
     """The kubelets' runtime, `container` or `process`. It is empty if their containers are simulated."""
+    asks_pods: bool = False
+    """Whether clients sent their operations to pods, so that the answers are those of the user's application."""
+    stand_ins: tuple[str, ...] = ()
+    """Patterns of the images for which the scenario accepts a placeholder or a guess of the simulator."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,6 +101,22 @@ class TimelineEvent:
     place: str = ""
     outcome: str = ""
     revision: int = 0
+    about: str = ""
+    """The kind of objects on which a condition was judged, or "operations". It is empty for everything else."""
+    in_vain: float = 0.0
+    """Seconds for which a condition was looked for and never held."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Gap:
+    """A time in which the run's observer did not see the changes of one kind of objects as they happened."""
+
+    kind: str
+    since: float
+    until: float
+    why: str
+    made_up: bool = False
+    """It has read them from the store's history afterwards."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -149,3 +169,5 @@ class Run:
     finals: Mapping[str, Any] = field(default_factory=dict)
     """The state after healing: "store": {member: {"revision", "hash"}}, "unanswered": {member: error}, "conflicts":
     writes that an eventual store reports as dropped, "keys": {key: value} as finally read."""
+    gaps: tuple[_Gap, ...] = ()
+    """The gaps that the observer has noticed itself."""

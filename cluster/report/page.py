@@ -64,7 +64,11 @@ def render_report(run: Run, verdict: Verdict, limits: Limits | None = None) -> s
         "outcome": verdict.outcome,
         "reason": headline(verdict) if len(verdict.results) == 1 else verdict.reason,
         "teaches": scenario_description(run),
-        "facts": [*run_facts(run), *([("Runtime", _runtime_text(verdict))] if verdict.runtime else [])],
+        "facts": [
+            *run_facts(run),
+            *([("Runtime", _runtime_text(verdict))] if verdict.runtime else []),
+            *(("Not real", sentence) for sentence in verdict.caveats),
+        ],
         "judged": verdict.results,
         "violated": any(j.finding.outcome == "violated" for j in verdict.results),
         "drawn": drawn,

@@ -32,6 +32,7 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     ]
     if verdict.runtime == "process":
         lines.append(f"runtime {_runtime_text(verdict)}")
+    lines += [f"not real: {sentence}" for sentence in verdict.caveats]
     if not meta.complete:
         lines.append(f"the run did not finish: {meta.problem or 'it was interrupted'}")
     lines += _checks(verdict.results, painted)

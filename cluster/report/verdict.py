@@ -17,13 +17,13 @@ CHECK_OUTCOMES = ("ok", "violated", "unknown")
 
 _FINDING = ("check", "said", "summary", "looked_at", "because", "evidence", "figures", "revision")
 _JUDGED = (*_FINDING, "expected", "reason", "as_expected")
-_VERDICT = ("format", "outcome", "status", "reason", "checks", "run", "runtime")
+_VERDICT = ("format", "outcome", "status", "reason", "checks", "run", "runtime", "caveats")
 _WITHOUT_CONTAINERS = "pods were plain processes, without real images or files of their own (docs/containers.md)"
 
 
 def to_data(verdict: Verdict) -> dict[str, Any]:
     """Returns {"format": 1, "outcome", "status" (0, 1, 2), "reason", "checks": [one object for each check]}, and
-    "runtime" if real pods ran.
+    "runtime" if real pods ran, and "caveats" if something stood in for the real thing.
 
     Tuples become lists, infinite numbers and NaN become null, and values without a JSON type become text."""
     return {
@@ -32,7 +32,7 @@ def to_data(verdict: Verdict) -> dict[str, Any]:
         "status": verdict.status,
         "reason": verdict.reason,
         "checks": [_judged(judged) for judged in verdict.results],
-    } | ({"runtime": verdict.runtime} if verdict.runtime else {})
+    } | {name: value for name, value in (("runtime", verdict.runtime), ("caveats", list(verdict.caveats))) if value}
 
 
 def _runtime_text(verdict: Verdict) -> str:
@@ -101,7 +101,9 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
             remedy=f"evaluate the run again: {_command_line('check', Path(place).parent)}",
         )
     reason, runtime = (str(fields.get(name, "")) for name in ("reason", "runtime"))
-    return Verdict(outcome, reason, judged, runtime)  # type: ignore[arg-type]
+    given = fields.get("caveats")
+    caveats = tuple(map(str, given)) if isinstance(given, list) else ()
+    return Verdict(outcome, reason, judged, runtime, caveats)  # type: ignore[arg-type]
 
 
 def _read_judged(data: Any, place: str) -> CheckResult:

@@ -28,7 +28,7 @@ _OPERATOR = re.compile(r"\s*(>=|<=|!=|==|<|>)\s*")
 _COMPARED = re.compile(r"(?:([A-Za-z]+) ?)?(>=|<=|!=|==|=|<|>) ?(\S+)", re.ASCII)
 _NUMBER = re.compile(r"\d+(\.\d+)?", re.ASCII)
 _LABELS = re.compile(
-    r"([-a-z0-9.]+/)?([-a-zA-Z0-9_./]+=[-a-zA-Z0-9_.]*(,[-a-zA-Z0-9_./]+=[-a-zA-Z0-9_.]*)*)?", re.ASCII
+    r"([-a-z0-9.]+/)?([-a-zA-Z0-9_./]+=[-a-zA-Z0-9_.]*([,+][-a-zA-Z0-9_./]+=[-a-zA-Z0-9_.]*)*)?", re.ASCII
 )
 _WORD = re.compile(r"[A-Za-z0-9][-A-Za-z0-9_./:=]*", re.ASCII)
 _OTHER_WORDS = {"is gone": ("exists", True), "has no leader": ("has a leader", True), "is free": ("is held", True)}

@@ -176,3 +176,5 @@ class Scenario:
     checks: tuple[CheckSpec, ...] = ()
     text: str = ""
     """The file, as it was read."""
+    stand_ins: tuple[str, ...] = ()
+    """Patterns of the images for which a placeholder or a guess of the simulator is good enough."""

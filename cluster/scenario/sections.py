@@ -34,6 +34,7 @@ TOP: Mapping[str, FieldSpec] = {
     "duration": FieldSpec("duration", "shortest length of the timeline, which never ends before its entries", 10.0),
     "settle": FieldSpec("duration", "time for which the workload continues after healing", 2.0),
     "checks": FieldSpec("checks", "properties that the run must have", ()),
+    "standIns": FieldSpec("words", "images for which a placeholder or a guess of the simulator is good enough", ()),
 }
 
 CLUSTER: Mapping[str, FieldSpec] = {

@@ -18,6 +18,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Literal
 
+from cluster.api._pod_selectors import split_namespace
 from cluster.errors import UsageError
 from cluster.scenario.model import Target, TargetTerm
 
@@ -258,9 +259,7 @@ def _argument(role: str, spec: Role, arg: str) -> str:
 def selector(text: str) -> tuple[str, dict[str, str]]:
     """Namespace ("" if none is named) and labels of "app=nginx+tier=web", "kube-system/app=dns" or "kube-system/" (all
     of a namespace); conditions write a comma for the plus. A prefix with a dot belongs to the label's key."""
-    namespace, slash, rest = text.partition("/")
-    if not slash or "=" in namespace or "." in namespace:
-        namespace, rest = "", text
+    namespace, rest = split_namespace(text)
     pairs = [pair.partition("=") for pair in re.split("[+,]", rest) if pair]
     return namespace, {key: value for key, _, value in pairs}
 

@@ -151,12 +151,18 @@ class DataPath:
         """For the evidence of a run: the rules that should hold for pods whose connections may pass by."""
         if not self._unreached:
             return
+        self._note_unenforced()
         named = {name for rule in self._network.rules.rules for name in (*rule.src, *rule.dst)}
         pods = {pod.name if pod.name in named else pod.machine: pod for pod in self._router.pods.values()}.values()
         pairs = [(pod, other) for pod in pods for other in (*pods, *self._router.machines.values())]
         ids = {rule.id for pair in pairs for way in self._faults.along(pair, "tcp") for rule, _ in way}
         if ids:
             self._host.note("unreached", {"rules": sorted(ids), "why": min(self._unreached)})
+
+    def _note_unenforced(self) -> None:
+        """Tells the verdict of a run that there are NetworkPolicies, and pods whose connections may pass them by."""
+        if self._unreached and any(node.policies.objects["NetworkPolicy"] for node in self._router.nodes.values()):
+            self._host.note("unenforced", {"why": min(self._unreached)})
 
     def _peer_changed(self, name: str) -> None:
         peer = self._network.peers.get(name)
@@ -179,6 +185,8 @@ class DataPath:
         node.rules.update(rules)
         for kind, name, value in message["objects"]:
             node.policies.set(kind, name, value)
+        if message["objects"]:
+            self._note_unenforced()
         self._publish([*removed, *rules])
         self._streams.routes_changed()
         self._first_queries.routes_changed()

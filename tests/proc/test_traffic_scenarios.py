@@ -8,6 +8,7 @@ from tests.proc.harness import Shell, running
 
 pytestmark = pytest.mark.proc
 
+POLICY = "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: close}, spec: {podSelector: {}}}"
 SCENARIO = """
 capstan: 1
 cluster:
@@ -32,7 +33,8 @@ checks: [{availability: {atMost: 0%, during: partition}}]
 
 def test_a_cut_between_workers_is_confirmed_by_connections_and_drawn(tmp_path):
     (tmp_path / "s.yaml").write_text(SCENARIO)
-    assert "availability  0.0% of" in Shell(tmp_path).run("run", "s.yaml", "--world", "proc", "--out", "run", status=2)
+    Shell(tmp_path).run("run", "s.yaml", "--world", "proc", "--out", "run", status=2)
+    assert "it would be ok: 0.0% of" in (tmp_path / "run/verdict.json").read_text()
     cut, reset = json.loads((tmp_path / "run/run.json").read_text())["strikes"]
     assert (cut["proof"], reset["proof"]) == ("confirmed", "nothing to hit")
     assert "connection" in cut["effect"]
@@ -47,5 +49,10 @@ def test_without_seccomp_the_commands_say_what_is_missed(tmp_path, monkeypatch):
         shell.file("s.yaml", SCENARIO.partition("- {partition")[0] + timeline)
         missed = "connections that pods open: CAPSTAN_INTERCEPT is off"
         assert missed in shell.run("run", "s.yaml", "--on", "dev", "--no-report", status=2)
+        shell.file("policy.yaml", POLICY)
+        shell.run("apply", "-f", "policy.yaml")
+        shell.file("s.yaml", SCENARIO.partition("- {partition")[0] + "duration: 1s\nchecks: [steady-state]\n")
+        said = shell.run("run", "s.yaml", "--on", "dev", "--no-report", status=2)
+        assert f"not real: NetworkPolicies were not enforced on {missed}" in said
         assert missed in shell.run("delay", "1ms")
         assert "faults cannot reach a command here" in shell.run("run-on", "worker-0", "true", status=1)

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
 from cluster.api import meta, views
+from cluster.api.core.volume_views import claims_of, is_bound, reachable_from
 from cluster.checkers.checker import Check, Finding, Violation, nothing_to_check, summarize
 from cluster.checkers.object_checks import (
     Object,
@@ -210,8 +211,11 @@ def check_pending_pods(run: Run, options: Options) -> Finding:
     """Pods that are unscheduled at the end of the run, though a node has had room for them for some time."""
     violations, nodes = ViolationCollector("scheduled-if-it-fits"), SchedulerView()
     changed: dict[str, float] = {}
-    for event in observer_events(run, "Node", "Pod"):
+    for event in observer_events(run, "Node", "Pod", "PersistentVolumeClaim", "PersistentVolume"):
         before = nodes.apply(event)
+        if event.kind not in ("Node", "Pod"):
+            changed[meta.uid_of(event.object)] = event.time
+            continue
         for obj in (before, event.object):
             name = meta.name_of(event.object) if event.kind == "Node" else views.pod_node(obj or {})
             if name and (event.kind == "Pod" or _scheduling_state(before) != _scheduling_state(event.object)):
@@ -223,10 +227,13 @@ def check_pending_pods(run: Run, options: Options) -> Finding:
         violations.looked_at += 1
         if not _is_pending(pod) or changed[meta.uid_of(pod)] > latest:
             continue
+        volumes = _volumes(pod, nodes.objects)
+        if volumes is None or any(changed[meta.uid_of(volume)] > latest for volume in volumes):
+            continue
         room = [
             n
             for n in nodes.objects.by_kind("Node").values()
-            if changed[meta.name_of(n)] < latest and _fits(pod, n, nodes)
+            if changed[meta.name_of(n)] < latest and _fits(pod, n, nodes) and all(reachable_from(v, n) for v in volumes)
         ]
         if room:
             violations.add_violation(
@@ -245,7 +252,23 @@ def _scheduling_state(node: Object | None) -> tuple[object, ...]:
 def _is_pending(pod: Object) -> bool:
     spec = pod["spec"]
     default = (spec.get("schedulerName") or "default-scheduler") == "default-scheduler"
-    return default and not views.pod_node(pod) and views.is_pod_active(pod) and not spec.get("schedulingGates")
+    # Whether a pod fits beside other pods is not computed here, so its waiting is never held against the scheduler.
+    near_others = {"podAffinity", "podAntiAffinity"} & {*(spec.get("affinity") or ())}
+    waits = spec.get("schedulingGates") or spec.get("topologySpreadConstraints") or near_others
+    return default and not views.pod_node(pod) and views.is_pod_active(pod) and not waits
+
+
+def _volumes(pod: Object, objects: ObjectCache) -> list[Object] | None:
+    """Returns the volumes of the pod's claims, or None if it may be waiting for a claim or a volume."""
+    found = []
+    for use in claims_of(pod):
+        claim = objects.by_kind("PersistentVolumeClaim").get(f"{meta.namespace_of(pod)}/{use.claim}")
+        usable = claim is not None and not meta.deleting(claim) and is_bound(claim)
+        volume = objects.by_kind("PersistentVolume").get(claim["spec"]["volumeName"]) if claim and usable else None
+        if volume is None:
+            return None
+        found.append(volume)
+    return found
 
 
 def _fits(pod: Object, node: Object, nodes: SchedulerView) -> bool:

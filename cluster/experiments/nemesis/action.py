@@ -52,6 +52,11 @@ class ActionContext:
     rng: Random
     since: float = 0.0
     _installed: dict[str, Rule] = field(default_factory=dict, init=False)
+    _half_done: ActionResult | None = field(default=None, init=False)
+    """Undoes what the action has changed so far, in case it fails before it returns its result."""
+
+    def _if_it_fails(self, undo: Undo) -> None:
+        self._half_done = ActionResult(self.step.action, args=self.plain_args(), undo=undo)
 
     def mark_resolved(self, found: Found) -> Found:
         """Set `since` to now. Returns `found`, the resolved targets."""

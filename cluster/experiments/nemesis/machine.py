@@ -90,7 +90,8 @@ async def cordon(act: ActionContext) -> ActionResult:
 
 async def _cordon(act: ActionContext, machines: tuple[str, ...]) -> None:
     client = await act.context.client()
-    for machine in machines:
+    for count, machine in enumerate(machines, 1):
+        act._if_it_fails(_uncordon(act, machines[:count]))  # a write without an answer may have gone through
         act.context.wrote("Node", await client.patch("Node", machine, {"spec": {"unschedulable": True}}))
 
 

@@ -139,3 +139,5 @@ class WorkloadType:
     needs: str = "store"
     worlds: tuple[str, ...] = ("sim", "proc")
     world_reason: str = ""
+    asks_pods: bool = False
+    """Whether pods answer its clients. Checks of its operations then rest on what ran in the containers."""

@@ -93,4 +93,5 @@ HTTP = WorkloadType(
     needs="cluster",
     worlds=("proc",),
     world_reason="only real proxies listen on a Service's address; simulated ones keep just their table",
+    asks_pods=True,
 )

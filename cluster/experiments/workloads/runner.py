@@ -23,6 +23,7 @@ class WorkloadRunner:
         self.context = context
         self.machines: dict[Address, str] = {}
         self._types = [find_workload(w, context.scenario, context.environment.name) for w in context.scenario.workloads]
+        self.asks_pods = any(type.asks_pods for type in self._types)
         self._tasks: list[asyncio.Task[None]] = []
 
     async def start(self) -> None:

@@ -49,6 +49,7 @@ def write(value: Any, start: float, end: float, **more: Any) -> Operation:
 
 
 def strike(action: str, since: float, until: float | None, *targets: str, **more: Any) -> InjectedFault:
+    more.setdefault("proof", "nothing to hit" if more.get("error") else "confirmed")
     return InjectedFault(
         more.pop("id", "s1"), action, more.pop("name", f"{action} it"), "f:1", since, until, targets, **more
     )

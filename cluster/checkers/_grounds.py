@@ -1,0 +1,187 @@
+"""Says what each check and each condition rests on, and makes it unknown if one of these grounds is missing.
+
+    subject       There was something to look at.
+    start         The run did not fail before its first fault.
+    fault         Every entry of the timeline hit something.
+    history       The observer missed no change of the kinds that the check reads.
+    application   No placeholder or guess ran in place of a container, and policies were enforced.
+
+`Grounds.judge` is the only caller of a check's function, and gives it only the kinds of objects that READS names. So
+a check cannot rest on more than is said here.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from functools import cached_property
+
+from cluster.checkers import run_validity
+from cluster.checkers._observation import Observation, observation_of
+from cluster.checkers._stand_ins import StandIn, stand_ins, unenforced
+from cluster.checkers.checker import Check, Finding
+from cluster.checkers.options import Options
+from cluster.history.run import Run, TimelineEvent, _Gap
+
+_BY_KINDS = {
+    "": "created-once finalizers-held status-apart foreground-waits namespaces-emptied garbage-collected "
+    "controllers-spare watch-tells-all caches-follow",
+    "Pod": "bound-once own-status ready-after-probe restart-policy",
+    "Pod Node": "one-running-pod-per-identity terminating-explained ended-with-their-pods deleted-pods-end ready-again "
+    "deletion-announced taints-respected placed-as-asked bound-to-what-is no-overcommit ports-distinct "
+    "nothing-new-on-not-ready-nodes proxies-follow",
+    "Pod Node DaemonSet": "daemonset-coverage",
+    "Pod Node EndpointSlice": "no-dead-endpoints",
+    "Pod Node Event": "evicted-by-the-rules",
+    "Pod Node EndpointSlice Lease Deployment StatefulSet ReplicaSet": "failover",
+    "Pod Node PersistentVolumeClaim PersistentVolume": "volumes-settle scheduled-if-it-fits",
+    "Pod PersistentVolumeClaim PersistentVolume": "claims-keep-volumes",
+    "Pod ReplicaSet ReplicationController": "replicas-not-exceeded",
+    "Pod ReplicaSet ReplicationController StatefulSet": "replicas-reached",
+    "Pod ReplicaSet Deployment": "rollout-available",
+    "Pod StatefulSet": "statefulset-in-order statefulset-partition",
+    "Pod Job": "job-pods-counted-once",
+    "ReplicaSet Deployment": "rollout-surge",
+    "HorizontalPodAutoscaler": "autoscaler-in-bounds autoscaler-shrinks-late",
+    "Job CronJob": "cronjob-runs-once",
+    "Job": "finished-jobs-expire",
+    "Lease": "one-holder-per-lease",
+}
+READS: Mapping[str, Sequence[str]] = {
+    name: kinds.split() for kinds, names in _BY_KINDS.items() for name in names.split()
+}
+"""By check: the kinds whose history it rests on. An empty list, or no entry for a check of events, means all."""
+WITHOUT_HISTORY = ("observer-never-goes-back", "one-writer-per-volume")
+"""Checks of events that rest on no history: one judges the observer itself, the other only explains with events."""
+AT_THE_END = ("replicas-reached", "volumes-settle", "garbage-collected", "scheduled-if-it-fits", "ready-again")
+"""Checks of the state at the end. A gap that has closed does not matter to them, but the run has to have its end."""
+OF_PODS = ("Pod", "Deployment", "ReplicaSet", "DaemonSet", "StatefulSet", "Job", "EndpointSlice", "Event")
+"""Kinds whose state depends on what containers do."""
+COULD_NOT_START = "could not start"
+
+
+class Grounds:
+    """The grounds of one run. `misses_expected`: the scenario means a fault to hit nothing."""
+
+    def __init__(self, run: Run, misses_expected: bool = False) -> None:
+        self._recorded = run
+        self._missed = None if misses_expected else run_validity._first_missed(run)
+
+    @cached_property
+    def run(self) -> Run:
+        """The run, in which each condition whose ground is missing is unknown."""
+        return replace(self._recorded, moments=tuple(map(self._condition, self._recorded.moments)))
+
+    def judge(self, name: str, check: Check, options: Options) -> Finding:
+        """Returns what the check finds, or unknown with the ground that is missing."""
+        run, gap = self.run, None
+        if "events" in check.looks_at and name not in WITHOUT_HISTORY and (name != "failover" or options["workload"]):
+            kinds, seen = READS.get(name), self._observation
+            run = replace(run, events=tuple(e for e in seen.events if not kinds or e.kind in kinds))
+            gaps = (gap for gap in seen.gaps if not kinds or gap.kind in kinds)
+            gap = next((gap for gap in gaps if name not in AT_THE_END or gap.until == math.inf), None)
+        finding = check.judge(run, options)
+        if finding.outcome == "unknown":
+            return finding
+        if gap is not None and not (finding.outcome == "violated" and _found_before(gap, finding, check, run, options)):
+            return _unknown(finding, _describe(gap))
+        why = self._missing(name, check, options, finding)
+        return _unknown(finding, why) if why else finding
+
+    def _missing(self, name: str, check: Check, options: Options, finding: Finding) -> str:
+        """Returns the missing ground. A broken promise of the cluster needs no fault, and no application."""
+        meta, ok = self._recorded.meta, finding.outcome == "ok"
+        of_pods = (name == "failover" and options["workload"]) or (meta.asks_pods and "operations" in check.looks_at)
+        expects_effect = name == "failover" or (name == "availability" and options["atMost"] is not None)
+        if ok and not finding.looked_at:
+            return "there was nothing to look at"
+        if self.false_start and name != "faults-hit" and (ok or of_pods or name in AT_THE_END):
+            return f"the run {COULD_NOT_START}"
+        if name in AT_THE_END and not meta.complete:
+            return "the run did not reach its end"
+        if self._missed is not None and name != "faults-hit" and (ok or expects_effect):
+            return run_validity.missed_entry(self._recorded)
+        return self._not_the_application if of_pods else self._unenforced if name == "policies-follow" else ""
+
+    def _condition(self, moment: TimelineEvent) -> TimelineEvent:
+        if moment.outcome not in ("ok", "violated") or not (why := self._missing_of_condition(moment)):
+            return moment
+        return replace(moment, text=f"{moment.text}: {why}", outcome="unknown")
+
+    def _missing_of_condition(self, moment: TimelineEvent) -> str:
+        violated = moment.outcome == "violated"
+        if violated and _is_condition(moment):
+            if self.false_start:
+                return f"the run {COULD_NOT_START}"
+            if self._missed is not None and self._missed.since <= moment.time:
+                return run_validity.missed_entry(self._recorded)
+        if moment.in_vain:
+            # What was awaited in vain is settled by the state at the end, but "never" needs the whole time.
+            since = moment.time - (0.0 if violated else moment.in_vain)
+            for gap in (*self._observation.gaps, *self._observation.delays):
+                if gap.kind == moment.about and gap.since < moment.time and since < gap.until:
+                    return _describe(gap)
+        of_pods = moment.about in OF_PODS or (moment.about == "operations" and self._recorded.meta.asks_pods)
+        return self._not_the_application if of_pods else ""
+
+    @cached_property
+    def false_start(self) -> str:
+        """What failed before the first fault, or "" if nothing did."""
+        run = self._recorded
+        if not run.meta.complete and run.meta.phases and "timeline" not in run.meta.phases:
+            return run.meta.problem or "it was interrupted"
+        first = min((fault.since for fault in run.strikes), default=-math.inf)
+        failed = (m for m in run.moments if m.outcome == "violated" and m.time <= first and _is_condition(m))
+        return next((f"{moment.place}: {moment.text}" for moment in failed), "")
+
+    @cached_property
+    def caveats(self) -> tuple[str, ...]:
+        """Sentences about all that was not real in the run, whether or not a check rests on it."""
+        return (*(each.sentence for each in self._stand_ins), *filter(None, [self._unenforced]))
+
+    @cached_property
+    def _not_the_application(self) -> str:
+        for each in self._stand_ins:
+            if not each.accepted:
+                return f"{each.sentence}; if that is good enough, write `standIns: [{each.image}]` in the scenario"
+        return self._unenforced
+
+    @cached_property
+    def _observation(self) -> Observation:
+        return observation_of(self._recorded)
+
+    @cached_property
+    def _stand_ins(self) -> list[StandIn]:
+        return stand_ins(self._recorded)
+
+    @cached_property
+    def _unenforced(self) -> str:
+        return unenforced(self._recorded)
+
+
+def _is_condition(moment: TimelineEvent) -> bool:
+    """Returns whether the scenario asked for it. A host that ends by itself is a violation without any ground."""
+    return bool(moment.place)
+
+
+def _found_before(gap: _Gap, finding: Finding, check: Check, run: Run, options: Options) -> bool:
+    """Returns whether the check finds one of the same violations in the part of the run before the gap."""
+    before = replace(
+        run,
+        meta=replace(run.meta, seconds=gap.since),
+        events=tuple(event for event in run.events if event.time < gap.since),
+        records=tuple(record for record in run.records if record[0] < gap.since),
+    )
+    early = check.judge(before, options)
+    return early.outcome == "violated" and (early.because or [early.summary])[0] in (*finding.because, finding.summary)
+
+
+def _describe(gap: _Gap) -> str:
+    until = "the end" if gap.until == math.inf else f"{gap.until:.1f} s"
+    return f"the observer had a gap in its view of {gap.kind} objects from {gap.since:.1f} s to {until} ({gap.why})"
+
+
+def _unknown(finding: Finding, why: str) -> Finding:
+    because = (f"without regard to that, it would be {finding.outcome}: {finding.summary}", *finding.because)
+    return replace(finding, outcome="unknown", summary=why, because=because, evidence={})

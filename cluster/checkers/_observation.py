@@ -1,0 +1,105 @@
+"""Holds what a run's observer saw against what the apiservers wrote.
+
+The observer's view is not the history: it sees a change late through a stale apiserver, and not at all if its watch
+loses it. In a cluster of the run's own, each apiserver notes every write in the journal. Those notes give each change
+its true time, and show which changes are missing.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from cluster.api.meta import key_of, revision_of
+from cluster.checkers.object_checks import journal_events, observer_events
+from cluster.history.run import ObjectEvent, Run, _Gap
+
+LATE = 1.5
+"""Seconds by which the observer may be behind, and still count as up to date."""
+UNDER_WAY = 3.0
+"""Seconds before the end of a run in which a write may not have reached the observer yet."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Write:
+    time: float
+    kind: str
+    key: str
+    revision: int
+
+
+@dataclass(frozen=True, slots=True)
+class Observation:
+    """`events`: the changes that the observer saw, in the order and at the times at which they were written.
+    `gaps`: the times in which it missed changes. `delays`: the times in which it had not seen a change yet."""
+
+    events: Sequence[ObjectEvent]
+    gaps: Sequence[_Gap]
+    delays: Sequence[_Gap]
+
+
+def observation_of(run: Run) -> Observation:
+    seen = list(observer_events(run))
+    writes = [
+        _Write(time, data["kind"], data["key"], data["revision"])
+        for time, _, data, _ in journal_events(run, "write")
+        if "kind" in data and "key" in data
+    ]
+    if not writes:  # a change that was made up for has no time then
+        return Observation(seen, [*run.gaps, *_omissions(run)], ())
+    gaps = [gap for gap in run.gaps if not gap.made_up]
+    if "boot" in run.meta.phases:
+        gaps += _unseen(run, seen, writes)
+    gaps.sort(key=lambda gap: gap.since)
+    if run.meta.engine == "eventual" or len({write.revision for write in writes}) < len(writes):
+        return Observation(seen, gaps, ())  # replicas, or a store that has lost data, use a revision twice
+    first = gaps[0].since if gaps else math.inf
+    whole, rest = [e for e in seen if e.time < first], [e for e in seen if e.time >= first]
+    written = _write_times(whole, writes)
+    events = [replace(e, time=written[revision_of(e.object)]) for e in whole]
+    delays = [
+        _Gap(new.kind, new.time, old.time, "the observer saw it late")
+        for old, new in zip(whole, events, strict=True)
+        if old.time - new.time > LATE
+    ]
+    return Observation([*sorted(events, key=lambda e: (e.time, revision_of(e.object))), *rest], gaps, delays)
+
+
+def _write_times(seen: Sequence[ObjectEvent], writes: Sequence[_Write]) -> dict[int, float]:
+    """Returns the time of each revision: the earliest at which it, or a later one, was noted or seen."""
+    times = {write.revision: write.time for write in writes}
+    for event in seen:
+        revision = revision_of(event.object)
+        times[revision] = min(times.get(revision, math.inf), event.time)
+    earliest = math.inf
+    for revision in sorted(times, reverse=True):
+        earliest = times[revision] = min(earliest, times[revision])
+    return times
+
+
+def _unseen(run: Run, seen: Sequence[ObjectEvent], writes: Sequence[_Write]) -> Iterator[_Gap]:
+    """Yields a gap for each write that no event shows. It lasts until the observer learns the object's state."""
+    kinds = {event.kind for event in seen}
+    shown = {(event.kind, revision_of(event.object)) for event in seen}
+    begin, end = run.meta.phases["boot"][1], run.meta.seconds - UNDER_WAY
+    missed = [w for w in writes if begin <= w.time < end and w.kind in kinds and (w.kind, w.revision) not in shown]
+    versions: dict[tuple[str, str], list[ObjectEvent]] = {}
+    for event in seen if missed else ():
+        versions.setdefault((event.kind, key_of(event.object)), []).append(event)
+    for write in missed:
+        later = [e.time for e in versions.get((write.kind, write.key), ()) if revision_of(e.object) > write.revision]
+        later += [gap.until for gap in run.gaps if gap.kind == write.kind and gap.until > write.time]
+        why = f"it never saw revision {write.revision} of {write.key}"
+        yield _Gap(write.kind, write.time, min(later, default=math.inf), why)
+
+
+def _omissions(run: Run) -> Iterator[_Gap]:
+    """Yields the times at which a fault falsified the watches of the only apiserver."""
+    if sum(host.startswith("apiserver-") for host in run.meta.machines) != 1:
+        return
+    for fault in run.strikes:
+        if fault.action == "api" and (way := fault.args.get("way")) in ("missed", "stale") and not fault.error:
+            until = math.inf if way == "missed" or fault.until is None else fault.until
+            for kind in dict.fromkeys(event.kind for event in run.events):
+                yield _Gap(kind, fault.since, until, f"its only apiserver was under the fault {fault.name}")

@@ -1,0 +1,52 @@
+"""Finds what ran in place of the user's application, or was not enforced around it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from fnmatch import fnmatchcase
+
+from cluster.api import meta, views
+from cluster.api._placeholders import placeholder_images
+from cluster.checkers.object_checks import Object, journal_events, observer_events
+from cluster.history.run import Run
+
+EVENTS = ("ImageAbsent", "SimulatorGuess")
+"""Reasons of the Events with which a kubelet says that a container does not run what its manifest asks for."""
+
+
+@dataclass(frozen=True, slots=True)
+class StandIn:
+    """One stand-in, as a sentence. `accepted`: the scenario says that it is good enough."""
+
+    sentence: str
+    image: str
+    accepted: bool
+
+
+def stand_ins(run: Run) -> list[StandIn]:
+    """Returns one for each image for which something stood in."""
+    found: dict[str, StandIn] = {}
+    for images, sentence in _seen(run):
+        accepted = any(fnmatchcase(image, pattern) for image in images for pattern in run.meta.stand_ins)
+        found.setdefault(" ".join(images), StandIn(sentence, images[0], accepted))
+    return list(found.values())
+
+
+def _seen(run: Run) -> Iterator[tuple[Sequence[str], str]]:
+    pods: dict[str, Object] = {}
+    for event in observer_events(run, "Pod"):
+        pods[meta.uid_of(event.object)] = event.object
+        for image in placeholder_images(event.object):
+            yield [image], f"a placeholder ran for the absent image {image} in pod {meta.key_of(event.object)}"
+    for event in observer_events(run, "Event"):
+        pod = pods.get((event.object.get("involvedObject") or {}).get("uid", ""))
+        if pod is not None and event.object.get("reason") in EVENTS:
+            images = [str(each.get("image")) for each in (*views.containers(pod), *views.init_containers(pod))]
+            yield images, f"pod {meta.key_of(pod)}: {event.object.get('message')}"
+
+
+def unenforced(run: Run) -> str:
+    """Returns a sentence that says why the cluster's NetworkPolicies did not hold for all pods, or ""."""
+    why = next((data["why"] for _, _, data, _ in journal_events(run, "unenforced")), "")
+    return why and f"NetworkPolicies were not enforced on connections that pods open: {why}"
