@@ -1,4 +1,4 @@
-"""Recognises the containers in which a placeholder stands in for an image that the node does not have."""
+"""Recognises the containers in which a placeholder, or a guess of the simulator, stands in for the real program."""
 
 from __future__ import annotations
 
@@ -6,7 +6,9 @@ from collections.abc import Mapping
 from typing import Any
 
 PLACEHOLDER_ID = "placeholder://"
-"""The beginning of the imageID of such a container."""
+"""The beginning of the imageID of a container whose image the node does not have."""
+GUESS_ID = "guessed://"
+"""The same for a simulated container whose behaviour is a guess. An Event can be lost or expire, and this stays."""
 
 
 def placeholder_images(pod: Mapping[str, Any]) -> list[str]:
@@ -17,6 +19,17 @@ def placeholder_images(pod: Mapping[str, Any]) -> list[str]:
         for part in ("initContainerStatuses", "containerStatuses")
         for entry in status.get(part) or ()
         if str(entry.get("imageID")).startswith(PLACEHOLDER_ID) and "running" in (entry.get("state") or {})
+    ]
+
+
+def guessed_images(pod: Mapping[str, Any]) -> list[str]:
+    """Returns the images of the pod's containers about which the simulator has guessed."""
+    status = pod.get("status") or {}
+    return [
+        entry.get("image", "")
+        for part in ("initContainerStatuses", "containerStatuses")
+        for entry in status.get(part) or ()
+        if str(entry.get("imageID")).startswith(GUESS_ID)
     ]
 
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from fnmatch import fnmatchcase
 
 from cluster.api import meta, views
-from cluster.api._placeholders import placeholder_images
+from cluster.api._placeholders import guessed_images, placeholder_images
 from cluster.checkers.object_checks import Object, journal_events, observer_events
 from cluster.history.run import Run
 
@@ -35,15 +35,22 @@ def stand_ins(run: Run) -> list[StandIn]:
 
 def _seen(run: Run) -> Iterator[tuple[Sequence[str], str]]:
     pods: dict[str, Object] = {}
+    guessed: dict[str, str] = {}
     for event in observer_events(run, "Pod"):
         pods[meta.uid_of(event.object)] = event.object
         for image in placeholder_images(event.object):
             yield [image], f"a placeholder ran for the absent image {image} in pod {meta.key_of(event.object)}"
+        for image in guessed_images(event.object):
+            guessed.setdefault(image, meta.key_of(event.object))
     for event in observer_events(run, "Event"):
         pod = pods.get((event.object.get("involvedObject") or {}).get("uid", ""))
         if pod is not None and event.object.get("reason") in EVENTS:
             images = [str(each.get("image")) for each in (*views.containers(pod), *views.init_containers(pod))]
-            yield images, f"pod {meta.key_of(pod)}: {event.object.get('message')}"
+            message = str(event.object.get("message"))
+            named = [image for image in images if f'image "{image}"' in message]
+            yield named[:1] or images, f"pod {meta.key_of(pod)}: {message}"
+    for image, key in guessed.items():  # counts only if no Event has said more
+        yield [image], f"the simulator guessed what a container with the image {image} does in pod {key}"
 
 
 def unenforced(run: Run) -> str:

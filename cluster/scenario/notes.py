@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
+from cluster.scenario._guesses import guess_notes
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import Scenario, Step, Target
 from cluster.scenario.semantics import possible_worlds, walk_steps
@@ -18,6 +19,8 @@ def notes(scenario: Scenario) -> Iterator[tuple[str, str]]:
     worlds = possible_worlds(scenario)
     if worlds != scenario.worlds:
         yield scenario.place, f"its workloads and actions run in {' and '.join(worlds)} only"
+    if "sim" in worlds:
+        yield from guess_notes(scenario)
     yield from _early_waits(scenario.timeline)
     yield from _fields_without_effect(scenario)
     for step in walk_steps(scenario.timeline):

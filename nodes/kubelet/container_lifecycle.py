@@ -9,8 +9,9 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Literal, Protocol
 
+from cluster._simulated.manifest import Manifest, manifest_of
 from cluster.api import meta, quantity
-from cluster.api._placeholders import PLACEHOLDER_ID
+from cluster.api._placeholders import GUESS_ID, PLACEHOLDER_ID
 from cluster.errors import StatusError
 from nodes.kubelet import env_file
 from nodes.kubelet._isolation import isolation_of
@@ -68,7 +69,9 @@ async def start_container(
         context.emit(pod, "Warning", "Failed", f"Error: {started.message}")
         return started
     context.emit(pod, "Normal", "Started", f"Started container {name}")
-    if started.state == "running" and started.message:
+    if started.image_id.startswith(GUESS_ID) and started.message:
+        context.emit(pod, "Warning", "SimulatorGuess", started.message)
+    elif started.state == "running" and started.message:
         reason = "PlaceholderImage" if started.image_id.startswith(PLACEHOLDER_ID) else "ImageAbsent"
         context.emit(pod, "Warning", reason, started.message)
     return started
@@ -156,7 +159,14 @@ async def _spec(
         _exec_commands(container, env),
         isolation_of(pod, container, context.config.node, context.config.cluster_dns),
         (container.get("restartPolicy") or pod["spec"].get("restartPolicy")) == "Never",
+        _to_simulate(pod, container, env) if context.config.runtime == "simulated" else None,
     )
+
+
+def _to_simulate(pod: Object, container: Object, env: Mapping[str, str]) -> Manifest:
+    of_job = any(owner.get("kind") == "Job" for owner in pod["metadata"].get("ownerReferences") or ())
+    hostname = {"HOSTNAME": meta.name_of(pod), **hostname_environment(pod)}
+    return manifest_of(pod["spec"], container, of_job, {**hostname, **env})
 
 
 def _exec_commands(container: Object, env: Mapping[str, str]) -> dict[str, tuple[str, ...]]:

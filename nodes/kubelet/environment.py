@@ -15,6 +15,7 @@ from math import ceil
 from typing import Any
 
 from cluster.api import meta, quantity
+from cluster.api._variables import expand as expand
 from nodes.kubelet.env_file import read_variable
 from nodes.kubelet.observed_state import Object
 
@@ -227,11 +228,3 @@ def service_links(services: Iterable[Object]) -> dict[str, str]:
             stem = f"{name}_PORT_{port['port']}_{protocol.upper()}"
             result.update({stem: url, f"{stem}_PROTO": protocol, f"{stem}_PORT": str(port["port"]), f"{stem}_ADDR": ip})
     return result
-
-
-_VARIABLE = re.compile(r"\$\$|\$\(([^)]*)\)")
-
-
-def expand(text: str, variables: Mapping[str, str]) -> str:
-    """Replace $(NAME) by its value if there is one. $$ is one $, so $$(NAME) becomes $(NAME)."""
-    return _VARIABLE.sub(lambda m: "$" if m[0] == "$$" else variables.get(m[1], m[0]), text)

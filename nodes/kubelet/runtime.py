@@ -6,6 +6,8 @@ from collections.abc import AsyncIterator, Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol
 
+from cluster._simulated.manifest import Manifest
+
 
 @dataclass(frozen=True, slots=True, order=True)
 class ContainerKey:
@@ -105,6 +107,8 @@ class ContainerSpec:
     once: bool = False
     """Whether the container is never restarted. If its program cannot start, it then ends with the reason
     StartError."""
+    simulated: Manifest | None = None
+    """What a simulated runtime concludes the container's behaviour from. Without it, only image and command count."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,18 +2,7 @@
 
 from __future__ import annotations
 
-import re
-
-from cluster.images.catalogue import CATALOGUE
-from nodes.runtime.stages import short_name
-
-_OFFICIAL = re.compile(r"(?:[^/]*[.:][^/]*/|localhost/)*(?:(?:docker/)?library/|traefik/|valkey/|capstan/)?[^/]+")
-"""A built-in image stands for the official one of its name. Another vendor's has other variables, paths and ports."""
-
-
-def is_absent(image: str) -> bool:
-    """Returns whether no built-in image stands for an image that the node does not have."""
-    return short_name(image) not in CATALOGUE or not _OFFICIAL.fullmatch(image)
+from cluster.images._entry_point import is_absent
 
 
 def how_to_load(image: str) -> str:

@@ -9,11 +9,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cluster.errors import UsageError
+from cluster.images._entry_point import is_absent
 from cluster.images.catalogue import CATALOGUE, why_missing
 from cluster.images.reference import Reference
 from cluster.images.registry import Registry, StoredImage
 from nodes.kubelet.runtime import RuntimeFailure
-from nodes.runtime._absent_image import is_absent
 
 _NEVER_PULLED = ("kube-dns", "kube-ingress", "whoami", "hpa-example")
 """Built-in images whose bare names no registry has."""

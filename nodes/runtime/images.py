@@ -11,10 +11,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from cluster.images._entry_point import SERVER_COMMANDS, entry_point
 from cluster.images.catalogue import CATALOGUE
 from cluster.images.registry import StoredImage
 from nodes.runtime._absent_image import absent_warning, how_to_load
-from nodes.runtime.stages import short_name
 
 PROGRAMS = "nodes.runtime.programs"
 
@@ -23,21 +23,12 @@ BUILTINS: Mapping[str, str] = {
 }
 """Image to the function that runs instead of its program."""
 
-COMMANDS: Mapping[str, str] = {
-    "nginx": BUILTINS["nginx"],
-    "httpd-foreground": BUILTINS["httpd"],
-    "redis-server": BUILTINS["redis"],
-    "valkey-server": BUILTINS["valkey"],
-}
+COMMANDS: Mapping[str, str] = {command: BUILTINS[image] for command, image in SERVER_COMMANDS.items()}
 """Commands for which a built-in runs."""
 
 CLIENTS = ("sh", "bash", "sleep", "redis-cli", "psql", "pg_isready", "mysql", "mariadb", "mysqladmin")
 """As first argument of the image of a database they run instead of the server."""
 DATABASES = ("redis", "valkey", "mysql", "mariadb", "postgres")
-_SERVERS = {"postgres": ("postgres",), "mysql": ("mysqld",), "mariadb": ("mariadbd", "mysqld"), "httpd": ("httpd",)}
-"""Further commands for which a built-in runs, but only in its own image."""
-_OWN_ARGUMENTS = ("whoami", "hpa-example", "kube-dns", "kube-ingress")
-"""Built-in images whose arguments are never a command."""
 
 SHELLS = tuple(name for name in CATALOGUE if name not in BUILTINS)
 """Images that run a shell if there is no command. Without input it ends at once."""
@@ -56,28 +47,17 @@ class ImageProgram:
 
 def program(image: str, command: Sequence[str], args: Sequence[str]) -> ImageProgram:
     """Kubernetes: `command` replaces the image's entry point, `args` its arguments."""
-    name = short_name(image)
-    line = (*command, *args)
-    word = line[0].rpartition("/")[2] if line else ""
-    look_alike = absent_warning(image, "a small built-in program stands in for it")
-    machines = absent_warning(image, "the container runs a command of this machine")
-    if word in COMMANDS and (command or name in BUILTINS):
-        return ImageProgram(line, COMMANDS[word], look_alike)
-    if word in _SERVERS.get(name, ()):
-        return ImageProgram(line, BUILTINS[name], look_alike)
-    # As in the real images, a first argument that is neither an option nor a configuration file is a command.
-    is_command = bool(word) and not line[0].startswith("-") and not word.endswith(".conf")
-    if command or (is_command and name in BUILTINS and name not in _OWN_ARGUMENTS):
-        return ImageProgram(line, warning=machines)
-    if name in BUILTINS:
-        return ImageProgram((name, *args), BUILTINS[name], look_alike)
-    if name in SHELLS:
-        return ImageProgram(tuple(args) or ("/bin/sh",), warning=machines)
+    entry = entry_point(image, command, args)
+    if entry.kind == "built-in":
+        warning = absent_warning(image, "a small built-in program stands in for it")
+        return ImageProgram(entry.argv, BUILTINS[entry.image], warning)
+    if entry.kind == "command":
+        return ImageProgram(entry.argv, warning=absent_warning(image, "the container runs a command of this machine"))
     warning = (
         f'image "{image}" has no program here and the container no command: a placeholder stands in and does nothing; '
         + how_to_load(image)
     )
-    return ImageProgram((image, *args), PLACEHOLDER, warning)
+    return ImageProgram(entry.argv, PLACEHOLDER, warning)
 
 
 def built_program(image: StoredImage, command: Sequence[str], args: Sequence[str], home: Path | None) -> ImageProgram:

@@ -24,6 +24,7 @@ from typing import Any, Literal
 from weakref import WeakValueDictionary
 
 from cluster.api._placeholders import PLACEHOLDER_ID
+from cluster.images._entry_point import is_absent
 from cluster.images.catalogue import PATH
 from cluster.images.registry import StoredImage
 from cluster.world._container_rules import KEPT_DOWN
@@ -45,7 +46,7 @@ from nodes.kubelet.runtime import (
     RuntimeFailure,
 )
 from nodes.runtime import accounting
-from nodes.runtime._absent_image import is_absent, why_not_found
+from nodes.runtime._absent_image import why_not_found
 from nodes.runtime._command import Command
 from nodes.runtime._exits import keep_exit, kept_exits
 from nodes.runtime._mount_guard import refuse_machine_paths

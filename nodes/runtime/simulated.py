@@ -1,4 +1,4 @@
-"""A runtime that only simulates containers, by the table of `stages.py`.
+"""A runtime that only simulates containers, by what cluster/_simulated concludes or the table of `stages.py` states.
 
 The state of a container and its log follow from the times at which it was started and stopped. These are kept on the
 host's disk, so containers survive their kubelet, but not their machine's power-off. The record of a container that has
@@ -13,6 +13,8 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
+from cluster._simulated.manifest import Manifest, network_handler
+from cluster.api._placeholders import GUESS_ID
 from cluster.wire import WireError, pack, unpack
 from cluster.world.host import VOLATILE, Host
 from cluster.world.sim._instant_disk import replace_instantly
@@ -31,6 +33,7 @@ from nodes.kubelet.runtime import (
     Session,
 )
 from nodes.runtime._simulated_faults import FaultState, SimulatedFaults
+from nodes.runtime._simulated_program import ScriptLog, SimulatedProgram, manifest_from_data, program_of
 from nodes.runtime.image_pull import ImageSource
 from nodes.runtime.logtimes import add_timestamp
 from nodes.runtime.simulated_io import AttachedLog, CannedSession, EchoPipe
@@ -38,8 +41,8 @@ from nodes.runtime.stages import (
     ContainerEnd,
     ContainerRun,
     ExecAnswer,
-    ImageBehaviour,
     Stages,
+    _stated_row,
     container_end,
     find_behaviour,
     log_lines,
@@ -60,10 +63,8 @@ class _Record:
     """One container. Times are of the machine's clock. `due`: the timer for its end."""
 
     key: ContainerKey
-    image: str
-    argv: tuple[str, ...]
+    program: SimulatedProgram
     ip: str
-    behaviour: ImageBehaviour
     started_at: float
     termed_at: float | None = None
     killed_at: float | None = None
@@ -75,6 +76,13 @@ class _Record:
     waiters: list[asyncio.Future[None]] = field(default_factory=list)
     lasting: bool = False
     """It is on the disk under `_EXITS` too."""
+    env: Mapping[str, str] | None = None
+    """Its whole environment, for `exec`. After a restart of the kubelet only the manifest's part is left."""
+    log: ScriptLog | None = None
+
+    @property
+    def image(self) -> str:
+        return self.program.manifest.image
 
     @property
     def signalled(self) -> bool:
@@ -83,7 +91,7 @@ class _Record:
 
     @property
     def run(self) -> ContainerRun:
-        return self.behaviour.run(self.key.attempt)
+        return self.program.behaviour.run(self.key.attempt)
 
     def life(self) -> ContainerEnd:
         faults = self.faults
@@ -98,7 +106,8 @@ class _Record:
 
     def data(self) -> bytes:
         times = (self.started_at, self.termed_at, self.killed_at)
-        return pack([self.key.id, self.image, list(self.argv), self.ip, *times, self.faults.to_data()])
+        argv = [*self.program.manifest.command, *self.program.manifest.args]
+        return pack([self.key.id, self.image, argv, self.ip, *times, self.faults.to_data(), *self.program.data])
 
 
 class SimulatedRuntime:
@@ -110,6 +119,7 @@ class SimulatedRuntime:
         self._stages = stages
         self._records: dict[ContainerKey, _Record] = {}
         self._images: dict[str, int] = {}
+        self._own_images: set[str] = set()
         self._on_exit: OnExit | None = None
         self._writing: set[asyncio.Task[None]] = set()
         self._faults = SimulatedFaults(host)
@@ -125,11 +135,12 @@ class SimulatedRuntime:
                 continue
             if ContainerKey.parse(id) in self._records:
                 continue
-            behaviour = find_behaviour(self._stages, image, argv)
-            record = _Record(ContainerKey.parse(id), image, tuple(argv), ip, behaviour, started, termed, killed)
+            manifest = manifest_from_data(more[1]) if more[1:] else Manifest(image, tuple(argv))
+            record = _Record(ContainerKey.parse(id), program_of(self._stages, manifest), ip, started, termed, killed)
             record.faults = FaultState.from_data(more[0] if more else {})
             self._records[record.key] = record
-            self._images[image] = behaviour.size
+            self._images[image] = record.program.behaviour.size
+            self._own_images |= {image} if manifest.own_image else set()
             end = record.life().ends_at
             record.lasting = name.startswith(_EXITS)
             if record.lasting or (end is not None and end <= self._host.clock.now()):
@@ -151,22 +162,24 @@ class SimulatedRuntime:
         present = image in self._images
         if not present:
             await asyncio.sleep(behaviour.pull)
-            if not {image, short_name(image)} & self._stages.keys():
-                self._source.resolve(image, policy)
+            if _stated_row(self._stages, image) is None and self._source.resolve(image, policy) is not None:
+                self._own_images.add(image)
             self._images[image] = behaviour.size
         return Image(image_id(image), behaviour.size, present)
 
     async def start(self, spec: ContainerSpec) -> Container:
         known = self._records.get(spec.key)
         if known is None:
-            argv = (*spec.command, *spec.args)
-            behaviour = find_behaviour(self._stages, spec.image, argv)
-            await asyncio.sleep(behaviour.start)
+            manifest = spec.simulated or Manifest(spec.image, spec.command, spec.args)
+            if spec.image in self._own_images:
+                manifest = replace(manifest, own_image=True)
+            program = program_of(self._stages, manifest)
+            await asyncio.sleep(program.behaviour.start)
             known = self._records.get(spec.key)
             if known is None:
                 pod = f"{spec.namespace}/{spec.pod_name}"
                 self._faults.check_start(pod, spec.key.name)
-                known = _Record(spec.key, spec.image, argv, spec.ip, behaviour, self._host.clock.now())
+                known = _Record(spec.key, program, spec.ip, self._host.clock.now(), env=spec.env)
                 known.awaits_session = spec.stdin and spec.stdin_once
                 known.faults = FaultState(pod, spec.limits.get("memory", 0))
                 self._records[spec.key] = known
@@ -191,17 +204,10 @@ class SimulatedRuntime:
         await self._save(record)
 
     async def execute(self, key: ContainerKey, argv: tuple[str, ...], timeout: float) -> ExecResult:
-        record = self._running(key)
-        if record.faults.paused:
-            raise RuntimeFailure("NotRunning", f"container {key.name} is paused")
-        answer = record.behaviour.execs.get(" ".join(argv))
-        if answer is None:
-            answer = _plain_exec(argv)
-        if answer is None:
-            message = (
-                f"a simulated container has no answer for {' '.join(argv)!r}; set `execs` of its image in `stages`"
-            )
-            return ExecResult(b"", (message + "\n").encode(), 127)
+        record = self._awake(key)
+        return await self._carry_out(record.program.execute(argv, record.env, self._host.clock.now()), timeout)
+
+    async def _carry_out(self, answer: ExecAnswer, timeout: float) -> ExecResult:
         if answer.seconds:
             await asyncio.sleep(min(answer.seconds, timeout))
             if answer.seconds > timeout:
@@ -222,26 +228,40 @@ class SimulatedRuntime:
             return ProbeResult(False, "the container does not run")
         if "exec" in action:
             try:
-                done = await self.execute(key, tuple(action["exec"].get("command") or ()), timeout)
+                command = tuple(action["exec"].get("command") or ())
+                done = await self._carry_out(self._awake(key).program.probe(command), timeout)
             except RuntimeFailure as failure:
                 return ProbeResult(False, failure.message)
             return ProbeResult(done.exit_code == 0, (done.stdout + done.stderr).decode(errors="replace"))
         if record.faults.paused:
             await asyncio.sleep(timeout)
             return ProbeResult(False, f"no answer within {timeout:g} s")
-        if serving(record.run, record.started_at, self._host.clock.now()):
-            return ProbeResult(True)
         ((kind, detail),) = action.items()
-        where = f"{detail.get('host', record.ip)}:{detail.get('port')}"
-        if kind == "httpGet":
-            return ProbeResult(False, f"HTTP probe of {where}{detail.get('path', '/')} failed with statuscode: 503")
+        host, now = detail.get("host") or record.ip, self._host.clock.now()
+        where = f"{host}:{detail.get('port')}"
+        if record.program.is_stated:
+            if serving(record.run, record.started_at, now):
+                return ProbeResult(True)
+            if kind == "httpGet":
+                return ProbeResult(False, f"HTTP probe of {where}{detail.get('path', '/')} failed with statuscode: 503")
+        elif host != record.ip or self._answers(record, kind, detail) or self._pod_answers(key.pod, kind, detail):
+            return ProbeResult(True)
+        elif self._pod_answers(key.pod, "tcpSocket", detail):
+            return ProbeResult(False, f"{where}: the server on this port does not speak the probe's protocol")
         return ProbeResult(False, f"dial tcp {where}: connect: connection refused")
 
+    def _answers(self, record: _Record, kind: str, detail: Mapping[str, Any]) -> bool:
+        """Returns whether this container lets a probe succeed. Where that is not known, it is assumed."""
+        if record.program.is_stated:
+            return serving(record.run, record.started_at, self._host.clock.now())
+        return record.program.model.answers(network_handler("", kind, detail)) is not False
+
+    def _pod_answers(self, pod: str, kind: str, detail: Mapping[str, Any]) -> bool:
+        mine = (r for r in self._records.values() if r.key.pod == pod and r.ended is None)
+        return any(self._answers(r, kind, detail) for r in mine if kind == "tcpSocket" or not r.faults.paused)
+
     async def dial(self, pod: str, ip: str, port: int) -> EchoPipe:
-        now = self._host.clock.now()
-        if not any(
-            r.key.pod == pod and r.ended is None and serving(r.run, r.started_at, now) for r in self._records.values()
-        ):
+        if not self._pod_answers(pod, "tcpSocket", {"port": port}):
             why = "connect: connection refused"
             raise RuntimeFailure("Refused", f"failed to connect to {ip}:{port}: dial tcp4 {ip}:{port}: {why}")
         return EchoPipe()
@@ -300,6 +320,12 @@ class SimulatedRuntime:
             raise RuntimeFailure("NotFound", f"there is no container {key.id}")
         if record.ended is not None:
             raise RuntimeFailure("NotRunning", f"container {key.id} does not run")
+        return record
+
+    def _awake(self, key: ContainerKey) -> _Record:
+        record = self._running(key)
+        if record.faults.paused:
+            raise RuntimeFailure("NotRunning", f"container {key.name} is paused")
         return record
 
     def _apply_faults(self) -> None:
@@ -378,8 +404,10 @@ class SimulatedRuntime:
         if record.ended is not None:
             return record.ended
         key, image = record.key, record.image
+        guess = record.program.guess_about(key.name)
+        id = GUESS_ID + short_name(image) if guess else image_id(image)
         if not over:
-            return Container(key, "running", record.started_at, image, image_id(image), record.ip)
+            return Container(key, "running", record.started_at, image, id, record.ip, message=guess)
         end = record.life()
         at = record.started_at if end.ends_at is None else end.ends_at
         return Container(
@@ -387,7 +415,7 @@ class SimulatedRuntime:
             "exited",
             record.started_at,
             image,
-            image_id(image),
+            id,
             record.ip,
             at,
             end.exit_code,
@@ -397,13 +425,16 @@ class SimulatedRuntime:
 
     def _lines(self, record: _Record) -> list[tuple[float, str]]:
         until = record.ended.finished_at if record.ended is not None else self._host.clock.now()
-        return log_lines(record.run, record.started_at, until)
+        if record.program.is_stated:
+            return log_lines(record.run, record.started_at, until)
+        record.log = record.log or ScriptLog(record.program, record.started_at)
+        return record.log.lines(until - record.faults.pause_length(until), has_ended=record.ended is not None)
 
     async def _next_line(self, record: _Record) -> None:
         """Wait until the container may have written more, or has ended."""
         waiter: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         record.waiters.append(waiter)
-        every = record.run.log_every or None
+        every = record.log.wait if record.log else record.run.log_every or None
         try:
             await asyncio.wait_for(waiter, every)
         except TimeoutError:
@@ -423,14 +454,3 @@ def _format_lines(lines: list[tuple[float, str]], query: LogQuery) -> bytes:
 
 def image_id(image: str) -> str:
     return f"simulated://{short_name(image)}"
-
-
-def _plain_exec(argv: tuple[str, ...]) -> ExecAnswer | None:
-    """Commands that every image has."""
-    if argv and argv[0] in ("true", "/bin/true"):
-        return ExecAnswer()
-    if argv and argv[0] in ("false", "/bin/false"):
-        return ExecAnswer(exit_code=1)
-    if argv and argv[0] in ("echo", "/bin/echo"):
-        return ExecAnswer(stdout=" ".join(argv[1:]) + "\n")
-    return None

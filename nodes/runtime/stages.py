@@ -1,18 +1,20 @@
 """How simulated containers behave, as a table by image: times, exit codes, logs, answers to exec. Like kwok's stages.
 
-A scenario can set {"shop:1": {"runs": [{"seconds": 3, "exit_code": 1, "times": 2}, {}]}}: the container crashes after 3
-s, twice, and then runs on.
+A kubelet's configuration can set {"shop:1": {"runs": [{"seconds": 3, "exit_code": 1, "times": 2}, {}]}}: the container
+crashes after 3 s, twice, and then runs on. For an image without a row, cluster/_simulated reads the manifest.
 """
 
 from __future__ import annotations
 
-import re
-import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from cluster._simulated.manifest import Manifest
+from cluster._simulated.model import Model, model_of
+from cluster._simulated.shell import Surroundings, follow
 from cluster.config import parse
+from cluster.images._entry_point import short_name as short_name
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +76,7 @@ DEFAULTS: Stages = {
     "busybox": ImageBehaviour(size=4_300_000, runs=(ContainerRun(seconds=0.0),)),
     "hello-world": ImageBehaviour(size=13_000, runs=(ContainerRun(seconds=0.0, log=("Hello from Capstan!",)),)),
 }
-"""Images whose program ends by itself. All others run until they are stopped."""
+"""Rows for images without a command. The runtime takes their sizes from here."""
 
 
 def parse_stages(data: Mapping[str, Any], place: str = "stages") -> dict[str, ImageBehaviour]:
@@ -82,64 +84,31 @@ def parse_stages(data: Mapping[str, Any], place: str = "stages") -> dict[str, Im
     return {image: parse(ImageBehaviour, row, f"{place}.{image}") for image, row in data.items()}
 
 
-def short_name(image: str) -> str:
-    """ "registry:5000/team/nginx:1.25@sha256:.." is nginx."""
-    return image.partition("@")[0].rpartition("/")[2].partition(":")[0]
+def _stated_row(stages: Stages, image: str) -> ImageBehaviour | None:
+    """Returns the user's row for the image as it is written, or for its short name."""
+    return stages.get(image) or stages.get(short_name(image))
+
+
+def _run_of(model: Model, log: Sequence[str] = ()) -> ContainerRun:
+    return ContainerRun(model.seconds, model.exit_code, stop_code=model.stop_code, log=tuple(log))
 
 
 def find_behaviour(stages: Stages, image: str, argv: Sequence[str]) -> ImageBehaviour:
     """By the image as it is written, its short name, the container's command, or the default."""
-    for name in (image, short_name(image)):
-        if name in stages:
-            return stages[name]
+    if row := _stated_row(stages, image):
+        return row
     if argv:
         run = run_of_command(argv)
         return ImageBehaviour() if run is None else ImageBehaviour(runs=(run,))
     return DEFAULTS.get(short_name(image), ImageBehaviour())
 
 
-_SEPARATORS = re.compile(r"\s*(?:;|&&|\n)\s*")
-
-
 def run_of_command(argv: Sequence[str]) -> ContainerRun | None:
-    """The run of a simple command: sleep, exit, true, false, echo, also in `sh -c` with ; and &&. None for any other
-    command, which runs until it is stopped."""
-    words = list(argv)
-    if len(words) >= 3 and words[0].rpartition("/")[2] in ("sh", "bash", "ash") and words[1] in ("-c", "-ec", "-ce"):
-        parts = [part for part in _SEPARATORS.split(words[2].strip()) if part]
-    else:
-        parts = [shlex.join(words)]
-    seconds, code = 0.0, 0
-    log: list[str] = []
-    for part in parts:
-        try:
-            arguments = shlex.split(part)
-        except ValueError:
-            return None
-        name, rest = (arguments[0].rpartition("/")[2], arguments[1:]) if arguments else ("", [])
-        if name == "sleep" and len(rest) == 1 and _duration(rest[0]) is not None:
-            seconds += _duration(rest[0]) or 0.0
-        elif name == "sleep" and rest == ["infinity"]:
-            return ContainerRun(log=tuple(log), stop_code=143)
-        elif name == "exit" and len(rest) <= 1 and all(word.isdigit() for word in rest):
-            return ContainerRun(
-                seconds=seconds, exit_code=int(rest[0]) & 0xFF if rest else code, log=tuple(log), stop_code=143
-            )
-        elif name == "echo" and not any(mark in part for mark in "|<>`$"):
-            log.append(" ".join(rest))
-            code = 0
-        elif name in ("true", "false", ":"):
-            code = 1 if name == "false" else 0
-        else:
-            return None
-    return ContainerRun(seconds=seconds, exit_code=code, log=tuple(log), stop_code=143)
-
-
-def _duration(text: str) -> float | None:
-    match = re.fullmatch(r"(\d+(?:\.\d+)?)([smhd]?)", text)
-    if match is None:
+    """Returns the run of a command line without variables and volumes, or None if the simulator cannot follow it."""
+    model = model_of(Manifest("busybox", tuple(argv)))
+    if model.guess or not argv:
         return None
-    return float(match[1]) * {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400}[match[2]]
+    return _run_of(model, "".join(text for _, _, text in follow(argv, Surroundings()).output).splitlines())
 
 
 @dataclass(frozen=True, slots=True)

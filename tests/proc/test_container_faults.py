@@ -4,12 +4,16 @@ import json
 import os
 import signal
 import time
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
 import capstan
 from cluster.api._service_account import SERVICE_ACCOUNT
+from cluster.checkers._grounds import Grounds
+from cluster.errors import StatusError
+from tests.cluster.simulated import applications as table
 from tests.proc.harness import PATIENCE, running, until
 
 pytestmark = pytest.mark.proc
@@ -220,3 +224,18 @@ def test_stress_counts_as_the_containers_usage(shell, cluster):
         with cluster.fault("stress", app.target, cpu=0.1, memory="100Mi") as fault:
             until(lambda: fault.hits == 2 and mebibytes() >= 100)
         until(lambda: 0 < mebibytes() < 100)
+
+
+def test_small_applications_have_the_verdicts_that_the_simulator_is_held_to(cluster):
+    """tests/cluster/simulated/test_applications.py demands these verdicts of the simulator, or unknown."""
+    real, absent = table.FOLLOWED | table.GUESSED, table.PLACEHOLDER
+    try:
+        result = cluster.run(table.scenario(real, PATIENCE))
+        assert table.answers(Grounds(result.run).run, real) == table.right_answers(real)
+        result = cluster.run(table.scenario(absent, PATIENCE))
+        assert result.outcome == "unknown"
+        assert "a placeholder ran for the absent image example.test/shop:1.4" in result.reason
+    finally:
+        for name, application in (real | absent).items():
+            with suppress(StatusError):
+                cluster.delete(table.manifest(name, application)["kind"], name)

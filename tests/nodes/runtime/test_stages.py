@@ -46,6 +46,8 @@ def test_short_name(image: str, name: str) -> None:
         (["sleep", "infinity"], None, 0),
         (["sh", "-c", "echo hi; sleep 2 && exit 4"], 2.0, 4),
         (["false"], 0.0, 1),
+        (["sh", "-c", "false && echo done"], 0.0, 1),
+        (["sh", "-c", "while true; do sleep 1; done"], None, 0),
         (["sh", "-c", "exit"], 0.0, 0),
     ],
 )
@@ -55,7 +57,7 @@ def test_simple_commands_are_interpreted(argv: list[str], seconds: float | None,
     assert (run.seconds, run.exit_code) == (seconds, code)
 
 
-@pytest.mark.parametrize("argv", [["sh", "-c", "while true; do sleep 1; done"], ["./server"], ["sh", "-c", "echo 'x"]])
+@pytest.mark.parametrize("argv", [["sh", "-c", "while ./x; do sleep 1; done"], ["./server"], ["sh", "-c", "echo 'x"]])
 def test_other_commands_run_until_they_are_stopped(argv: list[str]) -> None:
     assert run_of_command(argv) is None
     assert find_behaviour({}, "busybox", argv).run(0).seconds is None
