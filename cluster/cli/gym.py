@@ -18,19 +18,19 @@ import click
 from cluster._admin import boot
 from cluster._admin.handle import AsyncCluster, opened
 from cluster._admin.runtime_choice import default_runtime
-from cluster._admin.session import Session, folder, suggest
+from cluster._admin.session import folder, suggest
 from cluster._admin.subnets import free_subnet
 from cluster.cli import output as out
 from cluster.config import parse
 from cluster.documents import reader
 from cluster.errors import UsageError
 from cluster.experiments.nemesis.objects import write_all
+from cluster.gym import _moves as moves
 from cluster.gym import _state as state
 from cluster.gym import shop
 from cluster.gym.catalogue import AREAS, GRADES, PARTS, catalogue, choose
 from cluster.gym.health import SYMPTOMS, examine
 from cluster.gym.round import ANSWERS, Answer, Round
-from cluster.program import _command_line
 from cluster.topology import workers
 from cluster.units import parse_duration
 from cluster.world.proc.launch import down, is_running
@@ -100,9 +100,7 @@ async def start_command(cluster: str, output: str, seed: int | None, calm: str, 
         data = {"cluster": cluster, "kubeconfig": str(kubeconfig), "namespace": shop.NAMESPACE, "calm_seconds": longest}
         print(out.to_json(data))
         return 0
-    print(f"You are on call for 3 masters, 3 workers and the namespace {shop.NAMESPACE}: {', '.join(shop.APPS)}.")
-    print(f"Each app needs {shop.REPLICAS} ready pods, and reaches the others' Services on port {shop.PORT}.")
-    print("Each node must be able to start one more pod there.")
+    print("\n".join(moves.TASK))
     print(f"All is well. Within {longest:g} s something breaks." if longest else "Something has broken.")
     print(f"\n  export KUBECONFIG={shlex.quote(str(kubeconfig))}")
     rows = [(f"  {state.gym_words(where, words)}", text) for words, text in MOVES.items()]
@@ -139,35 +137,15 @@ async def _open_shop(cluster: AsyncCluster) -> None:
         raise UsageError(text, remedy=f"see the logs in {session.folder / 'log'}", status=1)
 
 
-def _session(cluster: str) -> Session:
-    state.load(folder(cluster))
-    return Session(cluster, observer=True)
-
-
-async def _machines(session: Session) -> dict[str, str]:
-    return {name: host.machine for name, host in (await session.world.host_statuses()).items()}
-
-
 @gym_command.command("check")
-@click.option("--within", default="15s", show_default=True, help="How long symptoms may take to go.")
+@click.option("--within", default=f"{moves.WITHIN:g}s", show_default=True, help="How long symptoms may take to go.")
 @_command
 async def check_command(cluster: str, output: str, within: str) -> int:
     """Examine the cluster and show its symptoms. Exit status 0 if it is well."""
     seconds = parse_duration(within, place="--within")
     if seconds < 5:
         raise UsageError(f"{within} is too short for new pods to start", place="--within", remedy="5s or more")
-    async with _session(cluster) as session:
-        await state.catch_up(session)
-        began = session.world.time()
-        found = await examine(state.context_of(session, 0), seconds)
-        async with state.locked(session.folder) as played:
-            symptoms = {name: SYMPTOMS[name] for name in found}
-            if played.outcome == "open":
-                played.examined(found, began, session.world.time())
-                if played.rules and played.detected is not None and not found:
-                    symptoms["latent"] = "all works for now, but a faulty part awaits its repair"
-    _print(cluster, output, played, {"symptoms": symptoms}, list(symptoms.values()) or ["No symptoms."])
-    return int(bool(symptoms))
+    return _print_move(cluster, output, await moves.check(folder(cluster), seconds))
 
 
 @gym_command.command("answer")
@@ -182,14 +160,7 @@ async def answer_command(cluster: str, output: str, words: tuple[str, ...], file
         answer = parse(Answer, reader.load(reader.read_text(file), str(file)) or {}, str(file))
     else:
         answer = Answer(words[0], words[1:])
-    async with _session(cluster) as session:
-        await state.catch_up(session)
-        async with state.locked(session.folder) as played:
-            _require_open(session, played)
-            right = played.answer(answer, await _machines(session), session.world.time())
-    text = "Right." if right else f"Wrong cause or places. Attempts left: {ANSWERS - played.wrong_answers}."
-    _print(cluster, output, played, {"right": right}, [text])
-    return int(not right)
+    return _print_move(cluster, output, await moves.answer(folder(cluster), answer))
 
 
 @gym_command.command("repair")
@@ -198,41 +169,21 @@ async def answer_command(cluster: str, output: str, words: tuple[str, ...], file
 @_command
 async def repair_command(cluster: str, output: str, part: str, machine: str) -> int:
     """Replace a part of a machine. Exit status 1, and it is counted, if that part was sound."""
-    async with _session(cluster) as session:
-        await state.catch_up(session)
-        async with state.locked(session.folder) as played:
-            # After the round its remedy can still be tried, which leaves the result as it is.
-            counted = played if played.outcome == "open" else replace(played)
-            rules = counted.repair(part, machine, await _machines(session), session.world.time())
-            for rule in rules:
-                await session.world.heal(rule)
-    text = f"The {part} of {machine} was {'faulty, and is repaired' if rules else 'sound'}."
-    _print(cluster, output, played, {"repaired": bool(rules)}, [text])
-    return int(not rules)
+    return _print_move(cluster, output, await moves.repair(folder(cluster), part, machine))
 
 
 @gym_command.command("hint")
 @_command
 async def hint_command(cluster: str, output: str) -> int:
     """Show one more hint."""
-    async with _session(cluster) as session:
-        await state.catch_up(session)
-        async with state.locked(session.folder) as played:
-            _require_open(session, played)
-            hints = ["`".join(_for_cluster(part, cluster) for part in hint.split("`")) for hint in played.hint()]
-    _print(cluster, output, played, {"hints": hints}, hints)
-    return 0
+    return _print_move(cluster, output, await moves.hint(folder(cluster)))
 
 
 @gym_command.command("give-up")
 @_command
 async def give_up_command(cluster: str, output: str) -> int:
     """End the round, and show cause and remedy."""
-    async with state.locked(folder(cluster)) as played:
-        if played.outcome == "open":
-            played.ended = "given up"
-    _print(cluster, output, played, {}, [])
-    return 0
+    return _print_move(cluster, output, await moves.give_up(folder(cluster)))
 
 
 @gym_command.command("result")
@@ -263,22 +214,13 @@ def _print_table(output: str, rows: Sequence[Mapping[str, str]]) -> None:
     print(out.to_json(rows) if output == "json" else table)
 
 
-def _require_open(session: Session, played: Round) -> None:
-    if played.outcome != "open":
-        remedy = f"see `{state.gym_words(session.folder, 'result')}`"
-        raise UsageError(f"the round is over: {played.ended or played.outcome}", remedy=remedy)
-
-
-def _for_cluster(line: str, cluster: str) -> str:
-    """A command of the catalogue, as this user has to type it."""
-    first, _, rest = line.partition(" ")
-    return f"{_command_line(folder=Path.cwd())} {rest} --name {cluster}" if first == "capstan" else line
+def _print_move(cluster: str, output: str, move: moves.Move) -> int:
+    _print(cluster, output, move.played, move.data, move.lines)
+    return int(not move.good)
 
 
 def _print(cluster: str, output: str, played: Round, data: Mapping[str, Any], lines: Sequence[str]) -> None:
-    report = played.report()
-    if "remedy" in report:
-        report["remedy"] = [_for_cluster(line, cluster) for line in report["remedy"]]
+    report = moves.report(folder(cluster), played)
     print(out.to_json({**data, **report}) if output == "json" else "\n".join([*lines, *_text(cluster, report)]).strip())
 
 

@@ -4,6 +4,7 @@ import pytest
 
 from cluster.cli.main import main
 from cluster.errors import UsageError
+from cluster.gym import _moves, _state
 from cluster.gym.catalogue import AREAS, GRADES, catalogue, choose
 from cluster.gym.round import Answer, Round
 
@@ -86,6 +87,22 @@ def test_healing_blindly_loses():
 
 def test_an_open_round_gives_nothing_away():
     assert struck("worker-cut-off", f1="worker-1").report() == Round("store-full", 1, 0, 5).report()
+
+
+def test_the_page_learns_only_the_hints_that_were_given_until_the_round_is_over(tmp_path):
+    def standing(played):
+        _state.save(tmp_path, played)
+        return _moves.standing(tmp_path)
+
+    assert _moves.standing(tmp_path) is None
+    (tmp_path / _state.LOCK).touch()
+    played = struck("worker-off")
+    assert standing(played) == standing(Round("store-full", 1, 0, 5))
+    assert standing(played)["hints"] == []
+    first = played.hint()
+    assert standing(played)["hints"] == list(first)
+    played.ended = "given up"
+    assert (standing(played)["cause"], standing(played)["places"]) == ("power-off", ("worker-1",))
 
 
 @pytest.mark.parametrize(
