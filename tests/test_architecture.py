@@ -190,7 +190,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *REACH,
     ),
     "cluster.cli": ("store", "cluster", "bench", "capstan"),
-    "cluster.ui": ("cluster._admin", *LIBRARY),
+    "cluster.ui": ("cluster._admin", "cluster.gym", *LIBRARY),
     "store": TALK,
     "nodes.kubelet": ("nodes.network", "nodes.runtime", "cluster._simulated", *REACH),
     "nodes.runtime": (
@@ -298,7 +298,7 @@ SHELLS_BY_FOLDER = {
     "cluster/failures": "trial",
     "cluster/gym": "health",
     "cluster/scheduler": "binding component volume_binding",
-    "cluster/ui": "connection operations strikes watches",
+    "cluster/ui": "_requests connection operations strikes watches",
     "cluster/world": "interface",
     "cluster/world/sim": "disk loop task world",
     "nodes/cloud": "component",

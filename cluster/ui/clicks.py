@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import shlex
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -20,6 +20,7 @@ from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import ClusterShape, Step
 from cluster.scenario.target import LEASES, _names_pods
 from cluster.scenario.writer import step_to_dict
+from cluster.ui.draft import Click
 from cluster.ui.objects import Object
 from cluster.ui.picture import Picture
 from cluster.units import format_duration
@@ -29,6 +30,7 @@ OFFERED = (
     *("stress", "clockJump", "disk", "moveLeader", "drain", "scale", "delete", "apply", "heal"),
 )
 MAX_SECONDS = 3600.0
+_ROLES = ("leader:store", "follower:store", "followers:store except follower:store")
 
 
 class _InShellQuotes(yaml.SafeDumper):
@@ -84,7 +86,17 @@ def command_of(entry: Mapping[str, Any], step: Step, cluster: str, file: str = "
 
 
 def portable(step: Step, picture: Picture, pod: Object | None = None) -> dict[str, Any]:
-    """The entry for another run, in which other members lead and pods have other names. `pod`: one that it hits."""
+    """Returns the entry for another run, in which other members lead and pods have other names.
+
+    Masters are named by their roles only if each of them has one. `pod` is a pod that the step hits."""
+    entry, roles = _by_name(step, picture, pod), _roles(picture)
+    if not all(_masters_in(entry, picture).values()):
+        return entry
+    return entry if ACTIONS[step.action].group == "objects" else _renamed(entry, roles)
+
+
+def _by_name(step: Step, picture: Picture, pod: Object | None) -> dict[str, Any]:
+    """Returns the entry for a run in which the same member leads the store, but other components may be elected."""
     entry = step_to_dict(replace(step, lasting=0.0))
     labels = [f"{k}={v}" for k, v in labels_of(pod or {}).items() if not k.endswith(("-hash", "-uid", "-generation"))]
     owner = controller_of(pod) if pod else None
@@ -98,20 +110,48 @@ def portable(step: Step, picture: Picture, pod: Object | None = None) -> dict[st
         return {"drain": f"one of nodes-of:{labels[0]}"}
     if ACTIONS[step.action].group == "objects":
         return entry
-    if step.action in ("partition", "delay", "loss") and "worker-" in str(entry):
-        return entry  # a worker chooses its master by number, whichever leads
-    return {step.action: _renamed(entry[step.action], _roles(picture))}
+    holders = {picture.values.get(f"holder/{lease}"): f"leader:{what}" for what, lease in LEASES.items()}
+    return {step.action: _renamed(entry[step.action], {host: role for host, role in holders.items() if host})}
+
+
+def _masters_in(entry: Mapping[str, Any], picture: Picture) -> dict[str, str]:
+    """Returns the masters that an entry names, each with its role, or with "" if it has to keep its name."""
+    action = next(iter(entry))
+    words = [] if ACTIONS[action].group == "objects" else list(_words(entry[action]))
+    roles = _roles(picture)
+    if action in ("partition", "delay", "loss") and any(word.startswith("worker-") for word in words):
+        roles = {}  # a worker chooses its master by number, whichever leads
+    found: dict[str, str] = {}
+    for word in words:
+        if (machine := picture.machine_of.get(word, word)).startswith("master-"):
+            found[machine] = roles.get(word, "").removeprefix("machine of ") if found.get(machine) != "" else ""
+    return found
 
 
 def _roles(picture: Picture) -> dict[str, str]:
-    roles = {picture.values.get(f"holder/{lease}") or "": f"leader:{what}" for what, lease in LEASES.items()}
+    """Returns the targets that mean exactly one member of the store, or its machine, by that one's name."""
     leader, members = picture.values.get("headline", {}).get("leader"), picture.members()
     followers = [name for name, member in members.items() if member["role"] == "follower"]
-    for number, name in enumerate([leader, *followers] if leader else ()):
-        role = ("leader:store", "follower:store", "followers:store except follower:store")[min(number, 2)]
-        amount = "one of " if number >= 2 and len(followers) > 2 else ""
-        roles |= {name: amount + role, members[name]["machine"]: f"{amount}machine of {role}"}
-    return {name: role for name, role in roles.items() if name}
+    named = [leader, *followers[: 1 if len(followers) > 2 else 2]] if leader else []
+    roles = {}
+    for name, role in zip(named, _ROLES, strict=False):
+        roles |= {name: role, members[name]["machine"]: f"machine of {role}"}
+    return roles
+
+
+def _words(value: Any) -> Iterator[str]:
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, dict | list):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from _words(item)
+
+
+def _kept(time: float, step: Step, picture: Picture, pod: Object | None, command: str = "") -> Click:
+    """Returns a click in both of the forms between which the draft chooses."""
+    named, leader = _by_name(step, picture, pod), picture.values.get("headline", {}).get("leader", "")
+    by_role, masters = portable(step, picture, pod), _masters_in(named, picture)
+    return Click(time, by_role, "", command, step.lasting, named, masters, leader)
 
 
 def _renamed(value: Any, names: Mapping[str, str]) -> Any:

@@ -7,18 +7,22 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
+from cluster._admin.component_logs import ComponentLog
 from cluster._admin.context import LiveContext
 from cluster._admin.session import Session, hides_faults
-from cluster.addresses import split_machine
+from cluster.addresses import machine_ip, split_machine
 from cluster.errors import StatusError, UsageError
+from cluster.gym import _moves
 from cluster.rpc import Rpc
 from cluster.scenario.model import ClusterShape
 from cluster.scenario.semantics import POD_ADDONS
+from cluster.ui._requests import Requests
 from cluster.ui.clients import Clients
 from cluster.ui.network import Fault
-from cluster.ui.picture import Picture
+from cluster.ui.picture import _HIDDEN, Picture
 from cluster.ui.strikes import Strikes
 from cluster.ui.watches import Watches
+from cluster.world.journal_text import describe
 from cluster.world.proc.journal_tail import JournalTail
 from cluster.world.proc.world import STATES
 
@@ -42,6 +46,7 @@ class Connection:
         self.strikes = Strikes(self.context, self.world, on_end)
         self.clients = Clients(self.context, picture)
         self.watches = Watches(self.context.api_client(rpc), picture, session.spec.timing, self.world.time)
+        self._requests = Requests(self.watches.cache, picture, self.world.layout.network, self._sources)
         self._picture = picture
         self._publish = publish
         self._tail = JournalTail()
@@ -62,18 +67,25 @@ class Connection:
             "cluster", masters, max(numbers, default=-1) + 1, spec.zones, spec.profile, engine, addons=addons
         )
 
+    def _sources(self) -> dict[str, str]:
+        """Returns the address of each worker that is not known to be off."""
+        picture = self._picture
+        on = {
+            machine for host, machine in picture.machine_of.items() if picture.values[f"host/{host}"]["state"] != "down"
+        }
+        return {name: machine_ip(self.context.spec.subnet, name) for name in self.context.workers if name in on}
+
     async def run(self) -> None:
         """Until it is cancelled, or the cluster ends. Either way the faults of clicks are undone."""
         try:
-            _, seen = await self.world.events()
-            await self.refresh()
-            await self._ask_members()
+            seen = await self._catch_up()
             self._picture.put("problem", None)
             async with asyncio.TaskGroup() as group:
                 group.create_task(self._follow_supervisor(seen))
                 for work in (self._follow_journals, self._each_second, self._expire, self.watches.run):
                     group.create_task(work())
-                group.create_task(self.clients.run())
+                for work in (self.clients.run, self._requests.run, self._date_election):
+                    group.create_task(work())
         finally:
             self._tail.close()
             with suppress(StatusError, UsageError, OSError):
@@ -81,6 +93,35 @@ class Connection:
                 if not self.in_gym:
                     await self.strikes.heal_each(list(self.strikes.active))
                 await self.clients.clean_up()
+
+    async def _catch_up(self) -> int:
+        """Learns the state in which the cluster is. Returns the number of the supervisor's last event."""
+        self._picture._catching_up = True
+        try:
+            events, seen = await self.world.events()
+            self.strikes._note(events)
+            await self.refresh()
+            await self._ask_members()
+        finally:
+            self._picture._catching_up = False
+        self._show_round()
+        return seen
+
+    async def _date_election(self) -> None:
+        """Looks up in its log when the leader that a new connection has found was elected."""
+
+        def elected_at(name: str, term: int) -> float:
+            words = describe("role", {"role": "leader", "term": term})
+            lines = ComponentLog(self.world.layout, name, journal=False).new_lines()
+            return max((time for time, text in lines if text.endswith(words)), default=0.0)
+
+        for name, member in self._picture.members().items():
+            with suppress(UsageError, OSError):  # a real etcd has no log here
+                if member["role"] == "leader" and (time := await asyncio.to_thread(elected_at, name, member["term"])):
+                    self._picture._date_election(name, member["term"], time)
+
+    def _show_round(self) -> None:
+        self._picture.put("round", _moves.standing(self.session.folder))
 
     async def refresh(self) -> list[Fault]:
         """Ask the supervisor for processes and faults. Returns those in force."""
@@ -112,6 +153,7 @@ class Connection:
         while True:
             events, seen = await self.world.events(seen, 1.0)
             if events:
+                self.strikes._note(events)
                 self.context.reload()
             if events or self._counting or self.in_gym != self._picture.concealed:
                 await self.refresh()
@@ -132,6 +174,7 @@ class Connection:
             self._tail.follow(self._journals)
             self._picture.records(self.world.time(), self._tail.read())
             self._picture.count_traffic(self.world.time() - began)
+            self._show_round()
 
     async def _expire(self) -> None:
         while True:
@@ -143,7 +186,7 @@ class Connection:
 
         async def ask(name: str) -> None:
             fields = {"role": "silent"}
-            if picture.values.get(f"host/{name}", {}).get("state", "running") == "running":
+            if picture.values.get(f"host/{name}", {}).get("state", "running") in ("running", _HIDDEN):
                 with suppress(StatusError):
                     fields = (await store.status(name, timeout=STATUS_TIMEOUT))._asdict()
                     del fields["name"]

@@ -17,6 +17,7 @@ ENTRY_BYTES = 150
 """What Python needs for one entry besides its text."""
 MAX_MARKS = 300
 GONE = b"null"
+_MARKED = ("strike", "heal", "election")
 
 State = dict[str, bytes]
 
@@ -80,7 +81,7 @@ class History:
         segments[-1].size += sum(len(value) + ENTRY_BYTES for value in encoded.values())
         _apply(self.current, encoded)
         for key, value in changes.items():
-            if key.startswith("event/") and value and value["type"] in ("strike", "heal", "election"):
+            if key.startswith("event/") and value and value["type"] in _MARKED and "past" not in value:
                 self.marks.append((now, value["type"]))
 
     def at(self, time: float) -> State:

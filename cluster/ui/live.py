@@ -23,6 +23,7 @@ from cluster.ui.connection import Connection
 from cluster.ui.draft import Click, Draft
 from cluster.ui.history import History, encode
 from cluster.ui.picture import Picture
+from cluster.ui.strikes import OWN
 from cluster.world.proc.layout import Layout
 
 RETRY = 1.0
@@ -81,11 +82,7 @@ class Live:
 
     def _blind(self, why: str) -> None:
         now, picture = time.time(), self.picture
-        picture.faults(now, ())
-        for name in [*picture.machine_of, *picture.members()]:
-            picture.remove_host(name)
-        for key in [key for key in picture.values if not key.startswith(("event/", "problem", "links"))]:
-            picture.put(key, None)
+        picture._lose_sight(now, healed=OWN)
         picture.put("problem", why)
         self._publish(now)
 
@@ -116,8 +113,10 @@ class Live:
             return await self.heal()
         before = [] if self.draft.clicks else [o for kind in objects.KEPT for o in connection.watches.cache.list(kind)]
         command = clicks.command_of(entry, step, self.name, file)
-        kept = dict(entry) if step.action == "apply" else clicks.portable(step, picture, self._pod_hit_by(step))
-        click = Click(connection.world.time(), kept, "", command, step.lasting)
+        if step.action == "apply":
+            click = Click(connection.world.time(), dict(entry), "", command)
+        else:
+            click = clicks._kept(connection.world.time(), step, picture, self._pod_hit_by(step), command)
         result = await connection.strikes.strike(step, click)
         click.text = result.name
         connection.rpc.host.note("click", {"command": command})
@@ -125,7 +124,7 @@ class Live:
         mends = step.action in ("resume", "poweron", "restart") and (bool(result.hits) or not result.rules)
         if not mends and (not result.hits or any(row[2] for row in result.hits)):
             if not self.draft.clicks:
-                self.draft.shape = replace(connection.shape(), objects=tuple(objects.manifests(before)))
+                self.draft._begin(replace(connection.shape(), objects=tuple(objects.manifests(before))))
             self.draft.clicks.append(click)
         if result.undo is None:
             picture.event(click.time, "step", result.name, origin="this page")
@@ -184,11 +183,18 @@ class Live:
         pod, (_, namespace, name) = self._object(source), source.split("/", 2)
         container, data = container_of(pod, container), b""
         body = {"namespace": namespace, "pod": name, "container": container, "tail": LOG_LINES}
-        await self.connection.session.require_running(kubelet_of(pod))
-        stream = self.connection.rpc.stream(kubelet_of(pod), "kubelet.logs", body)
-        async with asyncio.timeout(LOG_TIMEOUT), stream as chunks:
-            async for chunk in chunks:
-                data = (data + chunk)[-LOG_BYTES:]
+        try:
+            await self.connection.session.require_running(kubelet_of(pod))
+            stream = self.connection.rpc.stream(kubelet_of(pod), "kubelet.logs", body)
+            async with asyncio.timeout(LOG_TIMEOUT), stream as chunks:
+                async for chunk in chunks:
+                    data = (data + chunk)[-LOG_BYTES:]
+        except (UsageError, TimeoutError):
+            if not self.connection.in_gym:
+                raise
+            raise UsageError(
+                f"{kubelet_of(pod)} does not answer"
+            ) from None  # whether it is dead or frozen is the riddle
         command = clicks.kubectl_line(self.name, "logs", name, "-c", container, "-n", namespace)
         return {"text": data.decode(errors="replace"), "command": command}
 

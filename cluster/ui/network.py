@@ -24,7 +24,8 @@ WORST_FIRST = (CUT, "partly cut", "lossy", "slow", "faulty")
 
 @dataclass(frozen=True, slots=True)
 class Fault:
-    """One in force. `effect`: on the links that its `rules` match. `hit`: in words. `until`: 0 if it has no end."""
+    """A fault that is in force. `effect` is what it does to the links that its `rules` match, and `hit` says in words
+    what it has hit. `until` is 0 if it has no end, and `since` is 0 if its beginning is not known."""
 
     id: str
     text: str
@@ -33,6 +34,7 @@ class Fault:
     hit: str = ""
     until: float = 0.0
     origin: str = ""
+    since: float = 0.0
 
 
 @dataclass(frozen=True, slots=True)

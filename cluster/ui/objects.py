@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from cluster.api import views
 from cluster.api._placeholders import marked_status, placeholder_images
 from cluster.api.core.printers import pod_status
 from cluster.api.meta import condition, controller_of, deep_copy, deleting, name_of, namespace_of, owners_of
 
 Object = Mapping[str, Any]
 SCALED = ("Deployment", "StatefulSet", "ReplicaSet")
-DRAWN = ("Node", "Service", *SCALED, "DaemonSet", "CronJob", "Job", "Pod")
+DRAWN = ("Node", "PersistentVolumeClaim", "Ingress", "Service", *SCALED, "DaemonSet", "CronJob", "Job", "Pod")
 KEPT = ("Namespace", "ConfigMap", *DRAWN[1:])
 """What a scenario begins with, in this order. No Secrets: the file is handed on."""
 BUILT_IN = (("Namespace", "default"), ("Service", "kubernetes"), ("ConfigMap", "kube-root-ca.crt"))
@@ -32,9 +33,15 @@ def summary(kind: str, obj: Object) -> dict[str, Any]:
     if kind == "Node":
         ready = _holds(obj, "Ready")
         text = ("Ready" if ready else "NotReady") + (", cordoned" if spec.get("unschedulable") else "")
-        return found | {"status": text, "tone": "ok" if ready else "fail"}
+        return found | {"status": text, "tone": "ok" if ready else "fail", "zone": views.node_zone(obj)}
     if kind == "Service":
-        return found | {"status": spec.get("clusterIP") or spec.get("type", "")}
+        return found | {"status": spec.get("clusterIP") or spec.get("externalName") or spec.get("type", "")}
+    if kind == "Ingress":
+        return found | _ingress(spec, status)
+    if kind == "PersistentVolumeClaim":
+        phase, size = status.get("phase") or "Pending", (status.get("capacity") or {}).get("storage")
+        tone = {"Bound": "ok", "Lost": "fail"}.get(phase, "unknown")
+        return found | {"status": f"{phase}, {size}" if size else phase, "tone": tone}
     if kind == "CronJob":
         return found | {"status": spec.get("schedule", "")}
     if kind == "Job":
@@ -50,6 +57,26 @@ def summary(kind: str, obj: Object) -> dict[str, Any]:
 
 def _holds(obj: Object, type: str) -> bool:
     return (condition(obj, type) or {}).get("status") == "True"
+
+
+def _routes(spec: Object) -> list[tuple[str, str, str]]:
+    """Returns host, path and Service of each rule of an Ingress, and last of its default backend."""
+    found = [
+        (rule.get("host") or "", path.get("path") or "/", path.get("backend") or {})
+        for rule in spec.get("rules") or ()
+        for path in (rule.get("http") or {}).get("paths") or ()
+    ]
+    found += [("", "/", spec["defaultBackend"])] if spec.get("defaultBackend") else []
+    return [(host, path, (backend.get("service") or {}).get("name", "")) for host, path, backend in found]
+
+
+def _ingress(spec: Object, status: Object) -> dict[str, Any]:
+    routes = _routes(spec)
+    services = sorted({service for _, _, service in routes if service})
+    if not (status.get("loadBalancer") or {}).get("ingress"):
+        return {"status": "no controller serves it", "tone": "unknown", "services": services}
+    text = ", ".join(f"{host}{path} → {service}" for host, path, service in routes[:2])
+    return {"status": text + (f" and {len(routes) - 2} more" if len(routes) > 2 else ""), "services": services}
 
 
 def _pod(pod: Object, spec: Object, status: Object) -> dict[str, Any]:
@@ -68,7 +95,12 @@ def _pod(pod: Object, spec: Object, status: Object) -> dict[str, Any]:
         state = next(iter(now.get("state") or ()), "waiting")
         containers.append([container["name"], container.get("image", ""), state, now.get("restartCount", 0)])
     text = marked_status(text, pod)
-    return {"status": text, "tone": tone, "node": spec.get("nodeName") or "", "containers": containers}
+    found = {"status": text, "tone": tone, "node": spec.get("nodeName") or "", "containers": containers}
+    if status.get("phase") == "Failed":
+        found["ended"] = True
+    if placeholder_images(pod):
+        found["placeholder"] = True
+    return found
 
 
 def manifests(objects: Iterable[Object]) -> list[dict[str, Any]]:
@@ -88,6 +120,8 @@ def _manifest(obj: Object) -> dict[str, Any]:
     if obj["kind"] == "Service" and spec.get("clusterIP") != "None":
         spec.pop("clusterIP", None)
         spec.pop("clusterIPs", None)
+    elif obj["kind"] == "PersistentVolumeClaim":
+        spec.pop("volumeName", None)
     elif obj["kind"] == "Job" and not spec.get("manualSelector"):
         spec.pop("selector", None)
         for meta in (found["metadata"], spec["template"].get("metadata", {})):

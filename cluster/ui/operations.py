@@ -6,7 +6,7 @@ import asyncio
 import re
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from itertools import count
 from pathlib import Path
 from typing import Any
@@ -14,6 +14,10 @@ from typing import Any
 from cluster._admin.session import SPEC, STATE
 from cluster.checkers.registry import CHECKS
 from cluster.errors import UsageError
+from cluster.gym import _moves
+from cluster.gym.catalogue import PARTS
+from cluster.gym.catalogue import catalogue as gym_catalogue
+from cluster.gym.round import Answer
 from cluster.program import _command_line, program
 from cluster.scenario import files
 from cluster.ui.clicks import apply_entry
@@ -56,6 +60,7 @@ class Operations:
             "clusters": self._overview,
             "catalogue": lambda body: asyncio.to_thread(catalogue),
             "known-checks": self._known_checks,
+            "gym-words": self._gym_words,
             "manifest": self._manifest,
             "log": lambda body: self.live(body.cluster).log(body.id, body.name),
         }
@@ -63,6 +68,8 @@ class Operations:
             "strike": self._strike,
             "heal": self._heal,
             "clients": self._switch_clients,
+            "requests": self._switch_requests,
+            "gym": self._play,
             "checks": self._set_checks,
             "forget": self._forget,
             "save": self._save,
@@ -128,6 +135,33 @@ class Operations:
 
     async def _switch_clients(self, body: Body) -> None:
         self.live(body.cluster).connection.clients.switch(body.on)
+
+    async def _switch_requests(self, body: Body) -> None:
+        self.live(body.cluster).connection._requests.switch(body.id, body.on)
+
+    async def _gym_words(self, body: Body) -> dict[str, Any]:
+        return {"causes": {name: asdict(cause) for name, cause in gym_catalogue().causes.items()}, "parts": PARTS}
+
+    async def _play(self, body: Body) -> dict[str, Any]:
+        """Makes the move `id` in the gym. `name` is a cause or a part, and `text` has the places."""
+        connection = self.live(body.cluster).connection
+        where = connection.session.folder
+        match body.id:
+            case "check":
+                move = await _moves.check(where, _moves.WITHIN)
+            case "answer":
+                move = await _moves.answer(where, Answer(body.name, tuple(body.text.replace(",", " ").split())))
+            case "repair" if body.name in PARTS:
+                move = await _moves.repair(where, body.name, body.text)
+            case "hint":
+                move = await _moves.hint(where)
+            case "give-up":
+                move = await _moves.give_up(where)
+            case _:
+                remedy = f"check, answer, hint, give-up, or repair with one of {', '.join(PARTS)}"
+                raise UsageError("not a move of the gym", place=body.id[:80], remedy=remedy)
+        connection._show_round()
+        return {"lines": move.lines, "good": move.good}
 
     async def _set_checks(self, body: Body) -> None:
         live = self.live(body.cluster)

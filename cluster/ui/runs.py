@@ -20,22 +20,46 @@ from cluster._admin.session import STATE
 from cluster.checkers.registry import CHECKS
 from cluster.errors import UsageError
 from cluster.experiments import run_directory
+from cluster.experiments.workloads.registry import WORKLOADS
 from cluster.report.compare import compare
 from cluster.scenario import files, writer
+from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import Scenario
-from cluster.scenario.semantics import possible_worlds
+from cluster.scenario.semantics import possible_worlds, walk_steps
 from cluster.ui.branch import branch, same_until
 from cluster.ui.clicks import read_click
 from cluster.ui.history import History
 from cluster.ui.replay import history_of
 
 MAX_RUNNING, MAX_LISTED, MAX_LINES = 2, 20, 200
+_FAULTS = {
+    "network": "network faults",
+    "process": "crashes and pauses",
+    "container": "crashes and pauses",
+    "machine": "lost machines",
+    "api": "misbehaving APIs",
+    "disk": "disks and clocks",
+    "clock": "disks and clocks",
+}
+"""By the group of an action."""
 
 
 @cache
 def catalogue() -> list[dict[str, Any]]:
     found = {file.stem: files.load(file) for file in files.shipped()}
-    return [{"name": n, "title": s.title, "teaches": s.teaches, "worlds": possible_worlds(s)} for n, s in found.items()]
+    return [
+        {"name": name, "title": s.title, "teaches": s.teaches, "worlds": possible_worlds(s), "group": _group(s)}
+        for name, s in found.items()
+    ]
+
+
+def _group(scenario: Scenario) -> str:
+    """Returns the heading under which a scenario is listed: what it is about, and the kind of its first fault."""
+    groups = (ACTIONS[step.action].group for step in walk_steps(scenario.timeline))
+    faults = next((_FAULTS[group] for group in groups if group in _FAULTS), "other faults")
+    if any(workload.type in WORKLOADS and WORKLOADS[workload.type].asks_pods for workload in scenario.workloads):
+        return "Applications and their traffic"
+    return f"{'The store' if scenario.shape.only == 'store' else 'Kubernetes'}: {faults}"
 
 
 @lru_cache(maxsize=2)
@@ -156,6 +180,9 @@ class Runs:
 def _result(job: Job) -> dict[str, Any]:
     verdict = json.loads((job.folder / run_directory.VERDICT).read_bytes())
     result = {"outcome": verdict["outcome"], "reason": verdict["reason"], "recorded": True}
+    shown = ("check", "said", "expected", "as_expected", "summary")
+    result["checks"] = [{key: check[key] for key in shown} for check in verdict["checks"]]
+    result["caveats"] = verdict.get("caveats", [])
     if job.parent is not None:
         first, second = load_run(job.parent.folder), load_run(job.folder)
         (job.folder / COMPARISON).write_text(compare(*first[:2], *second[:2]), encoding="utf-8")

@@ -95,8 +95,9 @@ class Server:
             hello = _body(await page.receive_str(timeout=HEARTBEAT))
             self._guards.require_token(hello.token)
             live = self._operations.live(hello.cluster)
-        except (web.HTTPException, UsageError, TypeError, TimeoutError):
-            await page.close(code=WSCloseCode.POLICY_VIOLATION)
+        except (web.HTTPException, UsageError, TypeError, TimeoutError) as error:
+            why = b"cluster" if isinstance(error, UsageError) else b"token"
+            await page.close(code=WSCloseCode.POLICY_VIOLATION, message=why)
             return page
         changed = self._pages[page] = asyncio.Event()
         self._plan_rest()

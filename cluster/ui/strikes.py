@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import count
 from random import Random
 from typing import Any
@@ -51,6 +51,18 @@ class Strikes:
         self._on_end = on_end
         self._injector = Injector(context)
         self._numbers = count(1)
+        self._began: dict[str, float] = {}
+
+    def _note(self, events: Sequence[Mapping[str, Any]]) -> None:
+        """Takes from the supervisor's events when the faults of other commands began."""
+        for event in events:
+            data = event["data"]
+            if event["event"] == "fault":
+                self._began[f"rule:{data['rule']['id']}"] = event["time"]
+            elif event["event"] in ("heal", "expire"):
+                self._began.pop(f"rule:{data['rule']}", None)
+            elif event["event"] in ("skew", "drift"):
+                self._began[f"clock:{data['machine']}"] = event["time"]
 
     async def strike(self, step: Step, click: Click) -> ActionResult:
         async with nullcontext() if step.action in THROUGH_THE_CLUSTER else self.lock:
@@ -138,10 +150,11 @@ class Strikes:
             text = f"{rule.TYPE} {(' <-> ' if rule.both else ' -> ').join(ends)}"
             faults.append(Fault(f"rule:{id}", text, effect, (rule,), _hits([data]), rule.expires, "a command"))
         for name, state in stopped.items():
-            faults.append(Fault(f"{state}:{name}", f"{name} is {state}", hit=status["hosts"][name]["reason"]))
+            host = status["hosts"][name]
+            faults.append(Fault(f"{state}:{name}", f"{name} is {state}", hit=host["reason"], since=host["since"]))
         for machine, offset in skews.items():
             faults.append(Fault(f"clock:{machine}", f"the clock of {machine} is wrong", hit=f"by {offset:g} s"))
-        return faults
+        return [replace(fault, since=self._began.get(fault.id, fault.since)) for fault in faults]
 
 
 def _rule(data: Mapping[str, Any]) -> Rule:

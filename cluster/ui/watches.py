@@ -14,7 +14,7 @@ from cluster.client.informer import Informer
 from cluster.config import Timing
 from cluster.errors import StatusError
 from cluster.ui.objects import KEPT
-from cluster.ui.picture import Picture
+from cluster.ui.picture import _HIDDEN, Picture
 
 CHECK_SECONDS = 0.25
 SILENT = "No news from any apiserver: pods and nodes are shown as they were last seen."
@@ -28,9 +28,10 @@ class Watches:
         self._now = now
         self._quiet = 1.5 + 2 * timing.leader_retry  # leaders renew their Leases all the time
         self._last_change = now()
-        self._shown = max((e["time"] for key, e in picture.values.items() if key.startswith("event/")), default=0.0)
+        events = (event for key, event in picture.values.items() if key.startswith("event/"))
+        self._shown = max((e["time"] for e in events if e["type"] in ("normal", "warning")), default=0.0)
         self._informers = {}
-        for kind in ("Node", "Lease", *KEPT, "Event"):
+        for kind in ("Node", "Lease", *KEPT, "Endpoints", "Event"):
             scope = ("kube-system" if kind == "Lease" else "", "", "")
             self._informers[kind] = Informer(client, kind, scope=scope, cache=self.cache)
             self.cache.on_change(kind, partial(self._changed, kind))
@@ -39,7 +40,7 @@ class Watches:
         time = self._last_change = self._now()
         obj = new or old or {}
         if kind == "Event" and not self._informers[kind].has_synced:
-            time = parse_time(obj["metadata"]["creationTimestamp"])
+            time = parse_time(obj.get("lastTimestamp") or obj["metadata"]["creationTimestamp"])
             if time <= self._shown:
                 return
         self._picture.api_object(time, kind, obj, gone=new is None)
@@ -69,5 +70,6 @@ class Watches:
     def _promising(self) -> list[str]:
         values, names = self._picture.values, list(self._client.servers.names)
         sides = (side for side in values.get("sides", ()) if side["tone"] != "fail")
-        good = [{"machine": machine, "state": "running"} for side in sides for machine in side["machines"]]
+        machines = [machine for side in sides for machine in side["machines"]]
+        good = [{"machine": machine, "state": state} for machine in machines for state in ("running", _HIDDEN)]
         return [name for name in names if values.get(f"host/{name}") in good] or names

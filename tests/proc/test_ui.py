@@ -13,6 +13,8 @@ from urllib.parse import urlsplit
 import aiohttp
 import pytest
 
+from cluster.gym import _state as gym
+from cluster.gym.round import Round
 from cluster.scenario import files
 from cluster.ui.guards import TOKEN_HEADER
 from cluster.ui.operations import Operations
@@ -94,7 +96,8 @@ def serving(shell, *options):
 
 @pytest.fixture(scope="module")
 def ui(tmp_path_factory):
-    with running(tmp_path_factory.mktemp("ui"), "--masters", "3", name="cli") as shell, serving(shell) as served:
+    options = ("--masters", "3", "--zones", "a")
+    with running(tmp_path_factory.mktemp("ui"), *options, name="cli") as shell, serving(shell) as served:
         yield served
 
 
@@ -108,7 +111,7 @@ def browser(tmp_path_factory):
 def tab(browser, ui):
     browser.size(1280, 900)
     browser.send("Emulation.setEmulatedMedia", features=[{"name": "prefers-reduced-motion", "value": "reduce"}])
-    if browser.ask("location.href") != f"http://{ui.host}/":
+    if browser.ask("location.host") != ui.host:
         browser.open(ui.next_address(), "document.querySelector('.map-machine')")
     browser.press("#now")
     browser.press("#view-cluster")
@@ -147,6 +150,8 @@ def test_cut_the_leader_off_and_leave_with_a_scenario(tab, ui):
     assert 0 < step.lasting < 3600
     tab.press(".run-sim")
     tab.sees(".outcome", "holds")
+    tab.sees(".results", "linearizable: ok")
+    tab.sees("#shipped .group", "Applications and their traffic")
     status, _, headers = ui.request(tab.ask("document.querySelector('#runs a').pathname"), method="GET")
     assert (status, "sandbox" in headers["Content-Security-Policy"]) == (200, True)
     tab.press(".replay")
@@ -174,6 +179,58 @@ def test_a_link_is_cut_by_mouse_and_by_keyboard(tab, ui):
     assert ui.broken() == [("master-0", "master-1"), ("master-0", "master-2")]
 
 
+def test_a_one_way_cut_has_an_arrow_and_an_idle_link_no_number(tab, ui):
+    ui.ask("clients", on=False)
+    ui.control("fault", rules=[{"type": "partition", "src": ["worker-0"], "dst": ["master-2"], "both": False}])
+    tab.sees("[data-name='master-2 worker-0'] .map-arrow[data-towards=master-2]")
+    tab.sees("[data-name=worker-0] .map-zone", "zone a")
+    tab.sees(".headline", "This fault is not from this page")
+    assert "Your faults" not in tab.ask("document.querySelector('.headline').textContent")
+    assert "0" not in tab.ask("[...document.querySelectorAll('.map-link')].map((link) => link.textContent)")
+    tab.press("#heal-all")
+    tab.until("!document.querySelector('#notice.tone-ok').getAnimations()[0].finish()")
+    tab.until("!document.querySelector('#notice')")
+
+
+def test_each_view_has_an_address_without_the_token(tab, ui):
+    tab.press("#view-logs")
+    tab.type("#source", "store-1")
+    assert tab.ask("location.href") == f"http://{ui.host}/?view=logs&source=store-1"
+    tab.press("#view-workloads")
+    tab.ask("history.back()")
+    tab.until("document.querySelector('#source').value === 'store-1'")
+    tab.open(f"http://{ui.host}/?view=tables&cluster=cli", "document.querySelector('#links')")
+    tab.open(f"http://{ui.host}/?cluster=none", "document.querySelector('#headline').innerText.includes('no cluster')")
+    tab.open(f"http://{ui.host}/", "document.querySelector('.map-machine')")
+
+
+def test_a_service_is_asked_by_real_requests(tab, ui):
+    meta, selector = {"name": "front", "labels": {"app": "front"}}, {"app": "front"}
+    found = [{"kind": "Pod", "metadata": meta, "spec": {"containers": [{"name": "main", "image": "nginx"}]}}]
+    for name, port in (("right", 80), ("wrong", 81)):
+        spec = {"selector": selector, "ports": [{"port": 8080, "targetPort": port}]}
+        found.append({"kind": "Service", "metadata": {"name": name}, "spec": spec})
+    ui.do("strike", text=json.dumps({"items": [{"apiVersion": "v1", **obj} for obj in found]}))
+    for name, answer in (("right", "worker-0: HTTP 200"), ("wrong", "worker-0: connection refused")):
+        tab.sees(row := f"#services [data-id='Service/default/{name}']", "1 of 1 endpoints ready")
+        tab.press(f"{row} button")
+        tab.sees(f"{row} .answers", answer)
+    tab.sees(".headline.tone-unknown", "Service wrong needs attention: 1 of 1 endpoints ready; connection refused")
+    for obj in found:
+        ui.do("strike", entry={"delete": {"kind": obj["kind"], "name": obj["metadata"]["name"]}})
+    tab.until("!document.querySelector('#services')")
+
+
+def test_the_users_namespaces_come_before_the_systems(tab, ui):
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}
+    found = [{"kind": "Namespace", "metadata": {"name": "zoo"}}]
+    for namespace in ("kube-system", "zoo"):
+        found.append({"kind": "PersistentVolumeClaim", "metadata": {"name": "c", "namespace": namespace}, "spec": spec})
+    ui.do("strike", text=json.dumps({"items": [{"apiVersion": "v1", **obj} for obj in found]}))
+    tab.press("#view-workloads")
+    tab.until("/zooClaim.*kube-systemClaim/.test(document.querySelector('#tree').textContent)")
+
+
 def test_names_stay_text_and_in_place_and_axe_finds_nothing(tab, ui):
     container = {"name": "main", "image": "busybox", "command": ["sh", "-c", 'echo "$0"; sleep 1000', MARKUP]}
     about = {"kind": "Pod", "namespace": "default", "name": MARKUP + LONG}
@@ -193,6 +250,7 @@ def test_names_stay_text_and_in_place_and_axe_finds_nothing(tab, ui):
     for view in ("cluster", "workloads", "tables", "logs", "draft", "overview"):
         tab.press(f"#view-{view}")
         assert tab.ask("document.documentElement.scrollWidth <= 390 && !document.querySelector('main img')"), view
+        assert tab.ask("document.querySelector('header').offsetHeight") <= 48
         if view in ("cluster", "workloads"):
             assert tab.ask(AXE) == [], view
 
@@ -218,6 +276,35 @@ def test_a_fault_that_is_clicked_on_a_pod_shows_beside_it(tab, ui):
     assert ui.broken() == []
 
 
+def test_a_round_of_the_gym_is_played_on_the_page_which_shows_only_symptoms(tab, ui):
+    home, status = ui.shell.home, ui.control("status")
+    (home / gym.LOCK).touch()
+    gym.save(home, Round("leader-frozen", 1, status["started"], 0, {"host": "store-1"}, struck=status["now"]))
+    try:
+        ui.control("pause", name="store-1")
+        tab.sees("#gym", "You are on call")
+        tab.sees(".headline.tone-unknown", "store-1 does not answer")
+        tab.press("#gym-hint")
+        tab.sees("#gym .hint", "The store has had an election")
+        state = ui.ask("moment", time=ui.control("ping")["time"])["result"]["state"]
+        state = {key: value for key, value in state.items() if "event/" not in key or value["time"] > status["now"]}
+        answers = json.dumps([state, ui.ask("clusters"), ui.ask("log", id="store-1")["result"]["command"]])
+        assert not [word for word in ("paused", "stopped", "frozen", "stood still") if word in answers]
+        assert "not a move" in ui.ask("gym", id="repair", name="soul", text="master-1")["error"]
+        for cause, said in (("process-dead", "Attempts left: 2"), ("process-frozen", "Right.")):
+            tab.type("#gym-answer select", cause)
+            tab.type("#gym-answer input", "store-1")
+            tab.press("#gym-answer button")
+            tab.sees("#gym-said", said)
+        tab.press("#gym-give-up")
+        tab.sees("#gym", "store-1 stood still")
+        tab.sees("#faults", "store-1 is paused")
+    finally:
+        for name in (gym.OPEN, gym.CLOSED, gym.LOCK):
+            (home / name).unlink(missing_ok=True)
+        ui.control("resume", name="store-1")
+
+
 def test_closing_the_page_heals_its_own_faults_only(tab, ui):
     ui.control("pause", name="scheduler-2")
     ui.do("strike", **CUT)
@@ -229,6 +316,25 @@ def test_closing_the_page_heals_its_own_faults_only(tab, ui):
     ui.wait_left()
     assert ui.broken() == ["scheduler-2"]
     ui.control("resume", name="scheduler-2")
+
+
+def test_what_happened_before_the_page_opened_has_its_own_time(browser, ui):
+    browser.fresh()
+    before = ui.control("ping")["time"]
+    ui.control("fault", rules=[{"type": "loss", "src": ["worker-0"], "dst": ["master-2"]}])
+    after = ui.control("ping")["time"]
+
+    def dated():
+        other.ask("clusters")
+        state = other.ask("moment", time=ui.control("ping")["time"])["result"]["state"]
+        times = {e["type"]: e["time"] for key, e in state.items() if key.startswith("event/") and e.get("past") == "at"}
+        return times if len(times) == 2 else None
+
+    with serving(ui.shell) as other:
+        times = until(dated)
+        other.do("heal")
+    assert before <= times["strike"] <= after
+    assert ui.control("status")["started"] < times["election"]
 
 
 def test_the_gym_keeps_its_secret_and_its_faults(browser, ui):

@@ -1,7 +1,9 @@
-// The first view: the map, the store, what each side of a cut can do, the faults in force, and the events.
+// The first view: the map, the store, what each side of a cut can do, the Services, the faults in force, and the events.
 
-import { act, all, mayChange, model, now, shown, travel } from "./model.js";
+import { Gym } from "./gym.js";
+import { act, all, mayChange, model, now, shown, span, travel } from "./model.js";
 import { Card, Filter, Memo, Strike, Table, clock, empty, html, matches, name, sign } from "./parts.js";
+import { Services } from "./services.js";
 import { Census, LiveMap } from "./topology.js";
 
 const OUTCOMES = { answered: "ok", stale: "unknown", refused: "fail", "no answer": "fail" };
@@ -13,9 +15,9 @@ function Store() {
   const movable = shown().cluster?.engine === "raft";
   return html`<${Card} id="store" title="Members of the store">
     <${Table} label="Members of the store" columns=${["Member", "Role", "Term", "Log", "Commit", "Behind", "Lead"]}>
-      ${members.map(([id, { role, term, last, commit }]) => html`<tr key=${id}>
+      ${members.map(([id, { role, term, last, commit, lags }]) => html`<tr key=${id}>
         <th scope="row" class="nowrap">${id}</th><td><span class="tag tag-${role}">${role}</span></td>
-        <td>${term}</td><td>${last}</td><td>${commit}</td><td class=${newest - commit > 9 ? "count-fail" : ""}>${newest - commit}</td>
+        <td>${term}</td><td>${last}</td><td>${commit}</td><td class=${lags ? "count-fail" : ""}>${newest - commit}</td>
         <td>${movable && role === "follower" && html`<${Strike} class="quiet" entry=${{ moveLeader: id }} aria-label="Move here: ${id}">Move here<//>`}</td>
       </tr>`)}
     <//>
@@ -27,7 +29,7 @@ const listed = (names) => (names.length > 16 ? `${names.slice(0, 8).join(", ")} 
 const Side = ({ side, alone }) => html`<div class="side tone-${side.tone}">
   <h3>${sign(side.tone)} ${side.title}</h3>
   ${!alone && html`<p class="names">${name(listed(side.machines.length ? side.machines : side.members))}</p>`}
-  <p>${side.text}</p>
+  <p>${side.text} ${side.apart.length > 0 && html`<b>${side.apart.join(" ")}</b>`}</p>
   ${Object.keys(side.ledger).length > 0 && html`<table class="ledger">
     <thead><tr><th scope="col">Clients</th>${Object.keys(OUTCOMES).map((outcome) => html`<th scope="col">${outcome}</th>`)}</tr></thead>
     <tbody>${Object.entries(side.ledger).map(([row, counts]) => html`<tr><th scope="row">${row}</th>
@@ -57,7 +59,6 @@ function LastCut() {
 
 export function Faults() {
   const faults = all("fault/");
-  if (shown().cluster?.gym) return html`<${Card} id="faults" title="Gym">${empty("Faults are not shown: finding them is the exercise.")}<//>`;
   return faults.length > 0 && html`<${Card} id="faults" title="Faults in force"><ul class="list">
     ${faults.map(([id, { text, hit, until, origin }]) => html`<li key=${id}>
       <div><b>${text}</b><p class="muted">${[hit, until && `${Math.max(0, Math.ceil(until - now()))} s left`, origin && `by ${origin}`].filter(Boolean).join(" · ")}</p></div>
@@ -67,7 +68,9 @@ export function Faults() {
 }
 
 const eventRow = (event) => html`<li>
-  <button class="quiet time" title="Go to this moment" onClick=${() => travel(event.time + 0.11)}>${clock(event.time)}</button>
+  ${event.past || event.time < span().since
+    ? html`<span class="muted time" title="The page has no picture of this moment">${event.past === "before" && html`before<br />`}${clock(event.time)}</span>`
+    : html`<button class="quiet time" title="Go to this moment" onClick=${() => travel(event.time + 0.11)}>${clock(event.time)}</button>`}
   <div>${event.type !== "normal" && html`<span class="tag tag-${event.type}">${event.type}</span> `}<bdi>${event.text}</bdi>
     <p class="muted">${name([event.about, event.origin && `by ${event.origin}`].filter(Boolean).join(" · "))}</p></div>
 </li>`;
@@ -85,7 +88,7 @@ export const Cluster = () => html`<div class="columns overview">
   <div class="stack">
     <${Card} id="network" title="Machines and links"
       tools=${html`<span class="muted">Numbers: messages a second. Gold: elected.${mayChange() ? " Click a machine or a link." : ""}</span>`}><${Census} /><${LiveMap} /><//>
-    <${Store} /><${LastCut} />
+    <${Services} /><${Store} /><${LastCut} />
   </div>
-  <div class="stack"><${Sides} /><${Faults} /><${Events} /></div>
+  <div class="stack"><${Gym} /><${Sides} /><${Faults} /><${Events} /></div>
 </div>`;

@@ -23,18 +23,31 @@ const VIEWS = {
 };
 const OF_A_MOMENT = ["cluster", "workloads", "tables"];
 
+// On a phone the views are in one row that scrolls.
+const reveal = (button) => button && requestAnimationFrame(() => button.scrollIntoView({ block: "nearest", inline: "center" }));
+
 function Header() {
   const { page, draft } = model.live;
   const faults = all("fault/", model.live).length;
   const clicks = draft?.clicks.length;
   return html`<header>
-    <h1><img src="/assets/icon.svg" alt="" width="26" height="26" />Capstan <span class="muted">${name(page?.cluster)}</span></h1>
+    <h1><img src="/assets/icon.svg" alt="" width="26" height="26" /><span class="product">Capstan</span><span class="muted">${name(page?.cluster)}</span></h1>
     <nav aria-label="Views">${Object.entries(VIEWS).map(([view, [title]]) => html`
-      <button id="view-${view}" aria-current=${view === model.view ? "page" : null} onClick=${() => update({ view })}>
+      <button id="view-${view}" ref=${view === model.view ? reveal : null} aria-current=${view === model.view ? "page" : null} onClick=${() => update({ view })}>
         ${title}${view === "draft" && clicks > 0 && html` <span class="tag">${clicks}</span>`}</button>`)}</nav>
     ${page?.readOnly ? html`<span class="tag">read-only</span>` : html`
       <button id="heal-all" class=${faults ? "heal" : ""} disabled=${!mayChange()} onClick=${() => act("heal")}>Heal all${faults ? ` (${faults})` : ""}</button>`}
   </header>`;
+}
+
+function whenFaultsEnd(faults) {
+  const own = faults.filter((fault) => fault.origin === "this page").length;
+  const others = faults.length - own;
+  const which = !own ? (others === 1 ? "This fault is" : "These faults are") : others === 1 ? "One fault is" : `${others} faults are`;
+  return [
+    own > 0 && `Your faults heal when their time is up, or ${model.live.page.grace} s after you close this page.`,
+    others > 0 && `${which} not from this page: closing it does not heal ${others === 1 ? "that" : "those"}, but Heal all does.`,
+  ].filter(Boolean).join(" ");
 }
 
 // A line below the headline, and the buttons for what comes next.
@@ -52,10 +65,10 @@ function advice() {
   if (model.past) return [`This is how it was at ${clock(now())}.`];
   const here = runs().find((run) => run.outcome === "running" && run.on === cluster?.name);
   if (here) return [`${here.title}: ${here.lines.at(-1) || ""}`, stopButton(here)];
-  if (!headline || cluster.gym || !mayChange()) return [silence];
+  if (headline && cluster.gym) return [silence || "In the gym this page shows symptoms, and not their cause. Check also finds those that it cannot see."];
+  if (!headline || !mayChange()) return [silence];
   const keep = clicks && html`<button id="keep" class="primary" onClick=${() => update({ view: "draft" })}>Keep as a scenario</button>`;
-  const text = faults.length || clicks ? `Your faults heal when their time is up, or ${model.live.page.grace} s after you close this page.`
-    : "These are real processes. Break something, and see what they do.";
+  const text = whenFaultsEnd(faults) || "These are real processes. Break something, and see what they do.";
   return [silence || text, html`${cut}${keep}`];
 }
 
@@ -77,8 +90,17 @@ function Futures() {
   </div>`;
 }
 
+// Good news goes when its animation ends, which waits for the pointer and the focus to leave. An error stays.
+function Notice() {
+  const { notice } = model;
+  const dismiss = () => model.notice === notice && update({ notice: null });
+  return html`<div role="status">${notice && html`<div id="notice" key=${notice} class="tone-${notice.tone}" onAnimationEnd=${dismiss}>
+    <p>${sign(notice.tone)} ${notice.text}</p><${Command} text=${notice.command} />
+    <button class="quiet" onClick=${dismiss}>Dismiss</button></div>`}</div>`;
+}
+
 function Page() {
-  const { notice, view, lost, spoken } = model;
+  const { view, lost, spoken } = model;
   const ofAMoment = OF_A_MOMENT.includes(view);
   return html`<${Header} />
     <main class="stack">
@@ -87,9 +109,7 @@ function Page() {
       <p class="spoken" role="status">${spoken}</p>
     </main>
     <footer>
-      <div role="status">${notice && html`<div id="notice" class="tone-${notice.tone}">
-        <p>${sign(notice.tone)} ${notice.text}</p><${Command} text=${notice.command} />
-        <button class="quiet" onClick=${() => update({ notice: null })}>Dismiss</button></div>`}</div>
+      <${Notice} />
       <${Slider} />
     </footer>
     <${Dialog} />`;
@@ -99,5 +119,4 @@ const draw = () => render(html`<${Page} />`, document.getElementById("page"));
 
 // Screen readers get the headline at most once a second.
 setInterval(() => shown().headline?.text !== model.spoken && update({ spoken: shown().headline?.text }), 1000);
-addEventListener("hashchange", () => begin(draw));
-begin(draw);
+begin(draw, Object.keys(VIEWS));

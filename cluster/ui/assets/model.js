@@ -5,6 +5,7 @@ export const model = {
   past: null, // {time, state}, and of a run {run, span}: shown instead of the present
   playing: false,
   view: "cluster",
+  cluster: "", // as the address names it: without a name it is the one for which the command was started
   chosen: null, // what the dialog is about
   lasting: "30s",
   notice: null,
@@ -17,12 +18,30 @@ export const model = {
 };
 
 let draw;
+let views;
 let due = false;
 let socket;
 let token = sessionStorage.getItem("token") || "";
 
-export function update(changes) {
+// The address says what is shown. It never holds the token, so it can be bookmarked and handed on.
+function address() {
+  const { id = "", name = "" } = model.view === "logs" ? model.log : {};
+  const parts = { view: model.view === "cluster" ? "" : model.view, cluster: model.cluster, source: id, container: name };
+  const query = String(new URLSearchParams(Object.entries(parts).filter(([, value]) => value)));
+  return query ? `/?${query}` : "/";
+}
+
+function followAddress() {
+  const query = new URLSearchParams(location.search);
+  const [view, cluster, id, name] = ["view", "cluster", "source", "container"].map((key) => query.get(key) || "");
+  Object.assign(model, { view: views.includes(view) ? view : "cluster", cluster, log: id ? { id, name } : {}, chosen: null });
+  history.replaceState(null, "", address());
+}
+
+export function update(changes = {}) {
   Object.assign(model, changes);
+  const moved = ["view", "cluster", "log"].some((key) => key in changes) && address() !== location.pathname + location.search;
+  if (moved) history.pushState(null, "", address());
   if (due) return;
   due = true;
   requestAnimationFrame(() => {
@@ -137,31 +156,43 @@ function receive(changes) {
   update();
 }
 
-export function connect(cluster) {
+export function connect() {
+  const { cluster } = model;
   if (socket) {
     socket.onclose = socket.onmessage = null;
     socket.close();
   }
-  sessionStorage.setItem("cluster", cluster);
   toPresent();
-  update({ live: {}, lost: "", log: {}, notice: null });
+  update({ live: {}, lost: "", notice: null });
   socket = new WebSocket(`ws://${location.host}/stream`);
   socket.onopen = () => socket.send(JSON.stringify({ token, cluster }));
   socket.onmessage = ({ data }) => receive(JSON.parse(data));
-  socket.onclose = ({ code }) => {
-    sessionStorage.removeItem("cluster");
-    const refused = "Each address opens this page once. The terminal shows the next one.";
+  socket.onclose = ({ code, reason }) => {
+    const refused = reason === "cluster" ? `There is no cluster ${cluster} in this folder.`
+      : "This tab has no valid token. Open the link that the terminal shows: each link works once.";
     update({ lost: code === 1008 ? refused : "The connection has ended. Load the page again, or start the command ui again." });
   };
 }
 
-export async function begin(drawPage) {
-  draw = drawPage;
+async function enter() {
   const code = location.hash.slice(1);
-  history.replaceState(null, "", "/");
+  followAddress();
   if (code) {
     ({ token } = await post("/session", { token: code }).catch(() => ({ token })));
     sessionStorage.setItem("token", token); // of this tab and this port only
   }
-  connect(sessionStorage.getItem("cluster") || "");
+  connect();
+}
+
+export function begin(drawPage, names) {
+  [draw, views] = [drawPage, names];
+  addEventListener("hashchange", enter);
+  addEventListener("popstate", () => {
+    if (location.hash) return; // a new link was pasted, and `hashchange` follows
+    const { cluster } = model;
+    followAddress();
+    if (cluster === model.cluster) update();
+    else connect();
+  });
+  enter();
 }

@@ -5,8 +5,8 @@ import { Asked, Card, empty, html, name, sign } from "./parts.js";
 
 function tile({ name: id, headline, problem, cluster, nodes, pods, faults }) {
   const open = () => {
-    connect(id);
-    update({ view: "cluster" });
+    update({ view: "cluster", cluster: id, log: {} });
+    connect();
   };
   return html`<${Card} key=${id} title=${name(id)} tools=${html`<button aria-label="Open ${id}" onClick=${open}>Open</button>`}>
     ${!headline ? empty(problem || "Connecting…") : html`<p class="side tone-${headline.tone}">${sign(headline.tone)} ${headline.text}</p>

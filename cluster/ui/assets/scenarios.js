@@ -1,6 +1,6 @@
 // The scenario that clicks have made, the shipped ones, and their runs.
 
-import { act, mayChange, model, toPresent, travel, update } from "./model.js";
+import { act, byName, mayChange, model, toPresent, travel, update } from "./model.js";
 import { Asked, Card, Command, Filter, Text, empty, html, matches, sign } from "./parts.js";
 
 const TONES = { holds: "ok", violated: "fail", failed: "fail", stopped: "down" };
@@ -39,7 +39,7 @@ function Checks({ checks, known }) {
 }
 
 export function Draft() {
-  const { clicks = [], checks, text } = model.live.draft || {};
+  const { clicks = [], checks, text, byRole } = model.live.draft || {};
   if (!clicks.length) return html`<${Card} title="What you did">${empty("Nothing yet. Each fault and each change that you click becomes an entry of a scenario, which you can save here and run again.")}<//>`;
   const forget = (id, label, what) => html`<button class="quiet" disabled=${!mayChange()} aria-label="${label} ${what}" onClick=${() => act("forget", { id })}>${label}</button>`;
   return html`<div class="columns even">
@@ -54,7 +54,8 @@ export function Draft() {
       </ol><//>
       <${Card} id="checks" title="What must hold"><${Asked} operation="known-checks" show=${(known) => html`<${Checks} checks=${checks} known=${known} />`} /><//>
     </div>
-    <${Card} title="The file">${empty("Masters are named by their roles: in the next run another one may lead.")}
+    <${Card} title="The file">${empty(byRole ? "Masters are named by their roles: in the next run another one may lead."
+      : "Masters keep their names, because no single role fits each of them for the whole file.")}
       <${Text} id="yaml" label="The scenario" text=${text.replace(/^name: .*/m, () => `name: ${model.name}`)} /><//>
   </div>`;
 }
@@ -66,18 +67,32 @@ async function replay(run) {
   update({ view: "cluster", notice: null });
 }
 
+const checkRow = ({ check, said, expected, as_expected: asExpected, summary }) => html`<li>
+  ${sign(asExpected ? "ok" : said === "unknown" ? "unknown" : "fail")}
+  <div><b>${check}</b>: ${said}${expected === "ok" ? "" : asExpected ? ", as expected" : `, but ${expected} was expected`}${empty(summary)}</div></li>`;
+
 const Run = ({ run }) => html`
   <${Card} title=${run.title}>
     <p class="outcome">${sign(TONES[run.outcome] || "unknown")} <b>${run.outcome}</b> ${run.reason}</p>
+    ${run.checks?.length > 0 && html`<ul class="list results">${run.checks.map(checkRow)}</ul>`}${run.caveats?.map(empty)}
     <div class="row">${run.outcome === "running" && stopButton(run)}
       ${run.recorded && html`<button class="primary replay" onClick=${() => replay(run)}>Replay on the map</button>${reportLink(run, "report", "Report")}`}
       ${run.recorded && run.parent && reportLink(run, "comparison", "Compare both futures")}</div>
-    <${Text} label="Steps" fromEnd=${run.outcome === "running"} text=${run.lines.join("\n")} /><${Command} text=${run.command} />
+    <details open=${run.outcome !== "holds"}><summary>Steps and output</summary><${Text} label="Steps" fromEnd text=${run.lines.join("\n")} /></details>
+    <${Command} text=${run.command} />
   <//>`;
 
-const shipped = (scenarios) => html`<div>${scenarios.filter((s) => matches("scenarios", `${s.name} ${s.title} ${s.teaches}`)).map((s) => html`
-  <details key=${s.name} class="shipped"><summary>${s.title} <span class="muted">${s.name}</span></summary>
-    <p>${s.teaches}</p><${Start} id=${s.name} worlds=${s.worlds} /></details>`)}</div>`;
+const scenarioRow = (s) => html`<details key=${s.name} class="shipped"><summary>${s.title} <span class="muted">${s.name}</span></summary>
+  <p>${s.teaches}</p><${Start} id=${s.name} worlds=${s.worlds} /></details>`;
+
+function shipped(scenarios) {
+  const found = scenarios.filter((s) => matches("scenarios", `${s.name} ${s.title} ${s.teaches} ${s.group}`));
+  return html`<div>${[...new Set(found.map((s) => s.group))].sort(byName).map((group, n) => {
+    const own = found.filter((s) => s.group === group);
+    return html`<details key=${group} class="group" open=${n === 0 || Boolean(model.filters.scenarios)}>
+      <summary><b>${group}</b> <span class="tag">${own.length}</span></summary>${own.map(scenarioRow)}</details>`;
+  })}</div>`;
+}
 
 export const Runs = () => html`<div class="columns even">
   <div class="stack" id="runs">${runs().map((run) => html`<${Run} key=${run.id} run=${run} />`)}

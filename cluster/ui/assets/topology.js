@@ -7,6 +7,8 @@ import { Card, Filter, Lasting, Strike, Table, choose, empty, html, matches, sho
 const MOST_LINKS = 100;
 const FEW_MACHINES = 8;
 const MOST_MACHINES = 40;
+const WORST_FIRST = ["cut", "partly cut", "lossy", "slow", "faulty"];
+const SHADES = 6;
 const CALM = matchMedia("(prefers-reduced-motion: reduce)");
 
 // Without the balancer, which no timeline can name. If it stops, that is among the faults.
@@ -28,7 +30,7 @@ export function machines() {
     machine.off = machine.processes.every((process) => process.state === "down");
     machine.tone = machine.off ? "down" : side?.tone;
     machine.note = machine.off ? "off" : node?.status || (side?.tone === "fail" ? "cut off" : "");
-    if (node) machine.pods = [];
+    if (node) Object.assign(machine, { pods: [], zone: node.zone });
   }
   for (const [, pod] of all("object/Pod/")) found.get(pod.node)?.pods?.[pod.tone === "ok" ? "push" : "unshift"](pod.tone);
   return [...found.values()].sort((a, b) => byName(a.name, b.name));
@@ -68,19 +70,44 @@ function linksOf(drawn) {
   return links.filter(({ a, b }) => small || !a.startsWith("worker") || !b.startsWith("worker"));
 }
 
+// The report's map, with the zone of each node, and an arrow on a link whose fault acts in one direction.
+class MapWithZones extends ClusterMap {
+  card(node, machine) {
+    super.card(node, machine);
+    if (machine.zone) node.firstChild.after(this.add(node, "span", `map-zone zone-${machine.shade}`, `zone ${machine.zone}`));
+  }
+
+  handle(node, link) {
+    super.handle(node, link);
+    if (!link.label) node.setAttribute("aria-label", link.title);
+    if (!link.towards) return;
+    const [[x1, y1], [x2, y2]] = [link.towards === link.a ? link.b : link.a, link.towards].map((name) => this.places.get(name));
+    const arrow = this.add(node, "i", "map-arrow");
+    arrow.dataset.towards = link.towards;
+    arrow.style.rotate = `${Math.atan2(y2 - y1, x2 - x1)}rad`;
+  }
+}
+
+function labelled(one) {
+  const { a, b, forth, back, rate, state } = one;
+  const effect = WORST_FIRST.find((word) => word === forth || word === back);
+  const towards = forth === back ? "" : effect === forth ? b : a;
+  return { ...one, towards, label: effect || (rate ? `${rate}/s` : ""), title: `${a} and ${b}, ${state}` };
+}
+
 export class LiveMap extends Component {
   componentDidMount() {
-    this.map = new ClusterMap(this.base.firstChild, (chosen) => update({ chosen, playing: false }));
+    this.map = new MapWithZones(this.base.firstChild, (chosen) => update({ chosen, playing: false }));
     this.componentDidUpdate();
   }
 
   componentDidUpdate() {
-    const drawn = some(machines());
+    const known = machines();
+    const zones = [...new Set(known.map((one) => one.zone).filter(Boolean))].sort(byName);
+    const drawn = some(known).map((one) => ({ ...one, shade: zones.indexOf(one.zone) % SHADES }));
     const needed = (one) => drawn.length <= FEW_MACHINES || one.rate || one.forth || one.back || one.b.startsWith("master");
-    const links = linksOf(drawn).filter(needed).map((one) => {
-      const effect = (one.forth || one.back) + (one.forth === one.back ? "" : " 1-way");
-      return { ...one, label: effect || (one.rate ? `${one.rate}/s` : "0"), title: `${one.a} and ${one.b}, ${one.state}` };
-    });
+    const links = linksOf(drawn).filter(needed).map(labelled);
+    drawn.sort((one, other) => byName(one.zone || "", other.zone || "")); // the nodes of a zone stand together
     links.sort((one, other) => other.b.startsWith("master") - one.b.startsWith("master"));
     this.map.show(drawn, links, this.dots(links));
     this.move();
@@ -123,15 +150,17 @@ export class LiveMap extends Component {
   }
 }
 
-export const Processes = ({ machine }) => html`
+// In the gym the state of a process is not shown, so both remedies are offered.
+export const Processes = ({ machine, gym = shown().cluster?.gym }) => html`
   <${Table} label="Processes of ${machine.name}" columns=${["Process", "State", "Actions"]}>
     ${machine.processes.map(({ name, state, leads }) => html`<tr key=${name}>
       <th scope="row">${name}</th>
-      <td class="nowrap">${sign({ running: "ok", paused: "unknown", down: "fail" }[state])} ${state}${leads ? ", elected" : ""}</td>
+      <td class="nowrap">${sign({ running: "ok", paused: "unknown", down: "fail" }[state] || "down")} ${state}${leads ? ", elected" : ""}</td>
       <td><div class="row">
-        ${state === "down" ? html`<${Strike} entry=${{ restart: name }} aria-label="Start ${name}">Start<//>`
+        ${gym ? html`<${Strike} entry=${{ restart: name }} aria-label="Restart ${name}">Restart<//>`
+          : state === "down" ? html`<${Strike} entry=${{ restart: name }} aria-label="Start ${name}">Start<//>`
           : html`<${Strike} fault=${{ kill: name }} aria-label="Kill ${name}">Kill<//>`}
-        ${state === "paused" ? html`<${Strike} entry=${{ resume: name }} aria-label="Resume ${name}">Resume<//>`
+        ${gym || state === "paused" ? html`<${Strike} entry=${{ resume: name }} aria-label="Resume ${name}">Resume<//>`
           : html`<${Strike} fault=${{ pause: name }} disabled=${state === "down"} aria-label="Pause ${name}">Pause<//>`}
         ${!model.past?.run && html`<button class="quiet" aria-label="Log of ${name}" onClick=${showLog(name)}>Log</button>`}
       </div></td></tr>`)}
@@ -152,7 +181,7 @@ export function Tables() {
       ${links.length > MOST_LINKS && empty(`${links.length - MOST_LINKS} more: filter by a machine's name.`)}
     <//>
     <div class="stack">${known.map((machine) => html`
-      <${Card} key=${machine.name} title=${[machine.name, machine.note].filter(Boolean).join(": ")}
+      <${Card} key=${machine.name} title=${[machine.name + (machine.zone ? ` in zone ${machine.zone}` : ""), machine.note].filter(Boolean).join(": ")}
         tools=${html`<button aria-label="Actions for ${machine.name}" onClick=${choose({ machine: machine.name })}>Actions</button>`}>
         <${Processes} machine=${machine} />
       <//>`)}</div>

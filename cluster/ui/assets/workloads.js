@@ -1,11 +1,14 @@
 // Pods on their nodes, and objects as a tree from their owners down to containers.
 
 import { Events, Faults } from "./cluster.js";
-import { all, mayStrike, model, shown, update } from "./model.js";
+import { Gym } from "./gym.js";
+import { all, byName, mayStrike, model, shown, update } from "./model.js";
 import { Card, Filter, Memo, Strike, choose, empty, html, matches, name, showLog, sign } from "./parts.js";
+import { Services, isSystem } from "./services.js";
 
 const NAMED_PODS = 12;
 const MOST_ROWS = 20;
+const KINDS = ["Ingress", "Service", "Deployment", "StatefulSet", "DaemonSet", "CronJob", "Job", "ReplicaSet", "Pod", "PersistentVolumeClaim"];
 const toggled = new Set();
 
 function groupBy(pairs, keyOf) {
@@ -21,7 +24,7 @@ function groupBy(pairs, keyOf) {
 function nodeTile(id, node, pods) {
   const counts = [...groupBy(pods, (pod) => pod.status)].map(([status, some]) => `${some.length} ${status}`).join(", ");
   return html`<div class="node tone-${node?.tone || "unknown"}">
-    <div class="card-head"><h3>${name(id || "On no node yet")}</h3>
+    <div class="card-head"><h3>${name(id || "On no node yet")}</h3>${node?.zone && html`<span class="tag">zone ${node.zone}</span>`}
       ${node && html`<button class="quiet" aria-label="${node.status}: actions for ${id}" onClick=${choose({ machine: id })}>${node.status}</button>`}</div>
     ${pods.length > NAMED_PODS ? html`<div class="dots">${pods.map(([, pod]) => sign(pod.tone))}</div>` : pods.map(([key, pod]) => html`
       <button key=${key} class="pod" onClick=${choose({ object: `Pod/${key}` })}>${sign(pod.tone)}<span>${name(pod.name)}<small>${pod.status}</small></span></button>`)}
@@ -30,7 +33,7 @@ function nodeTile(id, node, pods) {
 }
 
 function Nodes() {
-  const pods = groupBy(all("object/Pod/"), (pod) => pod.node);
+  const pods = groupBy(all("object/Pod/").sort(([, a], [, b]) => isSystem(a.namespace) - isSystem(b.namespace)), (pod) => pod.node);
   const ids = new Set([...all("object/Node//").map(([id]) => id), ...pods.keys()]);
   return html`<${Card} id="nodes" title="Pods on their nodes"><div class="nodes">${[...ids].map((id) => {
     const [node, own] = [shown()[`object/Node//${id}`], pods.get(id) || []];
@@ -52,8 +55,8 @@ function objectRow(id, object, open, opens) {
   };
   return html`<div class="object">
     ${opens ? html`<button class="quiet toggle" aria-expanded=${open} aria-label="Parts of ${object.name}" onClick=${toggle}></button>` : html`<span class="toggle"></span>`}
-    <span class="tag">${object.kind}</span>
-    <button class="quiet" onClick=${choose({ object: id })}>${name(object.owner || object.namespace === "default" ? object.name : `${object.namespace}/${object.name}`)}</button>
+    <span class="tag">${object.kind === "PersistentVolumeClaim" ? "Claim" : object.kind}</span>
+    <button class="quiet" onClick=${choose({ object: id })}>${name(object.name)}</button>
     <span class="status">${sign(object.tone)}${name(object.status + (object.node ? ` on ${object.node}` : ""))}</span>
     ${"replicas" in object && !object.owner && html`
       <${Strike} entry=${scaling(object, object.replicas - 1)} disabled=${!object.replicas} aria-label="Scale ${object.name} down">−<//>
@@ -76,13 +79,17 @@ function Tree() {
   const objects = all("object/").filter(([id, o]) => o.kind !== "Node" && matches("objects", `${id} ${o.status} ${o.node || ""}`));
   const ids = new Set(objects.map(([id]) => id));
   const owned = groupBy(objects, (object) => (ids.has(object.owner) ? object.owner : ""));
+  const tops = (owned.get("") || []).sort(([, a], [, b]) => KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind));
+  const namespaces = [...groupBy(tops, (object) => object.namespace)].sort(([a], [b]) => isSystem(a) - isSystem(b) || byName(a, b));
   const tools = html`<${Filter} what="objects" /><button id="apply" disabled=${!mayStrike()} onClick=${choose({ apply: true })}>Apply a file</button>`;
   return html`<${Card} id="tree" title="Objects" tools=${tools}>
-    ${branches(owned.get("") || [], owned)}
-    ${!all("object/Pod/").length && html`<div class="row">${empty("No pod runs here yet.")}
+    ${namespaces.slice(0, MOST_ROWS).map(([namespace, pairs]) => html`<div key=${namespace} class="namespace">
+      <h3>${name(`Namespace ${namespace}`)}</h3>${branches(pairs, owned)}</div>`)}
+    ${namespaces.length > MOST_ROWS && empty(`${namespaces.length - MOST_ROWS} more namespaces: the filter finds them.`)}
+    ${all("object/Pod/").every(([, pod]) => isSystem(pod.namespace)) && html`<div class="row">${empty("No pod of yours runs here yet.")}
       <${Strike} id="sample" class="primary" entry=${{ apply: "deployment-nginx.yaml" }}>Deploy a sample app<//></div>`}
   <//>`;
 }
 
 export const Workloads = () => html`<div class="columns"><div class="stack"><${Nodes} /><${Tree} /></div>
-  <div class="stack"><${Faults} /><${Events} /></div></div>`;
+  <div class="stack"><${Gym} /><${Faults} /><${Services} /><${Events} /></div></div>`;

@@ -55,16 +55,91 @@ def test_a_leader_in_the_minority_is_not_called_the_leader():
     assert "no majority" in picture.take_changes()["headline"]["text"]
 
 
+def test_the_headline_names_every_side_that_is_cut_off():
+    picture = cluster(Partition((W0,), (M0, M1, M2)), Partition((M2,), (M0, M1)))
+    assert picture.values["headline"]["text"].startswith("worker-0, master-2 are cut off.")
+
+
 def test_an_eventual_store_works_on_both_sides():
     assert [s["tone"] for s in cluster(Partition((M0,), (M1, M2)), engine="eventual").values["sides"]] == ["ok", "ok"]
 
 
 def test_a_concealed_fault_leaves_no_trace():
-    struck, healthy = cluster(Partition((M0,), (M1, M2, W0)), concealed=True), cluster()
+    struck, healthy = cluster(Partition((M0,), (M1, M2, W0)), concealed=True), cluster(concealed=True)
     struck.records(1, [(1, 0, "store-0", 1, "drop", "raft.append", "store-1", 1, "f")])
     for picture in (struck, healthy):
         picture.count_traffic(1.0)
     assert struck.values == healthy.values
+
+
+def test_a_concealed_process_looks_the_same_whether_it_is_dead_or_frozen():
+    seen = []
+    for state in ("running", "paused", "down"):
+        picture = cluster(concealed=True)
+        picture.host(2, "store-1", M1, state)
+        picture.member(3, "store-1", role="silent")
+        picture.take_changes()
+        seen.append(picture.values)
+    assert seen[0] == seen[1] == seen[2]
+    assert seen[0]["headline"] == {
+        "tone": "unknown",
+        "text": "store-0 leads the store. store-1 does not answer.",
+        "leader": "store-0",
+    }
+
+
+def commit(picture, now, *indexes):
+    for number, index in enumerate(indexes):
+        picture.member(now, f"store-{number}", commit=index)
+    picture.take_changes()
+    return picture.values["sides"][0]["title"], picture.values["headline"]["tone"]
+
+
+def test_a_member_that_stays_behind_is_no_part_of_the_majority():
+    picture = cluster()
+    assert commit(picture, 10, 500, 100, 500) == ("Majority: 3 of 3 members", "ok")  # answers of different moments
+    assert commit(picture, 14, 900, 600, 900) == ("Majority: 3 of 3 members", "ok")
+    assert commit(picture, 18, 973, 600, 973) == ("Majority: 2 of 3 members", "unknown")
+    assert picture.values["headline"]["text"] == "store-0 leads the store. store-1 lags behind."
+    assert commit(picture, 19, 980, 980, 980) == ("Majority: 3 of 3 members", "ok")
+
+
+@pytest.mark.parametrize(("src", "dst"), [(M0, M1), (M1, M0)])
+def test_a_member_behind_a_one_way_cut_is_no_part_of_the_majority(src, dst):
+    assert cluster(Partition((src,), (dst,), both=False)).values["sides"][0]["title"] == "Majority: 2 of 3 members"
+
+
+def test_a_leader_that_nobody_follows_has_no_majority():
+    picture = cluster()
+    for name in ("store-1", "store-2"):
+        picture.member(2, name, role="pre-candidate")
+    assert commit(picture, 2) == ("No majority follows store-0: 1 of 3 members", "fail")
+
+
+def test_what_a_new_page_finds_is_not_stamped_with_the_present():
+    def times():
+        return {e["text"]: (e["time"], e.get("past")) for key, e in picture.values.items() if key.startswith("event/")}
+
+    picture, history, leads = Picture(), History(), "store-0 leads the store in term 2"
+    theirs = [Fault("rule:a", "dated", since=40), Fault("rule:b", "undated")]
+    picture._catching_up = True
+    picture.member(100, "store-0", role="leader", term=2)
+    picture.faults(100, theirs)
+    picture._catching_up = False
+    assert times() == {leads: (100, "before"), "dated": (40, "at"), "undated": (100, "before")}
+    picture._date_election("store-0", 2, 88)
+    picture.faults(101, [*theirs, Fault("click-1", "mine", origin="me")])
+    history.add(101, picture.take_changes())
+    assert list(history.marks) == [(101, "strike")]
+    picture._lose_sight(102, healed="me")
+    picture.faults(200, theirs)
+    assert times() == {
+        leads: (88, "at"),
+        "dated": (40, "at"),
+        "undated": (100, "before"),
+        "mine": (101, None),
+        "over: mine": (102, None),
+    }
 
 
 def test_traffic_is_summed_by_machines_and_direction():

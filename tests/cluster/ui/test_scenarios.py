@@ -2,6 +2,7 @@
 
 import json
 import shlex
+from collections import Counter
 from dataclasses import replace
 from pathlib import Path
 
@@ -13,9 +14,10 @@ from cluster.experiments.runner import simulate
 from cluster.scenario import files, reader, writer
 from cluster.scenario.model import ClusterShape
 from cluster.ui.branch import branch, same_until
-from cluster.ui.clicks import apply_entry, command_of, portable, read_click
+from cluster.ui.clicks import _kept, apply_entry, command_of, portable, read_click
 from cluster.ui.draft import Click, Draft
 from cluster.ui.replay import history_of
+from cluster.ui.runs import catalogue
 from tests.cluster.ui.test_picture import M0, M1, M2, cluster
 
 SHAPE = ClusterShape(workers=1)
@@ -85,6 +87,56 @@ def test_clicks_hit_the_same_roles_in_a_run():
     assert evaluate(run, scenario.checks).outcome == "holds"
 
 
+def drafted(*clicks):
+    """Each click is its time, its entry, and the roles that the three members had then."""
+    draft = Draft(SHAPE)
+    for time, entry, roles in clicks:
+        picture = cluster()
+        for number, role in enumerate(roles.split()):
+            picture.member(0, f"store-{number}", role=role)
+        picture.take_changes()
+        draft.clicks.append(_kept(time, read_click({**entry, "for": "1s"}, SHAPE), picture, None))
+    return draft
+
+
+CALM = "leader follower follower"
+
+
+def test_saved_clicks_strike_the_links_that_were_clicked(seed):
+    draft = drafted(
+        (0, {"partition": {"between": [M0, M1], "oneWay": True}}, CALM),
+        (0.5, {"delay": {"from": M1, "to": M2, "both": True, "by": "20ms"}}, "leader pre-candidate follower"),
+    )
+    scenario = files.parse(draft.text(), "draft", None, CHECKS)
+    run = simulate(replace(scenario, shape=replace(SHAPE, only="store")), seed)
+    _, lead, cut, delay = run.strikes
+    assert (lead.targets, cut.groups, set(delay.targets)) == (("store-0",), ((M0,), (M1,)), {M1, M2})
+    assert [strike.proof for strike in run.strikes[:3]] == ["confirmed"] * 3
+
+
+@pytest.mark.parametrize(
+    ("second", "roles", "saved"),
+    [
+        ({"kill": "store-0"}, CALM, ["machine of leader:store", "leader:store"]),
+        ({"kill": "store-1"}, CALM, ["machine of leader:store", "follower:store"]),
+        ({"kill": "kubelet-0"}, CALM, ["machine of leader:store", "kubelet-0"]),
+        ({"kill": "apiserver-0"}, CALM, ["store-0", M0, "apiserver-0"]),
+        ({"partition": [M1, "worker-0"]}, CALM, ["store-0", M0, [M1, "worker-0"]]),
+        ({"isolate": M0}, "follower leader follower", ["store-0", M0, "store-1", M0]),
+        ({"isolate": M1}, "follower leader follower", ["store-0", M0, "store-1", M1]),
+    ],
+)
+def test_masters_have_one_role_each_for_the_whole_file_or_their_names(second, roles, saved):
+    targets = [next(iter(e.values())) for e in drafted((0, {"isolate": M0}, CALM), (9, second, roles)).timeline()[0]]
+    assert [target for target in targets if "one of followers" not in target] == saved
+
+
+def test_the_shipped_scenarios_are_listed_in_groups_of_a_readable_size():
+    sizes = Counter(scenario["group"] for scenario in catalogue())
+    assert sizes["Applications and their traffic"]
+    assert max(sizes.values()) <= 20
+
+
 @pytest.mark.parametrize(
     ("owner", "fields"), [("ReplicaSet", {"labels": "app=web", "amount": "one"}), ("StatefulSet", {"name": "web-1"})]
 )
@@ -103,6 +155,12 @@ def test_the_link_of_a_worker_keeps_its_master():
 def test_long_pauses_are_shortened_but_not_faults():
     clicks = [Click(time, {}, "", "", lasting) for time, lasting in ((100, 60), (150, 0), (900, 0), (901, 0))]
     assert [entry["at"] for entry in Draft(SHAPE, clicks).timeline()[0]] == ["3s", "53s", "73s", "74s"]
+
+
+def test_the_draft_of_a_single_master_has_no_check_that_needs_two():
+    draft = Draft()
+    draft._begin(ClusterShape(masters=1))
+    assert draft.checks == ("linearizable", "lost-writes")
 
 
 def test_a_check_that_cannot_judge_the_draft_is_not_added():
