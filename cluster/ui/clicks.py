@@ -133,7 +133,7 @@ def _roles(picture: Picture) -> dict[str, str]:
     leader, members = picture.values.get("headline", {}).get("leader"), picture.members()
     followers = [name for name, member in members.items() if member["role"] == "follower"]
     named = [leader, *followers[: 1 if len(followers) > 2 else 2]] if leader else []
-    roles = {}
+    roles: dict[str, str] = {}
     for name, role in zip(named, _ROLES, strict=False):
         roles |= {name: role, members[name]["machine"]: f"machine of {role}"}
     return roles

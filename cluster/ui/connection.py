@@ -53,6 +53,7 @@ class Connection:
         self._journals: list[Path] = []
         self._counting = False
         self._leash = ""
+        self._leader_found = asyncio.Event()
 
     @property
     def in_gym(self) -> bool:
@@ -96,14 +97,14 @@ class Connection:
 
     async def _catch_up(self) -> int:
         """Learns the state in which the cluster is. Returns the number of the supervisor's last event."""
+        events, seen = await self.world.events()
+        self.strikes._note(events)
         self._picture._catching_up = True
         try:
-            events, seen = await self.world.events()
-            self.strikes._note(events)
             await self.refresh()
-            await self._ask_members()
         finally:
             self._picture._catching_up = False
+        await self._ask_members()
         self._show_round()
         return seen
 
@@ -115,6 +116,7 @@ class Connection:
             lines = ComponentLog(self.world.layout, name, journal=False).new_lines()
             return max((time for time, text in lines if text.endswith(words)), default=0.0)
 
+        await self._leader_found.wait()
         for name, member in self._picture.members().items():
             with suppress(UsageError, OSError):  # a real etcd has no log here
                 if member["role"] == "leader" and (time := await asyncio.to_thread(elected_at, name, member["term"])):
@@ -191,7 +193,11 @@ class Connection:
                     fields = (await store.status(name, timeout=STATUS_TIMEOUT))._asdict()
                     del fields["name"]
             picture.records(self.world.time(), self._tail.read())  # what is older than the answer comes first
+            picture._catching_up = not self._leader_found.is_set()  # on a busy machine it may not answer at first
             picture.member(self.world.time(), name, **fields)
+            picture._catching_up = False
+            if fields["role"] == "leader":
+                self._leader_found.set()
 
         own = [name for name in picture.machine_of if name.startswith("store-")]
         for name in own or self.context.members:

@@ -42,7 +42,7 @@ class Picture:
         self._changes: dict[str, Any] = {}
         self._members: dict[str, dict[str, Any]] = {}
         self._faults: Sequence[Fault] = ()
-        self._told: set[tuple[str, float]] = set()
+        self._announced: set[tuple[str, float]] = set()
         """The faults whose beginning is among the events, also while no page is open."""
         self._network: object = None
         self._sides: list[Side] = []
@@ -196,7 +196,7 @@ class Picture:
                 self.put(f"fault/{fault.id}", None)
                 self.event(now, "heal", f"over: {fault.text}", fault.hit)
         for fault in faults:
-            if fault.id not in before and (fault.id, fault.since) not in self._told:
+            if fault.id not in before and (fault.id, fault.since) not in self._announced:
                 earlier = fault.since and (self._catching_up or fault.since < now - 1)
                 self.event(fault.since or now, "strike", fault.text, "", fault.origin, "at" if earlier else "")
             shown = {"text": fault.text, "hit": fault.hit, "until": fault.until, "origin": fault.origin}
@@ -205,7 +205,7 @@ class Picture:
             if len(self._sides) > 1:
                 self.put("lastCut", {"sides": self.values["sides"], "since": self.ledger.since, "until": now})
             self.ledger.restart(now)
-        self._faults, self._told = faults, {(fault.id, fault.since) for fault in faults}
+        self._faults, self._announced = faults, {(fault.id, fault.since) for fault in faults}
         self._outdated = True
 
     def _derive(self) -> None:

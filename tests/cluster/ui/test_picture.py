@@ -109,7 +109,7 @@ def test_a_member_behind_a_one_way_cut_is_no_part_of_the_majority(src, dst):
     assert cluster(Partition((src,), (dst,), both=False)).values["sides"][0]["title"] == "Majority: 2 of 3 members"
 
 
-def test_a_leader_that_nobody_follows_has_no_majority():
+def test_a_leader_without_followers_has_no_majority():
     picture = cluster()
     for name in ("store-1", "store-2"):
         picture.member(2, name, role="pre-candidate")
