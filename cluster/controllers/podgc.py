@@ -34,7 +34,8 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         return DONE
     name = views.pod_node(pod)
     if not name:
-        return Plan((_force_delete(pod),)) if meta.deleting(pod) else DONE
+        # A Job keeps its finalizer on the pod, and may create no other, until the pod has ended.
+        return Plan((*_mark_failed(pod, "", ctx), _force_delete(pod))) if meta.deleting(pod) else DONE
     missing: MissingNodes = ctx.memory
     node = view.get("Node", "", name)
     if node is None:
@@ -60,18 +61,15 @@ def _orphaned(pod: Object, node: str, ctx: Context) -> Plan:
 
 
 def _mark_failed(pod: Object, message: str, ctx: Context) -> list[Patch]:
-    """A pod without a kubelet to report its end counts as Failed."""
+    """A pod without a kubelet to report its end counts as Failed. With a `message`, it also counts as disrupted."""
     if views.pod_terminal(pod):
         return []
-    conditions = meta.set_condition(
-        (pod.get("status") or {}).get("conditions") or [],
-        "DisruptionTarget",
-        "True",
-        "DeletionByPodGC",
-        message,
-        meta.timestamp(ctx.now),
-    )
-    patch = {"metadata": {"uid": meta.uid_of(pod)}, "status": {"phase": "Failed", "conditions": conditions}}
+    status: dict[str, object] = {"phase": "Failed"}
+    if message:
+        before = (pod.get("status") or {}).get("conditions") or []
+        reason, now = "DeletionByPodGC", meta.timestamp(ctx.now)
+        status["conditions"] = meta.set_condition(before, "DisruptionTarget", "True", reason, message, now)
+    patch = {"metadata": {"uid": meta.uid_of(pod)}, "status": status}
     return [Patch("Pod", meta.namespace_of(pod), meta.name_of(pod), patch, "status")]
 
 
