@@ -168,6 +168,8 @@ class DataPath:
         peer = self._network.peers.get(name)
         if peer is not None and peer.machine.startswith(("master-", "worker-", BALANCER)):
             self._router.machines[peer.ip] = End(peer.ip, peer.machine)
+        if name == "observer" and peer is not None:  # a run begins, and reads only what is noted from now on
+            self._note_unenforced()
         if name.startswith("apiserver-"):
             self._faults.masters = [p.machine for n, p in self._network.peers.items() if n.startswith("apiserver-")]
 
