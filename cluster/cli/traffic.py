@@ -10,6 +10,7 @@ from typing import Any
 
 import click
 
+from cluster._admin._policies import why_not_enforced
 from cluster._admin.doctor.running import _check_data_path
 from cluster._admin.session import Session, suggest
 from cluster.addresses import PORT_SHIFT
@@ -36,7 +37,7 @@ udp_option = click.option("--udp", is_flag=True, help="UDP instead of TCP.")
 
 
 async def warn_of_unreached(session: Session) -> None:
-    for why in (await data_path.ask(Layout.of(session.folder).network, "status")).get("unreached", ()):
+    for why in await why_not_enforced(session.folder):
         print(f"note: faults and policies miss connections that pods open: {why}", file=sys.stderr)
 
 

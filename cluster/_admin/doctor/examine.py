@@ -7,8 +7,10 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
+from cluster._admin._policies import why_not_enforced
 from cluster._admin.disks import take_census
 from cluster._admin.doctor import running
+from cluster._admin.doctor._policies import check_interception
 from cluster._admin.doctor._runtime import check_namespaces, check_runtime
 from cluster._admin.doctor.finding import Finding
 from cluster._admin.doctor.folder import check_audit_policy, check_leftovers, check_private, check_spec, check_writable
@@ -48,7 +50,7 @@ async def examine(layout: Layout) -> list[Finding]:
         found.append(Finding("error", "leftovers", text, suggest(where, "down"), fix=partial(end_orphans, layout)))
     found += check_writable(layout)
     if not _exists(layout):
-        return [*found, *check_limits(ClusterSpec()), *check_namespaces()]
+        return [*found, *check_limits(ClusterSpec()), *check_namespaces(), *check_interception()]
     with looking_at("folder"):
         found += check_private(where)
         layout.check_version()
@@ -74,6 +76,7 @@ async def examine(layout: Layout) -> list[Finding]:
             await _examine_running(where, found, lost)
         else:
             found += [*check_ports(spec), *check_limits(spec), *check_leftovers(layout)]
+            found += check_interception() if spec.runtime != "simulated" and spec.workers else []
     return sorted(found, key=lambda finding: finding.level)
 
 
@@ -85,6 +88,7 @@ async def _examine_running(where: Path, found: list[Finding], lost: Collection[s
         others = {**status, "hosts": {name: host for name, host in status["hosts"].items() if name not in lost}}
         found += [*running.check_failures(session.folder, others), *running.check_faults(session.folder, status)]
         found += check_ports(session.spec, [name for name, host in status["hosts"].items() if host["pid"]])
+        found += check_interception(await why_not_enforced(where))
         if "store" not in known:
             found += await running.check_store(session, status)
         if "secrets" not in known:

@@ -154,7 +154,17 @@ async def apply_command(files: tuple[str, ...], namespace: str, dry_run: str, ou
             what, done = await apply_object(client, kind, in_namespace(kind, obj, namespace), dry_run == "server")
             return _result_text(kind, done, what, output, dry_run)
 
-        return await _each(definitions_first(found), "applying", apply)
+        status = await _each(definitions_first(found), "applying", apply)
+        await _warn_of_unenforced(session, found)
+        return status
+
+
+async def _warn_of_unenforced(session: Session, found: Sequence[Document]) -> None:
+    if any(document.object.get("kind") == "NetworkPolicy" for document in found):
+        from cluster._admin._policies import NOT_ENFORCED, REMEDY, why_not_enforced
+
+        for why in await why_not_enforced(session.folder):
+            print(f"Warning: {NOT_ENFORCED}: {why}; {REMEDY}", file=sys.stderr)
 
 
 async def _kinds(client: Client, found: Sequence[Document]) -> KindResolver:
@@ -209,7 +219,9 @@ async def create_command(
             done = await client.create(in_namespace(kind, obj, namespace), dry_run=dry == "server")
             return _result_text(kind, done, "created", output, dry)
 
-        return await _each(definitions_first(found), "creating", create)
+        status = await _each(definitions_first(found), "creating", create)
+        await _warn_of_unenforced(session, found)
+        return status
 
 
 # ── delete, label ────────────────────────────────────────────────────────────────────────────────────────────

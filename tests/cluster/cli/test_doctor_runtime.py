@@ -10,6 +10,7 @@ from cluster._admin.session import save_spec
 from cluster.cli.main import main
 from cluster.config import ClusterSpec
 from cluster.world.proc._sandbox import support
+from cluster.world.proc.network import seccomp
 
 WHY, SWITCH = f"{support.APPARMOR} is 1", f"sudo sysctl {support.APPARMOR}=0"
 
@@ -25,9 +26,9 @@ def allowed(monkeypatch):
     monkeypatch.setattr(support, "unavailable", lambda: "")
 
 
-def of_the_command(folder, capsys):
+def of_the_command(folder, capsys, area="runtime"):
     main(["-C", str(folder), "doctor", "-o", "json"])
-    return [one for one in json.loads(capsys.readouterr().out)["findings"] if one["area"] == "runtime"]
+    return [one for one in json.loads(capsys.readouterr().out)["findings"] if one["area"] == area]
 
 
 def test_a_fallback_is_explained_with_the_setting_that_ends_it(forbidden, tmp_path):
@@ -59,6 +60,17 @@ def test_without_a_cluster_the_fallback_is_announced(forbidden, tmp_path, capsys
     (found,) = of_the_command(tmp_path, capsys)
     assert (found["level"], found["lost"]) == ("warning", LOST)
     assert SWITCH in found["remedy"]
+
+
+@pytest.mark.parametrize("why", ["", "a seccomp filter is refused"])
+@pytest.mark.parametrize("exists", [False, True])
+def test_it_says_where_policies_would_not_be_enforced(allowed, tmp_path, capsys, monkeypatch, why, exists):
+    monkeypatch.setattr(seccomp, "unavailable", lambda: why)
+    if exists:
+        (tmp_path / ".capstan" / "dev").mkdir(parents=True)
+        save_spec(tmp_path / ".capstan" / "dev", ClusterSpec(runtime="process"))
+    said = [one["problem"] for one in of_the_command(tmp_path, capsys, "network") if "Policies" in one["problem"]]
+    assert said == [f"NetworkPolicies are not enforced on connections that pods open: {why}"] * bool(why)
 
 
 def test_nothing_is_said_where_containers_work(allowed, tmp_path, capsys):
