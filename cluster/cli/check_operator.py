@@ -16,6 +16,7 @@ from cluster.checkers.checker import CheckResult
 from cluster.cli import output as out
 from cluster.cli.check import WORDS, describe
 from cluster.errors import UsageError
+from cluster.report._printable import printable
 from cluster.report.verdict import to_data
 from cluster.testing.cluster import Cluster
 from cluster.testing.stale_cache.check import check_operator, validate_faults
@@ -65,7 +66,7 @@ def check_operator_command(
     def show(result: CheckResult) -> None:
         if not output:
             log = result.finding.because if result.finding.outcome == "unknown" else ()
-            print("\n".join([*describe(result), *(f"            {line}" for line in log)]), flush=True)
+            print("\n".join([*describe(result), *(printable(f"            {line}") for line in log)]), flush=True)
 
     with tempfile.TemporaryDirectory(prefix="capstan-") as directory, Cluster(Path(directory), up_options) as cluster:
         for obj in needed:
@@ -76,5 +77,5 @@ def check_operator_command(
     if output:
         print(out.to_json({**to_data(verdict), "run": {"folder": str(logs)}}))
     else:
-        print(f"{WORDS[verdict.outcome]}: {verdict.reason}\nits logs and writes are in {logs}")
+        print(printable(f"{WORDS[verdict.outcome]}: {verdict.reason}\nits logs and writes are in {logs}"))
     return verdict.status

@@ -59,16 +59,20 @@ def _findings(
     try:
         first = play(f"{HEALTHY}-1", Trial.act)
         if not first.trace.writes:
-            raise Stopped("the operator wrote nothing; give steps that it acts on, and `expect` its result")
-        reference = Reference(first.trace, play(f"{HEALTHY}-2", Trial.act).trace, options.ignore)
+            refused = first.proxy._refusals.sentences()
+            remedy = (
+                "the API refused what it tried" if refused else "give steps that it acts on, and `expect` its result"
+            )
+            raise Stopped(f"the operator wrote nothing; {remedy}", *refused)
+        second = play(f"{HEALTHY}-2", Trial.act)
+        reference = Reference(first.trace, second.trace, options.ignore)
         if reference.disagreement:
             text = f"two runs differ in {reference.disagreement}"
             raise Stopped(f"{text}; either it has a race, or the step needs an `expect` or a longer --quiet")
     except Stopped as stop:
         yield _stopped(HEALTHY, stop)
         return
-    count = len(first.trace.writes)
-    yield Finding(HEALTHY, "ok", f"{counted(count, 'write')} in {counted(len(steps), 'step')}", count)
+    yield _healthy(first, second, len(steps))
     each_resource = [f"{REORDERED}:{resource}" for resource in sorted(set().union(*first.trace.eventful))] or [
         REORDERED
     ]
@@ -77,6 +81,17 @@ def _findings(
             yield _survived(name, play(name, FAULTS.get(name) or reordered(name.partition(":")[2]), reference))
         except Stopped as stop:
             yield _stopped(name, stop)
+
+
+def _healthy(first: Trial, second: Trial, steps: int) -> Finding:
+    """Returns unknown if a write failed for good in both runs: no fault can show what the operator does after it."""
+    count, refused = len(first.trace.writes), first.proxy._refusals.sentences()
+    again = second.proxy._refusals.never_succeeded()
+    if never := [text for key, text in first.proxy._refusals.never_succeeded().items() if key in again]:
+        more = [sentence for sentence in dict.fromkeys((*never, *refused)) if sentence != never[0]]
+        return Finding(HEALTHY, "unknown", f"a write never succeeded, even without a fault: {never[0]}", count, more)
+    summary = f"{counted(count, 'write')} in {counted(steps, 'step')}"
+    return Finding(HEALTHY, "ok", "; ".join([summary, *refused[:2]]), count, refused)
 
 
 def _stopped(name: str, stop: Stopped) -> Finding:

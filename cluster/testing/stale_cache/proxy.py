@@ -25,12 +25,23 @@ from cluster.client.client import Object
 from cluster.durable import replace_file
 from cluster.pki.certificate_store import CA, CertificateStore
 from cluster.pki.kubeconfig import kubeconfig
+from cluster.testing.stale_cache._refusals import Attempt, Refusals, name_in
 from cluster.topology import API_PORT
 
 PATH = re.compile(r"/(?:api|apis/[^/]+)/[^/]+(?:/namespaces/[^/]+(?!/(?:status|finalize)$))?/([^/]+)(/[^/]+)?(/.*)?")
 BOOKKEEPING = ("", "events", "leases", "kopfpeerings", "clusterkopfpeerings")
 """Resources that are passed through."""
 JSON = "application/json"
+_OF_ONE_HOP = (
+    "host",
+    "connection",
+    "content-length",
+    "content-encoding",
+    "transfer-encoding",
+    "accept-encoding",
+    "expect",
+)
+"""Headers about one connection. The proxy has read and decoded the body, and sends it over another."""
 Selection = tuple[str, str, str]
 """Path, labels, fields."""
 
@@ -63,6 +74,9 @@ class Proxy:
         self.eventful: set[str] = set()
         """The resources of which a watch had an event."""
         self._on_write = on_write
+        self._refusals = Refusals()
+        self._failure = ""
+        """Why a request of the operator did not get through to the API."""
 
     @asynccontextmanager
     async def serving(self, cluster: Path, config: Path) -> AsyncIterator[None]:
@@ -78,7 +92,12 @@ class Proxy:
         app.router.add_route("*", "/{path:.*}", self._serve)
         runner = web.AppRunner(app, access_log=None, handler_cancellation=True, shutdown_timeout=1.0)
         connector = aiohttp.TCPConnector(ssl=inward, limit=0)
-        async with aiohttp.ClientSession(connector=connector, timeout=aiohttp.ClientTimeout()) as self._session:
+        # aiohttp would call a body without a type application/octet-stream, which the API refuses.
+        unchanged = ("Content-Type", "User-Agent")
+        session = aiohttp.ClientSession(
+            connector=connector, timeout=aiohttp.ClientTimeout(), skip_auto_headers=unchanged
+        )
+        async with session as self._session:
             await runner.setup()
             try:
                 await web.TCPSite(runner, "127.0.0.1", 0, ssl_context=outward).start()
@@ -97,9 +116,10 @@ class Proxy:
         selection = (request.path, query.get("labelSelector", ""), query.get("fieldSelector", ""))
         try:
             if request.method != "GET" and resource not in BOOKKEEPING and "dryRun" not in query:
-                await request.read()
+                body = await request.read()
+                attempt = Attempt(request.method, resource + subresource, name[1:] or name_in(body))
                 whole = url.with_path(request.path.removesuffix(subresource)) if name else None
-                return await asyncio.shield(self._write(request, url, whole))
+                return await asyncio.shield(self._write(request, url, whole, attempt))
             if query.get("watch", "false").lower() not in ("false", "0"):
                 return await self._watch(request, url, Watch(resource, selection))
             self.expired.discard(selection)
@@ -107,6 +127,7 @@ class Proxy:
                 url = url.update_query(resourceVersion=revision, resourceVersionMatch="Exact")
             return await self._forward(request, url)
         except aiohttp.ClientError as error:
+            self._failure = self._failure or f"{request.method} {request.path}: {str(error) or type(error).__name__}"
             return web.json_response(_status(503, "ServiceUnavailable", str(error)), status=503)
 
     async def _forward(self, request: web.Request, url: URL) -> web.Response:
@@ -114,12 +135,13 @@ class Proxy:
         async with self._session.request(request.method, url, data=body, headers=headers) as answer:
             return await _copy(answer)
 
-    async def _write(self, request: web.Request, url: URL, whole: URL | None) -> web.Response:
+    async def _write(self, request: web.Request, url: URL, whole: URL | None, attempt: Attempt) -> web.Response:
         """One at a time, so that each is compared with the object before it."""
         async with self.writing:
             deletes = request.method == "DELETE" or request.path.endswith("/eviction")
             before = await self._get(whole or url) if whole or deletes else None
             response = await self._forward(request, url)
+            self._refusals.note(attempt, response.status, response.body if isinstance(response.body, bytes) else b"")
             if response.status >= 300 or response.content_type != JSON:
                 return response
             if deletes and before:
@@ -198,13 +220,13 @@ class Proxy:
             watch.pending -= 1
 
 
-def _headers(request: web.Request) -> dict[str, str]:
-    """Objects come as JSON, which every client reads."""
-    headers = {name: request.headers[name] for name in ("Content-Type", "User-Agent") if name in request.headers}
+def _headers(request: web.Request) -> list[tuple[str, str]]:
+    """Returns the operator's own headers, except that objects are asked for as JSON, which every client reads."""
+    headers = [(name, value) for name, value in request.headers.items() if name.lower() not in (*_OF_ONE_HOP, "accept")]
     accepted = request.headers.get("Accept", JSON).split(",")
     if PATH.fullmatch(request.path):
         accepted = [form for form in accepted if form.strip().startswith(JSON)] or [JSON]
-    return {**headers, "Accept": ",".join(accepted)}
+    return [*headers, ("Accept", ",".join(accepted))]
 
 
 async def _copy(answer: aiohttp.ClientResponse) -> web.Response:

@@ -59,6 +59,8 @@ class Trial:
         self._uids: set[str] = set()
         self._ends = self._judged = 0
         self._began = self._active = 0.0
+        self._starting_until = self._started = 0.0
+        """The time limit of a start that is going on, and the last time at which one was."""
 
     def now(self) -> float:
         return asyncio.get_running_loop().time() - self._began
@@ -73,9 +75,19 @@ class Trial:
                     self.trace.eventful.append(self.proxy.eventful)
                     await fault(self, step)
                     await self.settle(step)
+            except Stopped as stop:
+                self._require_proxy()
+                raise type(stop)(*stop.args, *self.proxy._refusals.sentences()) from None
+            else:
+                self._require_proxy()
             finally:
                 self.kill()
                 self._log.with_suffix(".writes").write_text("".join(f"{write}\n" for write in self.trace.writes))
+
+    def _require_proxy(self) -> None:
+        """Raises Stopped if the operator has met a failure that was not among the faults."""
+        if self.proxy._failure:
+            raise Stopped(f"the check's own proxy did not reach the API: {self.proxy._failure}") from None
 
     def kill(self) -> None:
         """The next wait starts it again."""
@@ -118,8 +130,17 @@ class Trial:
             # Inside of a pod, clients would prefer that cluster.
             env = {"KUBECONFIG": str(self._config), "KUBERNETES_SERVICE_HOST": "", "KUBERNETES_SERVICE_PORT": ""}
             self._process = ProcessGroup(self._argv, self._log, env)
+            self._starting_until = self.now() + self._start_limit
+        if self._is_watching():
+            self._starting_until = 0.0
+        elif self.now() < self._starting_until:
+            self._started = self.now()
         if self.proxy.writing.locked() or not self._is_watching():
             self._active = self.now()
+
+    @property
+    def _start_limit(self) -> float:
+        return max(START_SECONDS, self.options.within)
 
     def _unsettled(self, reason: str, *proof: str) -> Stopped:
         return Violated(f"never came together: {reason}", *proof) if self.reference else Stopped(reason, *proof)
@@ -128,15 +149,22 @@ class Trial:
         return any(not watch.cut for watch in self.proxy.watches)
 
     async def until(self, holds: Callable[[], bool | Awaitable[bool]], within: float = 0.0) -> bool:
-        async def look() -> bool:
+        """Returns whether it holds in time. The time begins anew when the operator has started again and watches,
+        because it is the check that kills it, as often as it writes."""
+        began = self.now()
+        while True:
             self._supervise()
             found = holds()
-            return found if isinstance(found, bool) else await found
-
-        return await objects.poll(look, within or self.options.within)
+            if found if isinstance(found, bool) else await found:
+                return True
+            if self.now() > max(began, self._started) + (within or self.options.within):
+                return False
+            await asyncio.sleep(objects.POLL_SECONDS)
 
     async def wait_watching(self) -> None:
-        if not await self.until(self._is_watching, max(START_SECONDS, self.options.within)):
+        end = self.now() + self._start_limit
+        await self.until(lambda: self._is_watching() or self.now() > end, self._start_limit)
+        if not self._is_watching():
             raise Stopped("the operator opened no watch; it has to use the cluster of KUBECONFIG", *tail(self._log))
         await self.wait_quiet(self.options.quiet)
 

@@ -1,6 +1,7 @@
 """An operator of Pools that starts quickly: `small_operator.py MISTAKE`.
 
 counts: counts members in its cache. believes: takes the size from its cache. edges: acts on events, not on lists.
+untyped: creates without a Content-Type, as some client libraries do. invalid: creates what the API refuses.
 """
 
 import http.client
@@ -23,7 +24,8 @@ work, caches = queue.Queue(), {}
 def call(method, path, body=None):
     connection = http.client.HTTPSConnection(server, context=tls)
     form = "application/merge-patch+json" if method == "PATCH" else "application/json"
-    connection.request(method, path, body and json.dumps(body), {"Content-Type": form})
+    headers = {} if (mistake, method) == ("untyped", "POST") else {"Content-Type": form}
+    connection.request(method, path, body and json.dumps(body), headers)
     return connection.getresponse()
 
 
@@ -65,5 +67,7 @@ while True:
     owner = {"apiVersion": "example.com/v1", "kind": "Pool", "name": name, "uid": pool["metadata"]["uid"]}
     for _ in range(pool["spec"]["size"] - have):
         meta = {"generateName": f"{name}-", "labels": {"pool": name}, "ownerReferences": [owner]}
+        if mistake == "invalid":
+            meta["labels"]["not a key"] = ""
         call("POST", MAPS, {"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta})
     call("PATCH", f"{POOLS}/{name}/status", {"status": {"size": pool["spec"]["size"]}})

@@ -1,6 +1,7 @@
 """The cluster for tests of controllers, its pytest plugin, and the check on stale caches."""
 
 import os
+import re
 import subprocess
 import sys
 from dataclasses import replace
@@ -189,6 +190,19 @@ def test_an_operator_that_does_not_start_is_not_judged(cluster, tmp_path):
     verdict = check_operator(cluster, ["sh", "-c", "echo no luck; exit 3"], EXAMPLES / "steps.yaml", tmp_path)
     assert (verdict.status, verdict.reason) == (2, "no-fault: the operator ended with status 3")
     assert verdict.results[0].finding.because == ("no luck",)
+
+
+def test_a_create_without_a_content_type_arrives(cluster):
+    (state,) = play(cluster, small("untyped"), Trial.act, steps=1).states
+    assert sorted(obj["kind"] for obj in state) == ["ConfigMap", "Pool"]
+
+
+def test_an_operator_whose_create_never_succeeds_does_not_hold(cluster, tmp_path):
+    (tmp_path / "steps.yaml").write_text("---\n".join((EXAMPLES / "steps.yaml").read_text().split("---\n")[:2]))
+    verdict = check_operator(cluster, small("invalid"), tmp_path / "steps.yaml", tmp_path, ["lagging"], QUICK)
+    assert [result.finding.outcome for result in verdict.results] == ["unknown", "ok"]
+    assert verdict.status == 2
+    assert re.search("never succeeded, .*: POST configmaps blue- was refused .* with 422: .*not a key", verdict.reason)
 
 
 def kopf(sample):

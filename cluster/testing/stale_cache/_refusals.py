@@ -1,0 +1,68 @@
+"""The writes of an operator that the API refused. An operator whose writes never arrive is safe only by accident."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+from cluster.checkers.numbers import counted
+
+ALREADY_SO = (("POST", 409), ("DELETE", 404))
+"""Refusals which say that the object is there, or gone, as the operator wants it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Attempt:
+    """`resource` includes the subresource. `name` is the object's name, or the beginning of one that is generated."""
+
+    method: str
+    resource: str
+    name: str
+
+
+@dataclass(slots=True)
+class Refusals:
+    """What the API answered to the writes of one run."""
+
+    _counts: Counter[tuple[Attempt, int]] = field(default_factory=Counter)
+    _messages: dict[tuple[Attempt, int], str] = field(default_factory=dict)
+    _written: set[tuple[str, str]] = field(default_factory=set)
+
+    def note(self, attempt: Attempt, status: int, answer: bytes) -> None:
+        if status < 300:
+            self._written.add((attempt.resource, attempt.name))
+        else:
+            self._counts[attempt, status] += 1
+            self._messages[attempt, status] = _message(answer)
+
+    def sentences(self) -> list[str]:
+        return [self._sentence(*key) for key, _ in self._counts.most_common(5)]
+
+    def never_succeeded(self) -> dict[tuple[str, str], str]:
+        """Returns, by method and resource, a sentence about a refused write to an object that no write reached."""
+        return {
+            (attempt.method, attempt.resource): self._sentence(attempt, status)
+            for attempt, status in self._counts
+            if (attempt.resource, attempt.name) not in self._written and (attempt.method, status) not in ALREADY_SO
+        }
+
+    def _sentence(self, attempt: Attempt, status: int) -> str:
+        what = f"{attempt.method} {attempt.resource} {attempt.name}".strip()
+        times = counted(self._counts[attempt, status], "time")
+        return f"{what} was refused {times} with {status}: {self._messages[attempt, status]}"
+
+
+def name_in(body: bytes) -> str:
+    """Returns the name of the object in a request, or "" if it has none or is not JSON."""
+    with suppress(ValueError, KeyError, TypeError, AttributeError):
+        metadata = json.loads(body)["metadata"]
+        return str(metadata.get("name") or metadata["generateName"])
+    return ""
+
+
+def _message(answer: bytes) -> str:
+    with suppress(ValueError, KeyError, TypeError):
+        return str(json.loads(answer)["message"])[:200]
+    return answer.decode(errors="replace")[:200]
