@@ -124,7 +124,11 @@ def evaluate(run: Run, checks: Sequence[CheckRequest], clock: Clock | None = Non
 
 def verdict_of(run: Run, results: tuple[CheckResult, ...]) -> Verdict:
     """What the results of checks add up to."""
-    return _verdict(Grounds(run, any(r.finding.check == "faults-hit" and r.expected != "ok" for r in results)), results)
+    return _verdict(_grounds_of(run, results), results)
+
+
+def _grounds_of(run: Run, results: Sequence[CheckResult]) -> Grounds:
+    return Grounds(run, any(r.finding.check == "faults-hit" and r.expected != "ok" for r in results))
 
 
 def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:

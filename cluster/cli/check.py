@@ -25,7 +25,8 @@ from cluster.history import formats
 from cluster.history.record import Operation
 from cluster.history.run import Meta, Run
 from cluster.program import _command_line
-from cluster.report.verdict import _runtime_text, headline, to_data
+from cluster.report._printable import printable
+from cluster.report.verdict import _outcome_word, _reason, _runtime_text, headline, to_data
 
 ALL_MODELS = (*KINDS, *MODELS)
 PARTS = ("history.msgpack", "journal.msgpack", "events.msgpack", "run.json", "verdict.json")
@@ -106,7 +107,7 @@ def describe(result: CheckResult) -> list[str]:
     if finding.outcome == "violated" and because:
         lines += [f"            {sentence}" for sentence in because[:MAX_LINES]]
         lines += [f"            ({len(because) - MAX_LINES} more)"] if len(because) > MAX_LINES else []
-    return lines
+    return [printable(line) for line in lines]
 
 
 def _of_folder(path: Path) -> tuple[Run, list[str]]:
@@ -219,7 +220,10 @@ def _check(file: str, requests: Sequence[CheckRequest], chosen: dict[str, Any]) 
             if missing and not chosen["salvage"]:
                 raise UsageError(missing[0], place=file, remedy="--salvage writes the operations that are there")
             return _convert(run.operations, chosen["to"], chosen["output"])
-        return _print_verdict(_evaluate(run, requests or _checks_of(run, path)), chosen["output"], "; ".join(missing))
+        from cluster.report._explanation import explanation_lines  # a slow import that a single history does without
+
+        verdict = _evaluate(run, requests or _checks_of(run, path))
+        return _print_verdict(verdict, chosen["output"], "; ".join(missing), explanation_lines(run, verdict))
     if path.name in PARTS and (path.parent / "run.json").exists():
         whole = _command_line("check", path.parent)
         remedy = f"{whole}, or with --to FORMAT for its operations in another format"
@@ -241,11 +245,12 @@ def _evaluate(run: Run, checks: Sequence[CheckRequest]) -> Verdict:
         return evaluate(run, checks, time.monotonic)
 
 
-def _print_verdict(verdict: Verdict, output: str, torn: str) -> int:
+def _print_verdict(verdict: Verdict, output: str, torn: str, explanation: Sequence[str] = ()) -> int:
     if output not in ("", "json"):
         raise UsageError(f"unknown output format {output!r}", place="-o", remedy="json, or --to FORMAT -o FILE")
     if output == "json":
-        print(out.to_json(to_data(verdict) | ({"cutOff": torn} if torn else {})))
+        more = {"cutOff": torn, "explanation": list(explanation)}
+        print(out.to_json(to_data(verdict) | {name: value for name, value in more.items() if value}))
         return verdict.status
     if torn:
         print(f"cut off: {torn}; the part before it:")
@@ -254,6 +259,9 @@ def _print_verdict(verdict: Verdict, output: str, torn: str) -> int:
     if verdict.runtime == "process":
         print(f"runtime {_runtime_text(verdict)}")
     for sentence in verdict.caveats:
-        print(f"not real: {sentence}")
-    print(f"{WORDS[verdict.outcome]}: {headline(verdict)}")
+        print(printable(f"not real: {sentence}"))
+    for line in explanation:
+        print(line)
+    word = _outcome_word(verdict)
+    print(printable(f"{WORDS.get(word, word)}: {headline(verdict) if word == 'holds' else _reason(verdict)}"))
     return verdict.status

@@ -29,6 +29,8 @@ from cluster.experiments import run_directory
 from cluster.experiments.context import RunEnvironment
 from cluster.experiments.runner import Runner, simulate
 from cluster.history.run import Run
+from cluster.report._explanation import explanation_lines
+from cluster.report._printable import printable
 from cluster.report.summary import summary
 from cluster.report.verdict import to_data
 from cluster.scenario import files
@@ -99,7 +101,8 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     verdict = runs.judge(run, scenario, place, report=flags["report"])
     printer.end(run, verdict, place, report=flags["report"])
     if output == "json":
-        print(out.to_json({"folder": str(place), "seed": seed, "world": chosen, **to_data(verdict)}))
+        data = {"folder": str(place), "seed": seed, "world": chosen, **to_data(verdict)}
+        print(out.to_json(data | ({"explanation": lines} if (lines := explanation_lines(run, verdict)) else {})))
     return INTERRUPTED if run.meta.problem == "it was interrupted" else verdict.status
 
 
@@ -114,10 +117,10 @@ class RunPrinter:
         self.quiet = quiet
 
     def begin(self, scenario: Scenario, environment: RunEnvironment, seed: int) -> None:
-        self._say(f"{scenario.title or scenario.name} ({environment.name}, seed {seed})")
+        self._say(printable(f"{scenario.title or scenario.name} ({environment.name}, seed {seed})"))
 
     def line(self, when: float, text: str) -> None:
-        self._say(f"{when:9.3f} s  {text}")
+        self._say(f"{when:9.3f} s  {printable(text)}")
 
     def end(self, run: Run, verdict: Verdict, place: Path, *, report: bool) -> None:
         self._say(summary(run, verdict, colour=sys.stdout.isatty()))

@@ -6,6 +6,7 @@
     journal.msgpack      messages and events of the hosts
     events.msgpack       changes that the observers saw
     verdict.json         results of the checks
+    log/pods/            NAMESPACE/POD/CONTAINER.log and CONTAINER.previous.log; a line begins with its time in the run
     junit.xml, chaostoolkit.json, report.html
 
 `run.json` is written first, with `complete` false, so that a run that was interrupted or still goes on can be loaded. A
@@ -16,6 +17,7 @@ from __future__ import annotations
 
 import json
 import platform
+import re
 from collections.abc import Iterable, Iterator
 from dataclasses import asdict, fields, replace
 from functools import cache
@@ -26,7 +28,17 @@ from cluster.checkers.checker import Verdict
 from cluster.errors import UsageError
 from cluster.experiments._source import source
 from cluster.history.record import NEVER, Operation, freeze
-from cluster.history.run import InjectedFault, LinkCount, Meta, ObjectEvent, Run, StoreWatchEvent, TimelineEvent, _Gap
+from cluster.history.run import (
+    InjectedFault,
+    LinkCount,
+    Meta,
+    ObjectEvent,
+    Run,
+    StoreWatchEvent,
+    TimelineEvent,
+    _ContainerLog,
+    _Gap,
+)
 from cluster.report.verdict import from_data, to_data
 from cluster.world.journal import Reader, frame
 
@@ -34,6 +46,7 @@ FORMAT = 1
 CHUNK = 1 << 20
 SUMMARY, SCENARIO, VERDICT = "run.json", "scenario.yaml", "verdict.json"
 HISTORY, JOURNAL, EVENTS = "history.msgpack", "journal.msgpack", "events.msgpack"
+_POD_LOGS, _PREVIOUS = "log/pods", ".previous"
 _this_source = cache(source)
 
 
@@ -74,6 +87,7 @@ def write(run: Run, verdict: Verdict | None, directory: Path) -> None:
     objects = (("object", e.time, e.kind, e.type, e.object, e.observer) for e in run.events)
     watches = (("store", w.time, w.watcher, w.revision, w.key, w.type, w.value, w.mode) for w in run.watches)
     _write_rows(directory / EVENTS, (*objects, *watches))
+    _write_logs(directory / _POD_LOGS, run.logs)
     if verdict is not None:
         _replace_text(directory / VERDICT, json.dumps(to_data(verdict), indent=1))
     _write_summary(directory, run, place)
@@ -106,6 +120,7 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
         watches,
         data.get("finals") or {},
         gaps,
+        _read_logs(directory / _POD_LOGS),
     )
     return run, _verdict(directory / VERDICT)
 
@@ -234,6 +249,26 @@ def _events(path: Path) -> tuple[tuple[ObjectEvent, ...], tuple[StoreWatchEvent,
 
 def _verdict(path: Path) -> Verdict | None:
     return from_data(_read_json(path), str(path)) if path.exists() else None
+
+
+# ── logs of containers ───────────────────────────────────────────────────────────────────────────────────────
+
+
+def _write_logs(folder: Path, logs: Iterable[_ContainerLog]) -> None:
+    for log in logs:
+        path = folder / log.pod / f"{log.container}{_PREVIOUS * log.previous}.log"
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes("".join(f"{time:.3f} {text}\n" for time, text in log.lines).encode())
+
+
+def _read_logs(folder: Path) -> tuple[_ContainerLog, ...]:
+    logs = []
+    for path in folder.glob("*/*/*.log"):
+        lines = re.findall(r"^(-?\d+\.\d+) (.*)", path.read_bytes().decode(errors="replace"), re.MULTILINE)
+        pod, container = path.parent.relative_to(folder).as_posix(), path.stem.removesuffix(_PREVIOUS)
+        timed = tuple((float(time), text) for time, text in lines)
+        logs.append(_ContainerLog(pod, container, container != path.stem, timed))
+    return tuple(sorted(logs, key=lambda log: (log.pod, log.container, log.previous)))
 
 
 # ── reports ──────────────────────────────────────────────────────────────────────────────────────────────────

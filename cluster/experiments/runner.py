@@ -13,14 +13,14 @@ from dataclasses import asdict
 from typing import Any
 
 from cluster.errors import StatusError, UsageError
-from cluster.experiments import cluster_setup, final_state
+from cluster.experiments import _container_logs, cluster_setup, final_state
 from cluster.experiments.context import SIM, RunContext, RunEnvironment, cluster_spec
 from cluster.experiments.evidence import _data_path_outages, confirm_faults, unexpected_ends
 from cluster.experiments.observer import Observer
 from cluster.experiments.run_log import ProgressCallback, RunLog, ignore_progress
 from cluster.experiments.timeline import Timeline
 from cluster.experiments.workloads.runner import WorkloadRunner
-from cluster.history.run import Meta, Run
+from cluster.history.run import Meta, Run, _ContainerLog
 from cluster.scenario.model import Condition, Scenario, Step
 from cluster.world.host import Address
 from cluster.world.interface import World
@@ -55,6 +55,7 @@ class Runner:
         self._timeline = Timeline(self.context, self._observer)
         self._machines: dict[Address, str] = {}
         self._complete = False
+        self._container_logs: list[_ContainerLog] = []
         cluster_setup.check_supported(scenario, environment.name, environment.spec)
 
     async def run(self) -> None:
@@ -136,13 +137,15 @@ class Runner:
         self.log.finals.update(await final_state.collect(self.context))
 
     async def _end(self) -> None:
-        """Stop the workloads, undo what is still in force, and delete the run's data from a cluster that stays up."""
+        """Stop the workloads, undo what is still in force, keep the containers' logs, and delete the run's data from a
+        cluster that stays up."""
         await self.workloads.stop()
         if self.log.phases and "healing" not in self.log.phases:
             self.log.start_phase("healing")
             await self._timeline.undo_all()
             await cluster_setup.restore_cluster(self.context)
         self.log.start_phase("")
+        await self._keep_container_logs()
         if self.context.environment.spec is not None:
             try:
                 await cluster_setup.delete_workload_data(self.context)
@@ -150,6 +153,14 @@ class Runner:
                 self.log.report_progress(f"the keys and objects of this run could not be deleted: {error}")
         await self._observer.stop()
         await self._record_machines()
+
+    async def _keep_container_logs(self) -> None:
+        """Keeps those of simulated containers only after a failure, or else a campaign would pay on every seed."""
+        log = self.log
+        failed = log.problem or any(moment.outcome in ("violated", "unknown") for moment in log.timeline_events)
+        refused = self.workloads.asks_pods and any(set(counts) - {"ok"} for counts in log.operation_counts.values())
+        if (failed or refused or self.context.spec.runtime != "simulated") and "Pod" in self._observer.cache.kinds():
+            self._container_logs = await _container_logs.collect(self.context, self._observer.objects("Pod"))
 
     async def _record_machines(self) -> None:
         for name, status in (await self.world.host_statuses()).items():
@@ -177,6 +188,7 @@ class Runner:
             watches=tuple(log.watches),
             finals=dict(log.finals),
             gaps=tuple(log.gaps),
+            logs=tuple(self._container_logs),
         )
 
     def _meta(self, digest: str) -> Meta:

@@ -120,6 +120,17 @@ class _Gap:
 
 
 @dataclass(frozen=True, slots=True)
+class _ContainerLog:
+    """The last lines that a container wrote, each with its time. `pod` is NAMESPACE/NAME."""
+
+    pod: str
+    container: str
+    previous: bool
+    """It is the log of the attempt before the last restart."""
+    lines: tuple[tuple[float, str], ...]
+
+
+@dataclass(frozen=True, slots=True)
 class ObjectEvent:
     """One change of an API object as an observer saw it, in its order. `type`: ADDED, MODIFIED or DELETED. `observer`:
     "observer" is the run's own; others are clients of a watch workload ("watcher-1")."""
@@ -171,3 +182,5 @@ class Run:
     writes that an eventual store reports as dropped, "keys": {key: value} as finally read."""
     gaps: tuple[_Gap, ...] = ()
     """The gaps that the observer has noticed itself."""
+    logs: tuple[_ContainerLog, ...] = ()
+    """The ends of the logs of the containers that existed when the run ended."""

@@ -14,6 +14,8 @@ from typing import Any
 
 from cluster.checkers.checker import CheckResult, Verdict
 from cluster.history.run import InjectedFault, Run, TimelineEvent
+from cluster.report._explanation import explanation_lines
+from cluster.report.verdict import _could_not_start, _outcome_word, _reason
 
 TOOLKIT_VERSION = "1.44.0"
 """The version of Chaos Toolkit's library that writes this format."""
@@ -28,12 +30,16 @@ def write_journal(
 ) -> dict[str, Any]:
     """The journal as data. `experiment`: the exported scenario (`cluster.scenario.chaostoolkit.writer`); by default it
     is made from the activities of the run. `platform`, `node`: where it ran. The field `deviated` is true if the steady
-    state did not return, or if a check had an unexpected outcome."""
+    state did not return, or if a check had an unexpected outcome. A run that could not start has the status "failed"
+    and does not deviate, as an experiment whose steady state is not met at its start."""
     began = datetime.fromisoformat(run.meta.began) if run.meta.began else datetime.fromisoformat("1970-01-01T00:00:00Z")
     when = _Timestamps(began, run.meta.seconds)
     before, after = _steady(run.moments, BEFORE, when), _steady(run.moments, AFTER, when)
     checks = [_check(judged, when) for judged in verdict.results]
-    if after is None and checks:
+    if _could_not_start(verdict):
+        probes = [*(before["probes"] if before else ()), _false_start(run, verdict, when)]
+        before, after = {"steady_state_met": False, "probes": probes}, None
+    elif after is None and checks:
         after = {"steady_state_met": True, "probes": []}
     if after is not None:
         after["probes"] += checks
@@ -77,11 +83,10 @@ class _Timestamps:
 
 
 def _status(run: Run, before: Mapping[str, Any] | None) -> str:
+    interrupted = not run.meta.complete and run.meta.problem in ("", "it was interrupted")
     if before is not None and not before["steady_state_met"]:
-        return "failed"
-    if run.meta.complete:
-        return "completed"
-    return "interrupted" if run.meta.problem in ("", "it was interrupted") else "aborted"
+        return "interrupted" if interrupted and run.meta.problem else "failed"
+    return "completed" if run.meta.complete else "interrupted" if interrupted else "aborted"
 
 
 def _provider(func: str, arguments: Mapping[str, Any]) -> dict[str, Any]:
@@ -101,6 +106,13 @@ def _steady(moments: Sequence[TimelineEvent], prefix: str, when: _Timestamps) ->
         output = {"ok": True, "violated": False}.get(moment.outcome)
         probes.append(when.run(activity, moment.time, moment.time, output, output is None) | {"tolerance_met": met})
     return {"steady_state_met": all(p["tolerance_met"] for p in probes), "probes": probes} if probes else None
+
+
+def _false_start(run: Run, verdict: Verdict, when: _Timestamps) -> dict[str, Any]:
+    activity: Activity = {"type": "probe", "name": _outcome_word(verdict), "tolerance": True}
+    activity["provider"] = _provider("start", {})
+    output = {"reason": _reason(verdict), "explanation": explanation_lines(run, verdict)}
+    return when.run(activity, 0.0, when.seconds, output, True) | {"tolerance_met": False}
 
 
 def _check(judged: CheckResult, when: _Timestamps) -> dict[str, Any]:

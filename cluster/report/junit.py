@@ -7,7 +7,10 @@ import re
 from xml.etree import ElementTree
 
 from cluster.checkers.checker import CheckResult, Verdict
+from cluster.checkers.registry import _grounds_of
 from cluster.history.run import Run
+from cluster.report._explanation import explanation_lines
+from cluster.report.verdict import _could_not_start, _outcome_word
 
 _NOT_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 """Characters that XML 1.0 cannot contain, not even as references."""
@@ -78,14 +81,20 @@ def _whole(suite: ElementTree.Element, run: Run, verdict: Verdict) -> ElementTre
     case = ElementTree.SubElement(
         suite, "testcase", classname=_clean(run.meta.scenario), name="the run", time=f"{run.meta.seconds:.3f}"
     )
-    moments = [f"{m.time:.3f} s {m.place} {m.text}: {m.outcome}" for m in run.moments if m.outcome not in ("", "ok")]
-    if not run.meta.complete:
+    conditions = _grounds_of(run, verdict.results).run.moments
+    moments = [f"{m.time:.3f} s {m.place} {m.text}: {m.outcome}" for m in conditions if m.outcome not in ("", "ok")]
+    if _could_not_start(verdict):
+        moments.insert(0, verdict.reason)
+    elif not run.meta.complete:
         moments.insert(0, f"the run did not finish: {run.meta.problem or 'it was interrupted'}")
+    explanation = explanation_lines(run, verdict)
     by_checks = any(not judged.as_expected for judged in verdict.results)
     if moments or (verdict.outcome != "holds" and not by_checks):
         tag = "failure" if verdict.outcome == "violated" else "error"
-        wrong = ElementTree.SubElement(case, tag, type=verdict.outcome, message=_clean(verdict.reason))
-        wrong.text = _clean("\n".join(moments or [verdict.reason]))
+        wrong = ElementTree.SubElement(case, tag, type=_outcome_word(verdict), message=_clean(verdict.reason))
+        wrong.text = _clean("\n".join([*(moments or [verdict.reason]), *explanation]))
+    elif explanation:
+        ElementTree.SubElement(case, "system-out").text = _clean("\n".join(explanation))
     return case
 
 

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Any
 
 from cluster.checkers.checker import Verdict
+from cluster.checkers.registry import _grounds_of
 from cluster.documents import reader
 from cluster.documents.composer import Rules
 from cluster.errors import UsageError
@@ -30,8 +31,9 @@ from cluster.report import (
     traffic,
 )
 from cluster.report import fault_bands as faults
+from cluster.report._explanation import Section, explain
 from cluster.report.counterexample import Limits
-from cluster.report.verdict import _runtime_text, headline
+from cluster.report.verdict import _could_not_start, _outcome_word, _reason, _runtime_text
 
 __all__ = ["Limits", "render_report"]
 
@@ -58,11 +60,17 @@ def render_report(run: Run, verdict: Verdict, limits: Limits | None = None) -> s
     plots = latency.series(run.operations, run.meta.seconds)
     header, tables = page_data.build_page_data(run, sent, timelines, bands, plots)
     drawn = _counterexample_drawings(run, verdict, limits or Limits())
+    explanation = explain(run, verdict)
+    header["opens"] = _opening_time(run, explanation, bands)
     values: dict[str, Any] = {
-        "sections": SECTIONS,
+        "sections": (SECTIONS[0], ("why", "Why"), *SECTIONS[1:]) if explanation else SECTIONS,
+        "explanation": explanation,
+        "kept_logs": len(run.logs),
+        "word": _outcome_word(verdict),
+        "unfinished": not run.meta.complete and not _could_not_start(verdict),
         "meta": run.meta,
         "outcome": verdict.outcome,
-        "reason": headline(verdict) if len(verdict.results) == 1 else verdict.reason,
+        "reason": _reason(verdict),
         "teaches": scenario_description(run),
         "facts": [
             *run_facts(run),
@@ -72,7 +80,7 @@ def render_report(run: Run, verdict: Verdict, limits: Limits | None = None) -> s
         "judged": verdict.results,
         "violated": any(j.finding.outcome == "violated" for j in verdict.results),
         "drawn": drawn,
-        "moments": run.moments,
+        "moments": _grounds_of(run, verdict.results).run.moments,
         "text": run.scenario,
         "operations": run.operations,
         "errors": Counter(page_data.explain_error(o) for o in run.operations if o.error).most_common(10),
@@ -95,6 +103,15 @@ def render_report(run: Run, verdict: Verdict, limits: Limits | None = None) -> s
         "css": templates.style(),
     }
     return templates.render("page.html.j2", values)
+
+
+def _opening_time(run: Run, explanation: Sequence[Section], bands: Sequence[faults.Band]) -> float:
+    """Returns the time that the map shows first. At 0 s no machine has booted yet."""
+    if explanation:
+        return (explanation[0].since + explanation[0].until) / 2
+    if bands:
+        return (bands[0].since + bands[0].until) / 2
+    return run.meta.phases.get("timeline", (0.0, run.meta.seconds))[1]
 
 
 def downgrade_incomplete(run: Run, verdict: Verdict) -> Verdict:

@@ -6,11 +6,14 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 
 from cluster.checkers.checker import CheckResult, Verdict
+from cluster.checkers.registry import _grounds_of
 from cluster.history.run import Run
 from cluster.report import latency, templates
+from cluster.report._explanation import explanation_lines
+from cluster.report._printable import printable
 from cluster.report.fault_bands import fault_bands
 from cluster.report.page import downgrade_incomplete
-from cluster.report.verdict import _runtime_text, headline
+from cluster.report.verdict import _could_not_start, _outcome_word, _reason, _runtime_text
 
 _COLOURS = {"holds": "32", "ok": "32", "violated": "31", "unknown": "33"}
 SENTENCES = 4
@@ -21,27 +24,32 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     """The text, without a line break at its end. The verdict is first, the command that repeats the run last."""
     verdict = downgrade_incomplete(run, verdict)
     meta = run.meta
-    reason = headline(verdict) if len(verdict.results) == 1 else verdict.reason
 
     def painted(word: str, text: str) -> str:
         return f"\x1b[1;{_COLOURS[word]}m{text}\x1b[0m" if colour else text
 
-    lines = [
-        f"{painted(verdict.outcome, verdict.outcome.upper())}  {meta.title or meta.scenario}: {reason}",
-        f"{meta.world}, seed {meta.seed}, engine {meta.engine}, {meta.seconds:.1f} s, {len(run.records):,} records",
-    ]
+    word = painted(verdict.outcome, _outcome_word(verdict).upper())
+    head = [f"{meta.world}, seed {meta.seed}, engine {meta.engine}, {meta.seconds:.1f} s, {len(run.records):,} records"]
     if verdict.runtime == "process":
-        lines.append(f"runtime {_runtime_text(verdict)}")
-    lines += [f"not real: {sentence}" for sentence in verdict.caveats]
-    if not meta.complete:
-        lines.append(f"the run did not finish: {meta.problem or 'it was interrupted'}")
-    lines += _checks(verdict.results, painted)
-    lines += _faults(run)
-    lines += _operations(run)
-    lines += [f"  {m.time:.1f} s  {m.outcome}: {m.text}" for m in run.moments if m.outcome in ("violated", "unknown")]
+        head.append(f"runtime {_runtime_text(verdict)}")
+    head += [f"not real: {sentence}" for sentence in verdict.caveats]
+    if not meta.complete and not _could_not_start(verdict):
+        head.append(f"the run did not finish: {meta.problem or 'it was interrupted'}")
+    rest = [*_faults(run), *_operations(run), *_failed_conditions(run, verdict), *explanation_lines(run, verdict)]
     if meta.replay:
-        lines.append(f"replay: {meta.replay}")
-    return "\n".join(lines)
+        rest.append(f"replay: {meta.replay}")
+    # That a check is unknown says nothing new about a run that could not start.
+    results = [r for r in verdict.results if r.finding.outcome != "unknown" or not _could_not_start(verdict)]
+    first = f"{word}  " + printable(f"{meta.title or meta.scenario}: {_reason(verdict)}")
+    return "\n".join([first, *map(printable, head), *_checks(results, painted), *map(printable, rest)])
+
+
+def _failed_conditions(run: Run, verdict: Verdict) -> list[str]:
+    """Returns them as the verdict has judged them. The one that kept the run from starting is in the first line."""
+    if _could_not_start(verdict) and not run.meta.complete:
+        return []
+    moments = _grounds_of(run, verdict.results).run.moments
+    return [f"  {m.time:.1f} s  {m.outcome}: {m.text}" for m in moments if m.outcome in ("violated", "unknown")]
 
 
 def _checks(judged: Sequence[CheckResult], painted: Callable[[str, str], str]) -> list[str]:
@@ -52,10 +60,12 @@ def _checks(judged: Sequence[CheckResult], painted: Callable[[str, str], str]) -
         expected = "" if j.as_expected and j.expected == "ok" else f" (expected: {j.expected})"
         word = painted(finding.outcome, f"{finding.outcome:<8}")
         seen = f" (up to revision {finding.revision})" if finding.revision else ""
-        lines.append(f"  {word}  {finding.check:<{width}}  {finding.summary}{seen}{expected}")
+        lines.append(f"  {word}  " + printable(f"{finding.check:<{width}}  {finding.summary}{seen}{expected}"))
         if not j.as_expected:
             lines += [
-                f"            {sentence}" for sentence in finding.because[:SENTENCES] if sentence != finding.summary
+                printable(f"            {sentence}")
+                for sentence in finding.because[:SENTENCES]
+                if sentence != finding.summary
             ]
             if len(finding.because) > SENTENCES:
                 lines.append(f"            and {len(finding.because) - SENTENCES} more sentences")

@@ -15,6 +15,8 @@ from typing import Any
 import jinja2
 from markupsafe import Markup
 
+from cluster.report.verdict import _outcome_word, _reason
+
 SCRIPTS = (
     "data.js",
     "view.js",
@@ -78,6 +80,8 @@ def _environment() -> jinja2.Environment:
         shorten=shorten,
         signed=signed,
         some_of=some_of,
+        outcome_word=_outcome_word,
+        reason=_reason,
     )
     return environment
 

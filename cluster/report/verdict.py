@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from cluster.checkers._grounds import COULD_NOT_START
 from cluster.checkers.checker import CheckResult, Finding, Verdict
 from cluster.errors import UsageError
 from cluster.program import _command_line
@@ -38,6 +39,20 @@ def to_data(verdict: Verdict) -> dict[str, Any]:
 def _runtime_text(verdict: Verdict) -> str:
     """Returns the runtime under which pods ran, with what the runtime `process` lacks."""
     return f"process: {_WITHOUT_CONTAINERS}" if verdict.runtime == "process" else verdict.runtime
+
+
+def _could_not_start(verdict: Verdict) -> bool:
+    return verdict.outcome == "unknown" and verdict.reason.startswith(f"{COULD_NOT_START}: ")
+
+
+def _outcome_word(verdict: Verdict) -> str:
+    """Returns the outcome as people read it: "holds", "violated", "unknown" or "could not start"."""
+    return COULD_NOT_START if _could_not_start(verdict) else verdict.outcome
+
+
+def _reason(verdict: Verdict) -> str:
+    """Returns the reason, for a text that begins with `_outcome_word`."""
+    return verdict.reason.removeprefix(f"{_outcome_word(verdict)}: ")
 
 
 def headline(verdict: Verdict) -> str:

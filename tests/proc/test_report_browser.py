@@ -349,6 +349,9 @@ def test_the_slider_plays_the_clusters_state_back_and_forth(browser: Browser, pa
 
 def test_it_plays_pauses_and_steps(browser: Browser, pages: Path) -> None:
     browser.open(pages / "store.html", READY)
+    cut = store_run().strikes[0]
+    assert cut.since < browser.ask("capstan.View.cursor") < cut.until  # at 0 s every machine is off
+    slide(browser, 0)
     browser.click_on("#player-play")
     browser.until("capstan.View.cursor > 0.1")
     browser.click_on("#player-play")

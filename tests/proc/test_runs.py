@@ -99,6 +99,24 @@ checks: [linearizable, one-leader-per-term]
 """
 
 
+CRASHES = """
+capstan: 1
+cluster:
+  objects:
+  - apiVersion: v1
+    kind: Pod
+    metadata: {name: broken, labels: {app: broken}}
+    spec: {containers: [{name: c, image: busybox, command: [sh, -c, "printf 'no \\\\033[31mluck'; exit 3"]}]}
+standIns: [busybox]
+timeline:
+- await: pods app=broken restarts >= 1
+- {await: pods app=broken = 2, within: 100ms}
+duration: 100ms
+settle: 100ms
+checks: [bound-once]
+"""
+
+
 def start_long(shell: Shell, *words: str) -> Command:
     """A run of long.yaml that has come to its long wait."""
     command = shell.start("run", "long.yaml", "--out", "out", *words)
@@ -182,6 +200,11 @@ def test_on_a_cluster_that_is_up_it_heals_even_when_it_is_killed(tmp_path: Path)
             Shell(tmp_path).run("run", "short.yaml", "--on", "mine", "--out", out)
         left = Shell(tmp_path).run("get", "configmaps", "--name", "mine", "-l", "experiments=objects")
         assert "things" not in left
+        (tmp_path / "crashes.yaml").write_text(CRASHES)
+        said = Shell(tmp_path).run("run", "crashes.yaml", "--on", "mine", "--out", "crashes", "--no-report", status=1)
+        assert "container c exited with status 3" in said
+        assert r"    | no \x1b[31mluck" in said
+        assert any("mluck" in log.read_text() for log in tmp_path.glob("crashes/log/pods/default/broken/c*.log"))
         (tmp_path / "grow.yaml").write_text(LONG.replace("- pause: store-0", "- grow: 1"))
         refused = Shell(tmp_path).run("run", "grow.yaml", "--on", "mine", "--out", "other", status=2)
         assert "run it in a new cluster" in refused

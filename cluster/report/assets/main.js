@@ -28,7 +28,7 @@ async function begin() {
   });
   View.reset();
   const moment = /^#t=(\d+\.?\d*)$/.exec(location.hash);
-  if (moment) View.point(Number(moment[1]));
+  View.point(moment ? Number(moment[1]) : head.opens);
   status.hidden = true;
   $("player").hidden = false;
   window.capstan = { View, State, SpaceTime, Causes, Objects, Operations, Raft, Player, Network, Charts, head, tables, took: performance.now() - began };

@@ -1,0 +1,237 @@
+"""A failed run says what was seen instead, and an outage says what was behind it."""
+
+import json
+from dataclasses import replace
+from functools import cache
+from xml.etree import ElementTree
+
+import pytest
+
+from cluster._admin.runs import judge
+from cluster.checkers.checker import Verdict
+from cluster.checkers.registry import CHECKS, ManualCheckRequest, evaluate
+from cluster.cli.main import main
+from cluster.experiments import _container_logs, run_directory
+from cluster.experiments.runner import simulate
+from cluster.history.record import Operation
+from cluster.history.run import LinkCount, _ContainerLog, _Gap
+from cluster.report._explanation import explain, explanation_lines
+from cluster.report.junit import junit
+from cluster.report.page import render_report
+from cluster.report.summary import summary
+from cluster.scenario.reader import read
+from tests.cluster.report.test_page import read as read_page
+
+EVIL = "\x1b]0;title\x07\x1b[2J\r\x9b<b>bold</b></pre>\u202e"
+SHOWN = r"\x1b]0;title\x07\x1b[2J\r\x9b<b>bold</b></pre>\u202e"
+FAILED = Verdict("violated", "it failed")
+
+
+def deployment(name, replicas, container="", spec=""):
+    labels, containers = f"{{app: {name}}}", f"[{{name: c, image: nginx, {container}}}]"
+    return f"""\
+  - apiVersion: apps/v1
+    kind: Deployment
+    metadata: {{name: {name}}}
+    spec:
+      replicas: {replicas}
+      selector: {{matchLabels: {labels}}}
+      template: {{metadata: {{labels: {labels}}}, spec: {{containers: {containers}, {spec}}}}}
+"""
+
+
+def service(name, app, target=80):
+    spec = f"{{selector: {{app: {app}}}, ports: [{{port: 80, targetPort: {target}}}]}}"
+    return f"  - {{apiVersion: v1, kind: Service, metadata: {{name: {name}}}, spec: {spec}}}\n"
+
+
+def play(objects, rest):
+    text = f"capstan: 1\ncluster:\n  masters: 1\n  workers: 2\n  zones: [a, b]\n  objects:\n{objects}{rest}"
+    scenario = read(text, "s.yaml", None, CHECKS)
+    return scenario, simulate(scenario, 1)
+
+
+@cache
+def broken():
+    probe = "readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 1}"
+    crashes = deployment("api", 3, f"""command: [sh, -c, "echo cannot open server.py; exit 2"], {probe}""")
+    misplaced = deployment("far", 1, spec="nodeSelector: {disk: none}")
+    rest = "steadyState: {within: 5s, conditions: [deployment api is rolled out]}\nchecks: [steady-state]\n"
+    return play(crashes + misplaced + deployment("well", 1), rest + "timeline: [{kill: kubelet-0, for: 1s}]\n")
+
+
+def said(run, verdict=FAILED):
+    return "\n".join(explanation_lines(run, verdict))
+
+
+# ── an application that does not start ──
+
+
+def test_the_terminal_says_why_an_application_does_not_start():
+    scenario, run = broken()
+    text = summary(run, evaluate(run, scenario.checks))
+    assert text.startswith("COULD NOT START  s: the steady state was not reached within 5 s: deployment api is rolled")
+    assert "Deployment default/api has READY 0/3, UP-TO-DATE 3, AVAILABLE 0." in text
+    assert "is CrashLoopBackOff: container c exited with status 2 and was restarted" in text
+    assert "So are 2 other pods of its owner." in text
+    assert "is Pending: 0/2 nodes are available" in text
+    assert "Warning BackOff on Pod default/api-" in text
+    assert text.count("    | cannot open server.py") == 1
+    assert "default/well" not in text
+    assert "violated" not in text.lower()
+
+
+def test_the_folder_keeps_the_logs_and_gives_the_explanation_again(tmp_path, capsys):
+    scenario, run = broken()
+    verdict = judge(run, scenario, tmp_path)
+    kept = sorted(tmp_path.glob("log/pods/default/api-*/*"))
+    assert [path.name for path in kept] == ["c.log", "c.previous.log"] * 3
+    assert all(path.read_text().endswith(" cannot open server.py\n") for path in kept)
+    assert run_directory.load(tmp_path)[0].logs == run.logs
+
+    assert main(["check", str(tmp_path)]) == 2
+    printed = capsys.readouterr().out
+    assert said(run, verdict) in printed
+    assert printed.splitlines()[-1].startswith("could not start: the steady state was not reached")
+    first = (tmp_path / "report.html").read_text()
+    main(["report", str(tmp_path)])
+    for page in (first, (tmp_path / "report.html").read_text()):
+        words = read_page(page).text
+        assert "Could not start the steady state was not reached" in words
+        assert "cannot open server.py" in words
+        assert "not enough for a verdict" not in words
+
+    error = ElementTree.parse(tmp_path / "junit.xml").find(".//testcase[@name='the run']/error")
+    assert error.get("type") == "could not start"
+    assert "cannot open server.py" in error.text
+    journal = json.loads((tmp_path / "chaostoolkit.json").read_text())
+    probe = journal["steady_states"]["before"]["probes"][-1]
+    assert (journal["status"], journal["deviated"], probe["activity"]["name"]) == ("failed", False, "could not start")
+    assert probe["output"]["explanation"] == explanation_lines(run, verdict)
+
+
+def test_logs_and_titles_stay_text_in_every_output(tmp_path):
+    scenario, run = broken()
+    logs = tuple(replace(log, lines=((1.0, f"{log.previous} {EVIL}"),)) for log in run.logs)
+    run = replace(run, logs=logs, meta=replace(run.meta, title=EVIL))
+    verdict = evaluate(run, scenario.checks)
+    terminal, page = summary(run, verdict), render_report(run, verdict)
+    assert terminal.count(SHOWN) == 3
+    assert f"previous attempt, up to 1.0 s:\n    | True {SHOWN}" in terminal
+    assert all(line.isprintable() for line in terminal.split("\n"))
+    assert SHOWN in read_page(page).text
+    assert "<b>bold" not in page
+    assert SHOWN in "".join(ElementTree.fromstring(junit(run, verdict)).itertext())
+    run_directory.write(run, verdict, tmp_path)
+    assert run_directory.load(tmp_path)[0].logs == logs
+
+
+def test_a_kept_log_is_its_end_and_has_a_limit(tmp_path):
+    stamped = [b"1970-01-01T00:01:40.500000000Z %d " % number + b"\xff" * 2000 for number in range(1000)]
+    lines = _container_logs.last_lines(stamped, 90.0)
+    assert (lines[-1][0], lines[-1][1][:4]) == (10.5, "999 ")
+    run_directory.write(replace(broken()[1], logs=(_ContainerLog("a/b", "c", False, lines),)), None, tmp_path)
+    assert 0.9 < (tmp_path / "log/pods/a/b/c.log").stat().st_size / _container_logs.MAX_BYTES <= 1
+
+
+def test_a_service_with_a_wrong_label_is_named():
+    rest = "steadyState: {within: 2s, conditions: [endpoints web = 1]}\nchecks: [steady-state]\n"
+    _, run = play(deployment("web", 1) + service("web", "wbe"), rest)
+    wanted = (
+        "Service default/web selects app=wbe, which no pod in its namespace has; there are pods with default/app=web."
+    )
+    assert wanted in said(run)
+
+
+# ── outages ──
+
+
+@cache
+def shop():
+    """The zone of the database is cut off for long enough that its endpoint is taken away."""
+    objects = deployment("api", 1, "ports: [{containerPort: 80}]", "nodeName: worker-0")
+    objects += deployment("db", 1, spec="nodeSelector: {topology.kubernetes.io/zone: b}")
+    objects += service("api", "api") + service("db", "db") + service("typo", "api", 8080)
+    rest = "steadyState: [endpoints api = 1, endpoints db = 1]\nduration: 1s\nchecks: [faults-hit]\ntimeline:\n"
+    rest += "- wait: 1s\n- isolate: zone:b\n- await: endpoints db = 0\n- wait: 1s\n"
+    return play(objects, rest)[1]
+
+
+def asked(target, error, since, until):
+    """Returns the run with ten requests a second from each worker, of which those from worker-0 fail in that time."""
+    run, operations = shop(), []
+    for tick in range(int(run.meta.phases["timeline"][0] * 10) + 1, int(run.meta.seconds * 10)):
+        for number in (0, 1):
+            wrong = error if since <= tick / 10 < until and (number == 0 or since < 0) else ""
+            times, outcome = (tick / 10, tick / 10 + 0.01), "fail" if wrong else "ok"
+            request = Operation(f"front-client-{number}", number, "read", f"http/{target}", None, *times, outcome)
+            operations.append(replace(request, site=f"worker-{number}", error=wrong))
+    return replace(run, operations=tuple(operations))
+
+
+def test_an_outage_names_its_time_the_clients_the_fault_and_the_pod():
+    (fault,) = shop().strikes
+    run = asked("api", "HTTP 500", fault.since, fault.until)
+    pods = {e.object["metadata"]["labels"]["app"]: e.object["metadata"]["name"] for e in run.events if e.kind == "Pod"}
+    api, db = f"default/{pods['api']}", f"default/{pods['db']}"
+    lines = ((0.0, "started"), (fault.since + 0.5, "db: timed out"), (run.meta.seconds, "fine again"))
+    links = (LinkCount(f"pod/{api}", f"tcp:pod/{db}", 7, 0),)
+    run = replace(run, logs=(_ContainerLog(api, "c", False, lines),), strikes=(replace(fault, links=links),))
+    failed = [o.start for o in run.operations if o.error]
+    text, count = said(run), len(failed)
+    assert f"Outage of api from {failed[0]:.1f} s to {failed[-1]:.1f} s:" in text
+    assert f"Workload front on worker-0: {count} of {count} requests failed ({count} x HTTP 500)." in text
+    assert f"Workload front on worker-1: 0 of {count} requests failed." in text
+    assert f"At the same time, the fault `isolate worker-1` was in force from {fault.since:.1f} s" in text
+    assert f"It struck pod {db} on worker-1 in zone b, the only ready endpoint of Service default/db, which" in text
+    assert f"It hit 7 connections to pod/{db}, from pod/{api}." in text
+    assert "At the same time, Service default/db had no ready endpoint" in text
+    assert [line for line in text.splitlines() if "|" in line] == ["    | db: timed out"]
+    assert "Cause" not in text
+    assert f"struck pod {api}" not in text
+
+
+def with_endpoints_again():
+    slices = (e for e in shop().events if e.kind == "EndpointSlice" and e.object["metadata"]["name"].startswith("db"))
+    return max(event.time for event in slices)
+
+
+def without_endpoints():
+    return next(m.time for m in shop().moments if "endpoints db = 0" in m.text)
+
+
+@pytest.mark.parametrize(
+    ("error", "gaps", "proven"),
+    [("refused", (), True), ("HTTP 500", (), False), ("refused", (_Gap("EndpointSlice", 0, 999, "why"),), False)],
+)
+def test_only_a_proven_cause_is_called_one(error, gaps, proven):
+    run = asked("db", error, without_endpoints(), with_endpoints_again())
+    run = replace(run, gaps=gaps, operations=tuple(o for o in run.operations if o.site == "worker-0"))
+    count = sum(bool(o.error) for o in run.operations)
+    lead = f"Cause of {count} failures:" if proven else "At the same time,"
+    assert f"{lead} Service default/db had no ready endpoint from {without_endpoints():.1f} s" in said(run)
+
+
+def test_requests_that_never_worked_are_not_blamed_on_the_fault():
+    text = said(asked("typo", "refused", -1, 999))
+    assert "Workload front got no good answer in the whole run, with or without faults." in text
+    assert "Service default/typo sends port 80 to port 8080 of its pods, but they declare only 80." in text
+    assert "isolate" not in text
+
+
+def test_two_outages_are_apart_and_a_calm_run_has_none():
+    begin, end = shop().meta.phases["timeline"]
+    one, other = asked("api", "refused", begin, begin + 0.5), asked("api", "refused", end - 1, end)
+    both = tuple(a if a.error else b for a, b in zip(one.operations, other.operations, strict=True))
+    late, early = explain(replace(one, operations=both), Verdict("holds", ""))
+    assert early.until < begin + 0.5 < end - 1 <= late.since
+    assert "The outage began before the first fault." in early.sentences
+    assert explain(asked("api", "", 0, 0), FAILED) == []
+
+
+def test_the_reason_is_more_than_the_name_of_the_check():
+    run = asked("api", "HTTP 500", shop().strikes[0].since, 999)
+    verdict = evaluate(run, [ManualCheckRequest("availability", {"atLeast": "99%"})])
+    sentence = verdict.results[0].finding.summary
+    assert summary(run, verdict).startswith(f"VIOLATED  s: availability: {sentence}")
+    assert f"Violated availability: {sentence}" in read_page(render_report(run, verdict)).text
