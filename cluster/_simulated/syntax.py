@@ -223,7 +223,7 @@ class _Parser:
         while True:
             self._skip()
             if found := self._match(_REDIRECTION):
-                if not (target := self._word()):
+                if not (target := self._word()) or self._text.startswith(">", self.at):
                     raise self.stuck()
                 redirections.append(Redirection(int(found[1] or 1), found[2] == ">&", target))
             elif not words and (found := self._match(_ASSIGNMENT)):

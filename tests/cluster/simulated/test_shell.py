@@ -18,6 +18,7 @@ NOT_FOLLOWED = {
     "echo a | grep b": "syntax at '|'",
     "sleep 9 & wait": "syntax at '&'",
     "echo a &> /dev/null": "syntax at '&>'",
+    "echo a >&2>&2": "syntax at '>&2'",
     "echo `date`": "syntax at '`date`'",
     "f() { true; }": "syntax at '()'",
     "case a in a) true;; esac": "syntax at 'case'",
