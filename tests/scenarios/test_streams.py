@@ -104,6 +104,19 @@ def test_a_port_is_forwarded_in_channels() -> None:
     nginx(scenario)
 
 
+def test_a_port_on_which_nginx_does_not_listen_is_refused() -> None:
+    async def scenario(c: Cluster, handlers: Handlers, pod: str) -> None:
+        answer = await forwarded(handlers, pod, "v4.channel.k8s.io", ports="81")
+        assert isinstance(answer, ChannelSession)
+        wire = Wire()
+        running = asyncio.ensure_future(answer.run(wire))
+        await wire.until(lambda: any(b"connection refused" in part for channel, part in wire.received if channel == 1))
+        wire.said.put_nowait(None)
+        await running
+
+    nginx(scenario)
+
+
 def text(found: list[Any], stream: int) -> bytes:
     """The data of one SPDY stream."""
     all_of = frames(b"".join(found))
