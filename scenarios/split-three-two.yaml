@@ -40,6 +40,6 @@ checks:
 - lost-writes
 - converged
 - availability: {site: master-0, during: partition, atLeast: 70%}
-- availability: {site: master-3, kind: write, during: partition, atMost: 20%}
-  because: writes that were under way at the cut or at its end may be answered, no others
+- availability: {site: master-3, during: partition, atMost: 20%}
+  because: requests that fall due just before the line is back are answered in time, no others
 - faults-hit

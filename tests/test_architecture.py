@@ -139,6 +139,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *API,
     ),
     "cluster.experiments": (
+        "cluster._simulated",
         "cluster.addons",
         "store.engines",
         "store.client",
@@ -247,6 +248,7 @@ REAL_BY_NATURE = (
     "cluster/compiled/",
     "cluster/durable.py",
     "cluster/program.py",  # asks PATH how the program is called
+    "cluster/experiments/workloads/_http_real.py",
     "cluster/gym/_state.py",
     "cluster/maelstrom/",
     "cluster/testing/",

@@ -169,10 +169,14 @@ async def on_own_processes(
 
 
 def world_for(scenario: Scenario, wanted: str, option: str) -> str:
-    """Returns the world that is wanted, or else the first in which the scenario can run."""
+    """Returns the world that is wanted, or else the first in which the scenario can run.
+
+    HTTP clients get real processes if they can, because only there do the pods' own programs answer."""
     if wanted and wanted not in WORLDS:
         raise UsageError(f"unknown world {wanted!r}", place=option, remedy=f"one of {', '.join(WORLDS)}")
-    return wanted or (possible_worlds(scenario) or scenario.worlds)[0]
+    worlds = possible_worlds(scenario) or scenario.worlds
+    http = any(workload.type == "http" for workload in scenario.workloads)
+    return wanted or ("proc" if http and "proc" in worlds else worlds[0])
 
 
 def run(

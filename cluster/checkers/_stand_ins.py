@@ -51,6 +51,8 @@ def _seen(run: Run) -> Iterator[tuple[Sequence[str], str]]:
             yield named[:1] or images, f"pod {meta.key_of(pod)}: {message}"
     for image, key in guessed.items():  # counts only if no Event has said more
         yield [image], f"the simulator guessed what a container with the image {image} does in pod {key}"
+    for _, _, guess, _ in journal_events(run, "guess"):  # of what a pod answers to a simulated request
+        yield [guess["image"]], guess["text"]
 
 
 def unenforced(run: Run) -> str:

@@ -115,7 +115,7 @@ async def _rescue_apiservers(context: RunContext) -> None:
 async def add_workers(context: RunContext, machines: Sequence[str]) -> list[str]:
     """Starts the hosts of new workers, and returns their names. The nodes get Ready a moment later."""
     hosts = [p for machine in machines for p in worker_hosts(context.spec, machine, context.environment.folders)]
-    await asyncio.gather(*(context.world.start(p.name, p.machine, p.spec) for p in hosts))
+    await asyncio.gather(*(context.world.start(p.name, p.machine, p.spec) for p in map(context._for_this_run, hosts)))
     for machine in machines:
         context.add_worker(machine)
     await context._save()
@@ -126,6 +126,7 @@ async def remove_worker(context: RunContext, machine: str) -> None:
     """Ends all hosts and containers of a worker for good, then deletes its Node."""
     client = await context.client()
     hosts = [name for name, status in (await context.world.host_statuses()).items() if status.machine == machine]
+    context._switch([machine], on=False)
     await context.world.poweroff(machine)
     for host in hosts:
         await context.world.remove(host)

@@ -116,7 +116,7 @@ def initial_placements(context: RunContext) -> list[Placement]:
         elif placement.component == "apiserver":
             config = {**placement.spec.config, "trace": True}
             placement = Placement(placement.name, placement.machine, Spec(placement.spec.target, config))
-        found.append(placement)
+        found.append(context._for_this_run(placement))
     return found
 
 

@@ -7,7 +7,7 @@ number in one part changes nothing in the others.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from random import Random
 from typing import TYPE_CHECKING, Any
@@ -114,6 +114,22 @@ class RunContext:
     _client: Client | None = None
     written: dict[str, int] = field(default_factory=dict)
     """By kind: the revision of the run's latest own write. Conditions are not judged on an older view."""
+    _switched_off: set[str] = field(default_factory=set)
+    """Machines without power. The clients on them do not run."""
+    _on_power: list[Callable[[], None]] = field(default_factory=list)
+
+    def _switch(self, machines: Iterable[str], *, on: bool) -> None:
+        """Tells the clients on these machines that their power comes or goes."""
+        (self._switched_off.difference_update if on else self._switched_off.update)(machines)
+        for callback in self._on_power:
+            callback()
+
+    def _for_this_run(self, placed: Placement) -> Placement:
+        """Returns the host as this run needs it: simulated proxies tell their rules only if requests will use them."""
+        http = self.environment.name == "sim" and any(each.type == "http" for each in self.scenario.workloads)
+        if not http or placed.spec.target != "nodes.proxy.component:run":
+            return placed
+        return replace(placed, spec=Spec(placed.spec.target, {**placed.spec.config, "simulated_path": True}))
 
     def wrote(self, kind: str, answer: Mapping[str, Any]) -> None:
         self.written[kind] = max(self.written.get(kind, 0), revision_of(answer))

@@ -27,7 +27,7 @@ from typing import Any, Literal
 from cluster.checkers.checker import Verdict
 from cluster.errors import UsageError
 from cluster.experiments._source import source
-from cluster.history.record import NEVER, Operation, freeze
+from cluster.history.record import _OF_RUNS, NEVER, Operation, _read_turns, freeze
 from cluster.history.run import (
     InjectedFault,
     LinkCount,
@@ -225,14 +225,17 @@ def _operation_row(operation: Operation) -> tuple[Any, ...]:
     """The operation's fields in their order. An unknown end is nil."""
     row = [getattr(operation, name) for name in _OPERATION_FIELDS]
     row[_OPERATION_FIELDS.index("end")] = None if operation.end == NEVER else operation.end
+    row[_OPERATION_FIELDS.index("turns")] = operation.turns and tuple(operation.turns)
     return tuple(row)
 
 
 def _operation(row: tuple[Any, ...], path: Path) -> Operation:
-    if len(row) != len(_OPERATION_FIELDS):
+    """Rows of earlier releases lack the last fields."""
+    if len(row) not in (len(_OPERATION_FIELDS), len(_OPERATION_FIELDS) - len(_OF_RUNS)):
         text = f"an operation has {len(row)} fields, and this version reads {len(_OPERATION_FIELDS)}"
         raise UsageError(text, place=str(path), remedy="repeat the run with this version")
-    values = dict(zip(_OPERATION_FIELDS, row, strict=True))
+    values = dict(zip(_OPERATION_FIELDS, row, strict=False))
+    values["turns"] = _read_turns(values.get("turns"), str(path))
     values["end"] = NEVER if values["end"] is None else values["end"]
     return Operation(**{**values, "value": freeze(values["value"]), "result": freeze(values["result"])})
 

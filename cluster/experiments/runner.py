@@ -50,8 +50,8 @@ class Runner:
         self.log = RunLog(lambda: world.time() - self._began, on_progress)
         self.context = RunContext(world, scenario, spec, environment, seed, self.log)
         self.context.deadline = self._began + _estimated_duration(scenario) + MARGIN
-        self.workloads = WorkloadRunner(self.context)
         self._observer = Observer(self.context)
+        self.workloads = WorkloadRunner(self.context, self._observer)
         self._timeline = Timeline(self.context, self._observer)
         self._machines: dict[Address, str] = {}
         self._complete = False

@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 import math
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, fields, make_dataclass
+from dataclasses import dataclass, fields, make_dataclass, replace
 from operator import itemgetter
-from typing import Any, Literal, get_args
+from typing import Any, Literal, NamedTuple, get_args
 
 from cluster.documents.encoding import lookalike, wrapping
 from cluster.errors import UsageError
@@ -23,6 +23,21 @@ OUTCOMES: tuple[Outcome, ...] = ("ok", "fail", "unknown")
 FORMAT = 1
 NEVER = math.inf
 """`end` of an operation of unknown outcome: it may take effect at any time after its start."""
+_CLIENT_OFF = "the client's machine was switched off"
+"""The error of an operation that was open at that moment. It says nothing about the service."""
+_MOST_TURNS = 10**7
+
+
+class _Turns(NamedTuple):
+    """The requests that one operation stands for: `number` of them, due every `interval` seconds from `due` on.
+
+    There are several if they fell due while their client waited for an earlier answer. They share the operation's
+    outcome, except the first `expired` ones, whose timeout had passed before the client got any answer."""
+
+    due: float
+    number: int = 1
+    interval: float = 0.0
+    expired: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +66,9 @@ class Operation:
     `revision`: in a revisioned store that of the change, or the one at which a read was answered; 0: none. `mode`: the
     read mode ("linearizable", "serializable"; "" if the store has only one). `site`: the client's machine, or the
     replica that it used. `error`: why it was not answered.
+
+    A run also records the name of the `workload`, the `service` ("namespace/name") that an HTTP request was for, and in
+    `turns` when the operation was due. `start` is always the true time of the call.
     """
 
     client: str
@@ -66,6 +84,14 @@ class Operation:
     site: str = ""
     error: str = ""
     revision: int = 0
+    workload: str = ""
+    service: str = ""
+    turns: _Turns | None = None
+
+    @property
+    def _is_http(self) -> bool:
+        """Whether it is a request of the workload `http`. Its result is then the status, and no value of a register."""
+        return self.kind == "read" and self.key.startswith("http/")
 
     def sentence(self) -> str:
         """The operation as text: 'write of 3 to "r" by c0 (1.200 to 1.310 s)'."""
@@ -77,6 +103,9 @@ class Operation:
             return f'{self.kind} of {self.value!r} to "{self.key}" at {self.site} {by}'
         if self.kind in ("txn", "rw-txn"):
             return f"transaction {format_micro_operations(self.result if self.outcome == 'ok' else self.value)} {by}"
+        if self._is_http:
+            answer = f"HTTP {self.result}" if self.outcome == "ok" else self.error or "no answer"
+            return f"request {self.value or 'GET'} at {self.key.removeprefix('http/')} {by}: {answer}"
         if self.kind == "read":
             result = f" that returned {self.result!r}" if self.outcome == "ok" else ""
             return f'read of "{self.key}" {by}{result}'
@@ -120,6 +149,7 @@ class Recorder:
     def __init__(self) -> None:
         self._open: dict[int, Operation] = {}
         self._done: list[tuple[int, Operation]] = []
+        self._turns: dict[int, _Turns] = {}
         self._process: dict[str, int] = {}
         self._count = 0
         self._processes = 0
@@ -134,16 +164,21 @@ class Recorder:
         *,
         mode: str = "",
         site: str = "",
+        workload: str = "",
+        service: str = "",
     ) -> int:
         """The number of the operation, for `ok`, `fail` or `unknown`. A client has one operation at a time."""
         if client not in self._process:
             self._process[client] = self._processes
             self._processes += 1
         self._count += 1
-        self._open[self._count] = Operation(
-            client, self._process[client], kind, key, freeze(value), now, NEVER, "unknown", None, mode, site
-        )
+        call = (client, self._process[client], kind, key, freeze(value), now)
+        self._open[self._count] = Operation(*call, NEVER, "unknown", None, mode, site, "", 0, workload, service)
         return self._count
+
+    def _stands_for(self, number: int, turns: _Turns) -> None:
+        """Notes when an open operation was due."""
+        self._turns[number] = turns
 
     def ok(self, number: int, now: float, result: Any = None, revision: int = 0) -> None:
         self._close(number, "ok", now, freeze(result), revision=revision)
@@ -166,7 +201,7 @@ class Recorder:
 
     def history(self) -> tuple[Operation, ...]:
         """All operations so far in the order of their calls; open ones have an unknown outcome."""
-        operations = [*self._done, *self._open.items()]
+        operations = [*self._done, *((n, replace(o, turns=self._turns.get(n))) for n, o in self._open.items())]
         return tuple(operation for _, operation in sorted(operations, key=lambda pair: pair[0]))
 
     def _close(
@@ -174,7 +209,8 @@ class Recorder:
     ) -> Operation:
         called = self._open.pop(number)
         call = (called.client, called.process, called.kind, called.key, called.value, called.start)
-        operation = Operation(*call, end, outcome, result, called.mode, called.site, error, revision)
+        of_run = (called.workload, called.service, self._turns.pop(number, None))
+        operation = Operation(*call, end, outcome, result, called.mode, called.site, error, revision, *of_run)
         self._done.append((number, operation))
         return operation
 
@@ -223,10 +259,11 @@ def _no_header(place: str) -> UsageError:
 
 
 def operation_to_dict(operation: Operation) -> dict[str, Any]:
-    """Plain data; `end` is None for an unknown outcome."""
-    return {name: getattr(operation, name) for name in _NAMES} | {
-        "end": None if operation.end == NEVER else operation.end
-    }
+    """Plain data; `end` is None for an unknown outcome. The fields that only runs record are left out if empty."""
+    data = {name: getattr(operation, name) for name in _NAMES}
+    data["end"] = None if operation.end == NEVER else operation.end
+    of_run = (operation.workload, operation.service, list(operation.turns or ()))
+    return data | {name: value for name, value in zip(_OF_RUNS, of_run, strict=True) if value}
 
 
 def _object(line: str, place: str) -> dict[str, Any]:
@@ -243,8 +280,9 @@ def _object(line: str, place: str) -> dict[str, Any]:
     return data
 
 
-_NAMES = tuple(field.name for field in fields(Operation))
-_FIELDS = frozenset(_NAMES)
+_OF_RUNS = ("workload", "service", "turns")
+_NAMES = tuple(field.name for field in fields(Operation) if field.name not in _OF_RUNS)
+_FIELDS = frozenset((*_NAMES, *_OF_RUNS))
 _NEEDED = ("client", "process", "kind", "key", "start", "outcome")
 _DEFAULTS = {"value": None, "end": None, "result": None, "mode": "", "site": "", "error": "", "revision": 0}
 _in_order = itemgetter(*_NAMES)
@@ -254,7 +292,9 @@ _STEPS = {"r": "r", "append": "append"}
 _PLAIN = frozenset({int, str, bool, type(None)})
 _NUMBERS = (float, int)
 _LISTS = (list, tuple)
-_Draft = make_dataclass("_Draft", _NAMES, slots=True)
+_Draft = make_dataclass(
+    "_Draft", [*_NAMES, ("workload", str, ""), ("service", str, ""), ("turns", Any, None)], slots=True
+)
 """An `Operation` before it is frozen: to fill a frozen dataclass takes as long as to parse its line."""
 MAX_SHARED = 4_000
 """Recent values that a builder looks equal ones up in."""
@@ -268,6 +308,10 @@ class OperationBuilder:
         self._shared: dict[Any, Any] = {}
 
     def from_dict(self, data: Mapping[str, Any], place: str) -> Operation:
+        if "workload" in data or "service" in data or "turns" in data:
+            plain = self.from_dict({name: value for name, value in data.items() if name not in _OF_RUNS}, place)
+            workload, service = str(data.get("workload") or ""), str(data.get("service") or "")
+            return replace(plain, workload=workload, service=service, turns=_read_turns(data.get("turns"), place))
         whole = data if len(data) == len(_NAMES) else {**_DEFAULTS, **data}
         try:
             values = _in_order(whole)
@@ -342,6 +386,18 @@ class OperationBuilder:
         except (KeyError, TypeError, ValueError):
             raise _no_steps(given, place) from None
         return tuple(steps)
+
+
+def _read_turns(given: Any, place: str) -> _Turns | None:
+    match given:
+        case None:
+            return None
+        case [int() | float() as due, int(number), int() | float() as interval, int(expired)] if (
+            math.isfinite(due) and 0 <= interval < NEVER and 0 <= expired < number <= _MOST_TURNS
+        ):
+            return _Turns(due, number, interval, expired)
+    remedy = "[due, number, interval, expired] as a run has written it, or leave it out"
+    raise UsageError(f"invalid turns {given!r}", place=place, remedy=remedy)
 
 
 def _invalid_word(o: Operation, place: str) -> UsageError:

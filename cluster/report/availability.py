@@ -14,7 +14,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from cluster.checkers.clients.availability import cut_off
+from cluster.checkers.clients._requests import Request, interrupted, requests_of
 from cluster.history.record import Operation, freeze
 from cluster.history.run import Run
 from cluster.quantiles import quantile
@@ -58,8 +58,8 @@ class AvailabilityRow:
 
 def operation_label(operation: Operation) -> str:
     """The kind of an operation with its consistency: "write", "cas", "linearizable read", ..."""
-    if operation.kind == "read" and operation.key.startswith("http/"):  # as the workload `http` records a request
-        return "HTTP GET"
+    if operation._is_http:
+        return f"HTTP {str(operation.value or 'GET').partition(' ')[0]}"
     return f"{operation.mode} {operation.kind}".strip()
 
 
@@ -125,10 +125,15 @@ class Ledger(StalenessIndex):
 
     def row(self, operations: Sequence[Operation], side: str, period: str = "", strike: str = "") -> AvailabilityRow:
         """Of operations of one kind."""
-        fates, what, tried = Counter(map(self.fate, operations)), operation_label(operations[0]), len(operations)
-        refused, unanswered = fates["refused"], fates["unanswered"]
-        answered, ages = tried - refused - unanswered, tuple(sorted(filter(None, map(self.staleness, operations))))
-        return AvailabilityRow(period, strike, side, what, tried, answered, refused, unanswered, ages, fates["lost"])
+        return self._row(list(requests_of(operations)), side, period, strike)
+
+    def _row(self, requests: Sequence[Request], side: str, period: str, strike: str) -> AvailabilityRow:
+        """Outcomes are counted for all requests that were due. Only one that was sent can be stale or lost."""
+        outcomes, sent = Counter(r.outcome for r in requests), {r.number: r.operation for r in requests}.values()
+        counts = (len(requests), outcomes["ok"], outcomes["fail"], outcomes["unknown"])
+        ages = tuple(sorted(filter(None, map(self.staleness, sent))))
+        lost = sum(self.fate(operation) == "lost" for operation in sent)
+        return AvailabilityRow(period, strike, side, operation_label(requests[0].operation), *counts, ages, lost)
 
 
 def _value(operation: Operation) -> tuple[Any] | None:
@@ -145,27 +150,26 @@ def _value(operation: Operation) -> tuple[Any] | None:
 
 
 def availability_rows(run: Run) -> list[AvailabilityRow]:
-    """Rows for each partition, then for the time without one. An operation counts in the period in which it began."""
+    """Rows for each partition, then for the time without one. A request counts in the period in which it was due."""
     cuts = [
         band for band in fault_bands(run) if band.strike.action in ("partition", "isolate") and not band.strike.error
     ]
     ledger = Ledger(run.operations)
-    rows: dict[tuple[str, str, str, str], list[Operation]] = {}
+    rows: dict[tuple[str, str, str, str], list[Request]] = {}
     layouts = [(band, layout(band, run)) for band in cuts]
-    unfinished = cut_off(run)
-    for operation in (o for number, o in enumerate(run.operations) if number not in unfinished):
-        in_partition = False
+    for request in requests_of(run.operations, interrupted(run)):
+        operation, in_partition = request.operation, False
         for band, groups in layouts:
-            if band.since <= operation.start < band.until:
+            if band.since <= request.due < band.until:
                 in_partition = True
                 side = _side(operation.site, groups, run.meta.machines)
                 place = (band.strike.id, band.strike.name or band.strike.action, side, operation_label(operation))
-                rows.setdefault(place, []).append(operation)
+                rows.setdefault(place, []).append(request)
         if not in_partition:
-            rows.setdefault(("", NO_PARTITION, ALL_CLIENTS, operation_label(operation)), []).append(operation)
+            rows.setdefault(("", NO_PARTITION, ALL_CLIENTS, operation_label(operation)), []).append(request)
     order = {band.strike.id: number for number, band in enumerate(cuts)}
     keys = sorted(rows, key=lambda key: (order.get(key[0], len(order)), key[2], "read" in key[3], key[3]))
-    return [ledger.row(rows[strike, period, side, what], side, period, strike) for strike, period, side, what in keys]
+    return [ledger._row(rows[strike, period, side, what], side, period, strike) for strike, period, side, what in keys]
 
 
 def layout(band: Band, run: Run) -> dict[str, tuple[str, ...]]:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster.checkers.checker import CheckResult, Verdict
+from cluster.checkers.clients._requests import requests_of
 from cluster.history.run import Run
 from cluster.report import (
     availability,
@@ -120,10 +121,10 @@ def _figures(first: ComparedRun, second: ComparedRun) -> list[Difference]:
 
 def _numbers(side: ComparedRun) -> dict[str, float]:
     found: dict[str, float] = {f"Latency {name} (s)": value for name, value in side.overall.items()}
-    count = len(side.run.operations)
-    if count:
+    outcomes = [request.outcome for request in requests_of(side.run.operations)]
+    if outcomes:
         for outcome, word in (("ok", "Answered"), ("fail", "Refused"), ("unknown", "Unanswered")):
-            found[f"{word} (share)"] = sum(o.outcome == outcome for o in side.run.operations) / count
+            found[f"{word} (share)"] = outcomes.count(outcome) / len(outcomes)
         found["Stale reads"] = sum(row.stale for row in side.rows)
         found["Messages per answered operation"] = side.traffic.per_operation(side.traffic.total.sent) or 0.0
     found["Messages lost"] = side.traffic.total.dropped

@@ -1,6 +1,7 @@
 """Latency percentiles and rates over time, for plots and summaries.
 
-An operation counts in the interval in which it began. Only answered operations have a latency; the rates count all.
+A request counts in the interval in which it was due, and so does its latency. Only answered requests have one; the
+rates count all.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from cluster.checkers.clients._requests import requests_of
 from cluster.history.record import Operation
 from cluster.quantiles import quantile
 
@@ -46,11 +48,11 @@ def series(operations: Sequence[Operation], seconds: float, width: float = 0.0) 
     count = max(1, math.ceil(seconds / width - 1e-9))
     taken: list[list[float]] = [[] for _ in range(count)]
     tallies = {outcome: [0] * count for outcome in OUTCOMES}
-    for operation in operations:
-        place = min(count - 1, max(0, int(operation.start / width)))
-        tallies[operation.outcome][place] += 1
-        if operation.outcome == "ok":
-            taken[place].append(operation.end - operation.start)
+    for request in requests_of(operations):
+        place = min(count - 1, max(0, int(request.due / width)))
+        tallies[request.outcome][place] += 1
+        if request.outcome == "ok":
+            taken[place].append(request.latency)
     for values in taken:
         values.sort()
     latency: dict[str, list[float | None]] = {
@@ -63,5 +65,5 @@ def series(operations: Sequence[Operation], seconds: float, width: float = 0.0) 
 
 def overall(operations: Iterable[Operation]) -> dict[str, float]:
     """p50, p95, p99 and max in seconds over all answered operations; empty if there are none."""
-    taken = sorted(o.end - o.start for o in operations if o.outcome == "ok")
+    taken = sorted(r.latency for r in requests_of(operations) if r.outcome == "ok")
     return {name: quantile(taken, share) for name, share in QUANTILES} if taken else {}

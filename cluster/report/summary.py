@@ -6,6 +6,8 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 
 from cluster.checkers.checker import CheckResult, Verdict
+from cluster.checkers.clients._requests import by_group, format_answers, interrupted, longest_silence, requests_of
+from cluster.checkers.numbers import percent
 from cluster.checkers.registry import _grounds_of
 from cluster.history.run import Run
 from cluster.report import latency, templates
@@ -18,6 +20,8 @@ from cluster.report.verdict import _could_not_start, _outcome_word, _reason, _ru
 _COLOURS = {"holds": "32", "ok": "32", "violated": "31", "unknown": "33"}
 SENTENCES = 4
 """Most sentences shown for one check; the report has all."""
+_GROUPS = 8
+"""Most lines for single workloads and sites. Those with the smallest share of answers are shown."""
 
 
 def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
@@ -81,11 +85,27 @@ def _faults(run: Run) -> list[str]:
 
 
 def _operations(run: Run) -> list[str]:
-    if not run.operations:
+    """Returns a line on all requests that were due, and one on each workload and site if that says more."""
+    requests = list(requests_of(run.operations, interrupted(run)))
+    if not requests:
         return []
-    counts = Counter(o.outcome for o in run.operations)
+    counts = Counter(r.outcome for r in requests)
     text = f"operations: {counts['ok']} answered, {counts['fail']} failed, {counts['unknown']} of unknown outcome"
     percentiles = latency.overall(run.operations)
     if percentiles:
         text += "; " + ", ".join(f"{name} {templates.duration(value)}" for name, value in percentiles.items())
-    return [text]
+    lines = [text, f"  longest time without an answer: {longest_silence(run, requests)}"]
+    groups = by_group(requests)
+    if len(groups) == 1 and not requests[0].operation._is_http:
+        return lines
+    shares = {group: sum(r.outcome == "ok" for r in found) / len(found) for group, found in groups.items()}
+    for group in sorted(groups, key=shares.__getitem__)[:_GROUPS]:
+        found = groups[group]
+        took = latency.overall({r.number: r.operation for r in found}.values())
+        parts = [f"{percent(shares[group])} of {len(found)} answered", format_answers(found)]
+        parts += [f"p99 {templates.duration(took['p99'])}"] if took else []
+        parts += (
+            [f"no answer for {templates.duration(longest_silence(run, found).seconds)}"] if shares[group] < 1 else []
+        )
+        lines.append(f"  {group or 'clients'}: {'; '.join(filter(None, parts))}")
+    return [*lines, f"  and {len(groups) - _GROUPS} more"] if len(groups) > _GROUPS else lines

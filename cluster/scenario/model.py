@@ -117,7 +117,7 @@ class ClusterShape:
 @dataclass(frozen=True, slots=True)
 class Workload:
     """Clients that go on asking from the steady state to the end. `type` is a key of `cluster.experiments`' workloads:
-    register, append, lock, lease, watch, keyspace, objects (API objects come and go), http (GETs at a Service).
+    register, append, lock, lease, watch, keyspace, objects (API objects come and go), http (requests to a Service).
 
     `clients` of them, each `rate` operations a second; `keys`: over so many keys; `reads`: read mode of the store;
     `at`: machines on which they sit (one after the other; empty: a machine of their own that no fault names);

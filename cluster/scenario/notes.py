@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
+from cluster.scenario import _http_options
 from cluster.scenario._guesses import guess_notes
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import Scenario, Step, Target
@@ -23,15 +24,22 @@ def notes(scenario: Scenario) -> Iterator[tuple[str, str]]:
         yield from guess_notes(scenario)
     yield from _early_waits(scenario.timeline)
     yield from _fields_without_effect(scenario)
+    http = [workload for workload in scenario.workloads if workload.type == "http"]
+    unseen = "; the sim has none: use --world proc" if "sim" in worlds and not http else ""
+    for workload in http:
+        if scenario.shape.pack:
+            yield workload.place, "packed workers run no programs, so http needs `pack: 0` or --world sim"
+        if "sim" in worlds and (names := _http_options.guessed(workload.options)):
+            yield workload.place, f"the sim can only guess how pods answer to this {' and '.join(names)}"
     for step in walk_steps(scenario.timeline):
         if step.action == "sequence":
             yield from _early_waits(step.steps)
         if ACTIONS[step.action].group == "network" and _names_pods(step):
             text = f"{step.action} of pods can meet only their connections, and no message of a component"
-            yield step.place, text + ("; the sim has none: use --world proc" if "sim" in worlds else "")
+            yield step.place, text + unseen
         elif ACTIONS[step.action].group == "network" and _between_workers(step):
             text = f"{step.action} between workers can meet only connections of pods, as components talk to masters"
-            yield step.place, text + ("; the sim has none: use --world proc" if "sim" in worlds else "")
+            yield step.place, text + unseen
         if step.action == "delay" and step.args.get("jitter") and step.args.get("distribution") == "exponential":
             yield step.place, "an exponential delay has no jitter; leave it out, or use uniform or normal"
 

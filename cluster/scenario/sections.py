@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
 from cluster.config import ADDONS, ENGINES, PROFILES
+from cluster.scenario._http_options import DEFAULT_STATUS
 from cluster.scenario.actions import FieldSpec
 from cluster.scenario.model import WORLDS, ClusterShape, SteadyState, Workload, WorldName
 
@@ -198,16 +199,23 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
         cluster=True,
     ),
     "http": WorkloadSpec(
-        "GETs at a Service's address, through the real proxies",
+        "HTTP requests to a Service or an Ingress, on schedule",
         {
             "service": FieldSpec("text", "name of the Service", "nginx"),
             "namespace": FieldSpec("text", "namespace of the Service", "default"),
+            "port": FieldSpec("word", "name or number of the Service's port; default: its first", ""),
+            "method": FieldSpec("word", "HTTP method", "GET"),
             "path": FieldSpec("text", "requested path", "/"),
+            "headers": FieldSpec("mapping", "headers of the request", {}),
+            "body": FieldSpec("text", "body of the request", ""),
+            "status": FieldSpec(
+                "words", "statuses that count as an answer, such as 200, 200-299 or 4xx", DEFAULT_STATUS
+            ),
+            "text": FieldSpec("text", "text that the body of an answer must contain", ""),
             "host": FieldSpec("text", "ask the Ingress controller for this host, instead of the Service", ""),
             "resolve": FieldSpec("flag", "ask kube-dns for the Service's address before each request", False),
         },
         cluster=True,
-        worlds=("proc",),
     ),
 }
 

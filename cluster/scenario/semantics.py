@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from cluster.program import program
-from cluster.scenario import _limits, target_semantics
+from cluster.scenario import _http_options, _limits, target_semantics
 from cluster.scenario.actions import _LONGEST, ACTIONS
 from cluster.scenario.condition_subjects import CLUSTER_ONLY
 from cluster.scenario.model import Condition, Scenario, Step, Target, WorldName
@@ -195,6 +195,8 @@ def _workloads(scenario: Scenario, reading: ParseContext) -> None:
         for option, addon in (("host", "ingress"), ("resolve", "dns")):
             if workload.options.get(option) and addon not in scenario.shape.addons:
                 reading.problems.add(part, f"the option {option} needs an add-on", f"cluster.addons: [{addon}]")
+        for text, remedy in _http_options.problems(workload.options) if workload.type == "http" else ():
+            reading.problems.add(part, text, remedy)
         worlds = WORKLOADS[workload.type].worlds
         if not set(scenario.worlds) & set(worlds):
             text = f"workload {workload.type} cannot be played in {', '.join(scenario.worlds)}"
@@ -208,7 +210,11 @@ def _checks(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
     if any(str(error.args[0]).startswith("workload") for _, error in reading.problems.found):
         return  # what there is to look at is not known
     types = {workload.type for workload, _ in reading.workloads}
+    names = [workload.name or workload.type for workload, _ in reading.workloads]
     for check, where in reading.checks:
+        name = check.options.get("workload") if check.check in ("availability", "latency") else None
+        if name and names and str(name) not in names:
+            reading.problems.add(where, f"there is no workload {name!r}", suggest(str(name), names))
         wanted = CHECK_WORKLOADS.get(check.check, ())
         known = (reading.known or {}).get(check.check)
         at = set(known.looks_at) if known is not None else set()

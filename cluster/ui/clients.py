@@ -52,21 +52,26 @@ class Clients:
                 await asyncio.sleep(PAUSE)
 
     async def _ask(self, store: Store, machine: str, row: str) -> None:
+        """Sends each request when it is due. If it waited for answers, a side without any would count for less."""
+        async with asyncio.TaskGroup() as group:
+            while await self._on.wait():
+                group.create_task(self._ask_once(store, machine, row))
+                await asyncio.sleep(PAUSE)
+
+    async def _ask_once(self, store: Store, machine: str, row: str) -> None:
         ledger, now, key = self._picture.ledger, self._context.world.time, self._key.encode()
         shared = self._context.spec.engine in GLOBAL_REVISION_ENGINES
-        while await self._on.wait():
-            request = ledger.begin(now(), machine, row, self._key)
-            try:
-                if row == WRITE:
-                    value = b"%d" % next(self._values)
-                    revision = (await store.put(key, value)).revision
-                    ledger.written(now(), request, value, revision if shared else 0)
-                else:
-                    found = await store.range(key, read="serializable" if row == LOCAL_READ else "linearizable")
-                    ledger.read(request, found.kvs[0].value if found.kvs else None, found.revision if shared else 0)
-            except StatusError as error:
-                ledger.count(request, failure(error.reason, definite=error.definite))
-            await asyncio.sleep(PAUSE)
+        request = ledger.begin(now(), machine, row, self._key)
+        try:
+            if row == WRITE:
+                value = b"%d" % next(self._values)
+                revision = (await store.put(key, value)).revision
+                ledger.written(now(), request, value, revision if shared else 0)
+            else:
+                found = await store.range(key, read="serializable" if row == LOCAL_READ else "linearizable")
+                ledger.read(request, found.kvs[0].value if found.kvs else None, found.revision if shared else 0)
+        except StatusError as error:
+            ledger.count(request, failure(error.reason, definite=error.definite))
 
     async def clean_up(self) -> None:
         if self._machines:

@@ -5,9 +5,11 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 from itertools import permutations
 
+from cluster.checkers.clients._requests import requests_of
 from cluster.history.record import Operation
 from cluster.history.run import InjectedFault, Run
 from cluster.topology import PORTS
@@ -114,6 +116,9 @@ class _Replay:
 
     def _end(self, number: int, operation: Operation) -> None:
         book, request = self.picture.ledger, self._requests.pop(number)
+        for missed in list(requests_of([operation]))[:-1]:
+            outcome = ledger.failure(missed.error, definite=missed.outcome == "fail")
+            book.count(replace(request, began=missed.due), ledger.ANSWERED if missed.outcome == "ok" else outcome)
         if operation.outcome != "ok":
             book.count(request, ledger.failure(operation.error, definite=operation.outcome == "fail"))
         elif operation.kind == "read":

@@ -20,7 +20,6 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cluster.addresses import BALANCER, DNS_PORT, PORT_SHIFT
-from cluster.api.network_policy import PolicySet
 from cluster.world.faults import Rule
 from cluster.world.host import Host
 from cluster.world.proc.host import ProcLinks
@@ -35,7 +34,7 @@ from nodes.datapath.shaping import TrafficFaults
 from nodes.datapath.streams import Streams
 from nodes.datapath.trace import describe, trace
 from nodes.network.ports import local_port
-from nodes.proxy.table import ForwardingRule, ServiceAddress
+from nodes.proxy.table import ServiceAddress
 
 TIDY_SECONDS = 2.0
 MAX_REASONS = 10
@@ -174,22 +173,10 @@ class DataPath:
             self._faults.masters = [p.machine for n, p in self._network.peers.items() if n.startswith("apiserver-")]
 
     def _program(self, message: Message) -> None:
-        node = self._router.node(message["node"], message["mode"])
-        node.revision = message["revision"]
-        self._router._awaited.discard(node.name)
-        rules = {rule.key: rule for rule in map(ForwardingRule.from_data, message["set"])}
-        removed = [ServiceAddress(*key) for key in message["removed"]]
-        if message["whole"]:
-            removed, node.policies = [key for key in node.rules if key not in rules], PolicySet()
-        for key in removed:
-            node.rules.pop(key, None)
-            node.balancer.forget(key)
-        node.rules.update(rules)
-        for kind, name, value in message["objects"]:
-            node.policies.set(kind, name, value)
+        changed = self._router._program(message)
         if message["objects"]:
             self._note_unenforced()
-        self._publish([*removed, *rules])
+        self._publish(changed)
         self._streams.routes_changed()
         self._first_queries.routes_changed()
 

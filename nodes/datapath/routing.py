@@ -5,9 +5,11 @@ Each node decides by what its own proxy has last programmed.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from ipaddress import ip_address, ip_network
 from random import Random
+from typing import Any
 from zlib import crc32
 
 from cluster.api.network_policy import Decision, Direction, Peer, PolicySet
@@ -102,6 +104,23 @@ class Router:
         if name not in self.nodes:
             self.nodes[name] = NodeState(name, EndpointBalancer(mode, self._rng))
         return self.nodes[name]
+
+    def _program(self, message: Mapping[str, Any]) -> list[ServiceAddress]:
+        """Takes the rules and policies that a proxy has sent, and returns the addresses whose rules have changed."""
+        node = self.node(message["node"], message["mode"])
+        node.revision = message["revision"]
+        self._awaited.discard(node.name)
+        rules = {rule.key: rule for rule in map(ForwardingRule.from_data, message["set"])}
+        removed = [ServiceAddress(*key) for key in message["removed"]]
+        if message["whole"]:
+            removed, node.policies = [key for key in node.rules if key not in rules], PolicySet()
+        for key in removed:
+            node.rules.pop(key, None)
+            node.balancer.forget(key)
+        node.rules.update(rules)
+        for kind, name, value in message["objects"]:
+            node.policies.set(kind, name, value)
+        return [*removed, *rules]
 
     def end(self, ip: str, machine: str = "") -> End:
         return self.machines.get(ip) or self.pods.get(ip) or End(ip, machine or OUTSIDE)

@@ -45,6 +45,8 @@ class Config:
     """Node name to machine, if they differ."""
     container_socket: str = ""
     """With it the proxy programs the cluster's data path, policies included; without, it forwards TCP itself."""
+    simulated_path: bool = False
+    """Whether it programs the simulator's data path, which exists only in runs with HTTP clients."""
 
     def __post_init__(self) -> None:
         if self.mode not in MODES:
@@ -74,7 +76,7 @@ async def run(host: Host, config: Config) -> None:
     try:
         async with asyncio.TaskGroup() as group:
             group.create_task(informers.run())
-            if config.forward and config.container_socket:
+            if config.simulated_path or (config.forward and config.container_socket):
                 await proxy.program(informers)
             else:
                 await informers.wait_synced()
@@ -105,10 +107,14 @@ class Proxy:
 
     async def program(self, informers: InformerSet) -> None:
         """Keep this node's part of the data path up to date, for ever."""
-        from nodes.proxy.programmer import Programmer  # not in the simulator, which has no sockets
+        from nodes.proxy.programmer import Programmer, _JournalProgrammer  # most simulations need neither
 
         config = self._config
-        programmer = Programmer(config.container_socket, self._host.machine, config.mode, self.table, self._policies)
+        state = (config.mode, self.table, self._policies)
+        if config.simulated_path:
+            programmer: Programmer = _JournalProgrammer(self._host, *state)
+        else:
+            programmer = Programmer(config.container_socket, self._host.machine, *state)
         self._programmer = programmer
         informers.add("Node", fields=f"metadata.name={config.node}").on_change(self._node_changed)
         policies = informers.add("NetworkPolicy")

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import astuple
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 from cluster.api.network_policy import PolicySet
 from cluster.backoff import Backoff
 from cluster.errors import UsageError
+from cluster.world.host import Host
 from cluster.world.proc.layout import CONTROL_SOCKET, NETWORK_SOCKET
 from cluster.world.proc.network._link import start_request
 from cluster.world.proc.supervisor.control_protocol import ControlClient, FrameProtocol
@@ -31,7 +33,7 @@ class Programmer:
         self._header = {"op": "program", "node": machine, "mode": mode}
         self._table = table
         self._policies = policies
-        self._connection: FrameProtocol | None = None
+        self._deliver: Callable[[dict[str, Any]], None] | None = None
 
     async def run(self) -> None:
         """For ever: starts the data path whenever there is none, and gives it everything."""
@@ -41,20 +43,23 @@ class Programmer:
             lost = asyncio.Event()
             try:
                 connect = partial(FrameProtocol, lambda answer: None, lost.set)
-                _, self._connection = await loop.create_unix_connection(connect, self._socket)
+                _, connection = await loop.create_unix_connection(connect, self._socket)
             except OSError:
                 failures += 1
                 await self.start_data_path()
                 await asyncio.sleep(RETRY.delay(failures))
                 continue
-            failures = 0
-            objects = [(kind, key) for kind, known in self._policies.objects.items() for key in known]
-            self.send(list(self._table.rules), objects, whole=True)
+            failures, self._deliver = 0, connection.send
+            self._send_all()
             await lost.wait()
+
+    def _send_all(self) -> None:
+        objects = [(kind, key) for kind, known in self._policies.objects.items() for key in known]
+        self.send(list(self._table.rules), objects, whole=True)
 
     def send(self, keys: list[ServiceAddress], objects: Iterable[tuple[str, str]], *, whole: bool = False) -> None:
         """The present state of these rules, and of these objects of the policies (kind, key)."""
-        if self._connection is None:
+        if self._deliver is None:
             return
         rules = self._table.rules
         changes = {
@@ -62,7 +67,7 @@ class Programmer:
             "removed": [astuple(key) for key in keys if key not in rules],
             "objects": [(kind, key, self._policies.objects[kind].get(key)) for kind, key in objects],
         }
-        self._connection.send({**self._header, "revision": self._table.revision, "whole": whole, **changes})
+        self._deliver({**self._header, "revision": self._table.revision, "whole": whole, **changes})
 
     async def start_data_path(self) -> None:
         """Unless it runs."""
@@ -72,3 +77,19 @@ class Programmer:
                 await supervisor.call("daemon", **start_request(Path(self._socket)))
             finally:
                 supervisor.close()
+
+
+class _JournalProgrammer(Programmer):
+    """Writes the same messages into the journal, where the simulator's data path reads them."""
+
+    def __init__(self, host: Host, mode: str, table: ServiceTable, policies: PolicySet) -> None:
+        super().__init__(NETWORK_SOCKET, host.machine, mode, table, policies)
+        self._host = host
+
+    async def run(self) -> None:
+        self._deliver = partial(self._host.note, "program")
+        self._send_all()
+        await asyncio.Event().wait()
+
+    async def start_data_path(self) -> None:
+        """The run has made it."""

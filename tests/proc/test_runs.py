@@ -211,10 +211,10 @@ def test_on_a_cluster_that_is_up_it_heals_even_when_it_is_killed(tmp_path: Path)
 
 
 def test_errors_of_run_name_the_place_and_the_remedy(tmp_path: Path) -> None:
-    (tmp_path / "http.yaml").write_text(LONG.replace("only: store, ", "").replace("type: register", "type: http"))
-    error = Shell(tmp_path).attempt("run", "http.yaml", "--world", "sim", "--out", "out").error
+    (tmp_path / "http.yaml").write_text(LONG.replace("only: store", "pack: 2").replace("type: register", "type: http"))
+    error = Shell(tmp_path).attempt("run", "http.yaml", "--out", "out").error
     assert "http.yaml:6" in error
-    assert "--world proc" in error
+    assert "`pack: 0`" in error
     (tmp_path / "long.yaml").write_text(LONG)
     Shell(tmp_path).run("run", "long.yaml", "--world", "moon", status=2)
     Shell(tmp_path).run("run", "nowhere.yaml", status=2)

@@ -1,20 +1,31 @@
-"""Availability: the shares of operations that were answered, refused and unanswered, per side, kind and mode.
+"""Availability: the shares of the requests that were answered, refused and unanswered, and the longest time without an
+answer. All requests count that were due, whether or not their client was free to send them (`_requests.py`).
 
-A refused operation certainly had no effect; an unanswered one may have.
+A refused operation of the store certainly had no effect; an unanswered one may have.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 
 from cluster.checkers.checker import Check, Finding, nothing_to_check
+from cluster.checkers.clients._requests import (
+    Request,
+    answers,
+    by_group,
+    format_answers,
+    interrupted,
+    longest_silence,
+    requests_of,
+    workload_of,
+)
 from cluster.checkers.fault_windows import DURING_OPTION, counted_windows, in_any_window, side_of
-from cluster.checkers.numbers import counted, percent
+from cluster.checkers.numbers import apart, counted, percent
 from cluster.checkers.options import Option, Options
 from cluster.errors import REASONS
-from cluster.history.record import Operation
+from cluster.history.record import OUTCOMES, Operation
 from cluster.history.run import Run
 
 
@@ -33,68 +44,93 @@ class OperationCounts:
 
 def count_operations(run: Run, operations: Iterable[Operation]) -> list[OperationCounts]:
     """One for each side, kind and mode. The side is that of the partition, or without one the client's site."""
+    return _count_requests(run, requests_of(operations))
+
+
+def _count_requests(run: Run, requests: Iterable[Request]) -> list[OperationCounts]:
     groups: dict[tuple[str, str, str], list[str]] = {}
-    for o in operations:
-        groups.setdefault((side_of(run, o) or o.site, o.kind, o.mode), []).append(o.outcome)
+    for request in requests:
+        o = request.operation
+        groups.setdefault((_side(run, request) or o.site, o.kind, o.mode), []).append(request.outcome)
     return [
         OperationCounts(*group, len(found), found.count("ok"), found.count("fail"), found.count("unknown"))
         for group, found in sorted(groups.items())
     ]
 
 
+def _side(run: Run, request: Request) -> str:
+    """Returns the side on which its client was when it was due."""
+    o = request.operation
+    return side_of(run, replace(o, start=request.due) if o.turns and run.strikes else o)
+
+
 def cut_off(run: Run) -> set[int]:
-    """The operations that the end of the run interrupted. One that has waited since the timeline counts as unanswered,
-    unless others took as long."""
-    if "timeline" not in run.meta.phases:
-        return set()
-    slowest = max((o.end - o.start for o in run.operations if o.outcome == "ok"), default=0.0)
-    since = run.meta.phases["timeline"][1] - slowest
-    return {n for n, o in enumerate(run.operations) if o.outcome == "unknown" and not o.error and o.start >= since}
+    """The operations that the end of the run, or of their client's machine, interrupted."""
+    return interrupted(run)
 
 
 def _check_availability(run: Run, options: Options) -> Finding:
-    chosen = counted_windows(run, options["during"])
-    numbers = [n for n, o in enumerate(run.operations) if in_any_window(o.start, chosen) and _counts(run, o, options)]
-    unfinished = cut_off(run).intersection(numbers)
-    numbers = [n for n in numbers if n not in unfinished]
-    if not numbers:
-        return nothing_to_check("availability", "operations that match site, kind, mode and time")
-    operations = [run.operations[n] for n in numbers]
-    answered = sum(o.outcome == "ok" for o in operations) / len(operations)
-    figures = {
-        "answered": answered,
-        "refused": sum(o.outcome == "fail" for o in operations) / len(operations),
-        "unanswered": sum(o.outcome == "unknown" for o in operations) / len(operations),
-    }
-    sentences = [_describe_counts(counts) for counts in count_operations(run, operations)]
-    if unfinished:
-        sentences.append(f"left out: {counted(len(unfinished), 'operation')} still open at the end of the run")
-    least, most = options["atLeast"], options["atMost"]
+    chosen, unfinished = counted_windows(run, options["during"]), interrupted(run)
+    matching = [r for r in requests_of(run.operations) if _of_these_clients(run, r, options)]
+    left_out = {r.number for r in matching if r.number in unfinished and in_any_window(r.due, chosen)}
+    matching = [r for r in matching if r.number not in unfinished]
+    requests = [r for r in matching if in_any_window(r.due, chosen)]
+    if not requests:
+        return nothing_to_check("availability", "operations that match workload, site, kind, mode and time")
+    silence = longest_silence(run, matching, chosen)
+    answered, refused, unanswered = (sum(r.outcome == o for r in requests) / len(requests) for o in OUTCOMES)
+    figures = {"answered": answered, "refused": refused, "unanswered": unanswered, "silence": silence.seconds}
+    least, most, within = options["atLeast"], options["atMost"], options["within"]
+    http = all(r.operation._is_http for r in requests)
     summary = (
-        f"{percent(answered, least, most)} of {len(operations)} operations were answered, "
-        f"{percent(figures['refused'])} were refused, {percent(figures['unanswered'])} got no answer"
+        f"{percent(answered, least, most)} of {len(requests)} operations were answered, "
+        f"{percent(refused)} {'failed' if http else 'were refused'}, {percent(unanswered)} got no answer"
     )
-    if least is None and most is None:
-        return Finding(
-            "availability", "unknown", f"{summary}; no limit is set", len(operations), sentences, {}, figures
-        )
+    summary += f" ({format_answers(requests, 3)})" if http else ""
     low, high = least is not None and answered < least, most is not None and answered > most
-    if not low and not high:
-        return Finding("availability", "ok", summary, len(operations), sentences, {}, figures)
-    limit = (
-        f"at least {percent(least, answered)} must be answered"
-        if low
-        else f"at most {percent(most, answered)} may be answered"
-    )
-    evidence = {"operations": [n for n in numbers if (run.operations[n].outcome == "ok") is high][:50]}
-    sentences += _frequent_errors(run, numbers) if low else []
-    return Finding("availability", "violated", f"{summary}; {limit}", len(operations), sentences, evidence, figures)
+    long = within is not None and silence.seconds > within
+    summary += f"; at least {percent(least, answered)} must be answered" if low else ""
+    summary += f"; at most {percent(most, answered)} may be answered" if high else ""
+    summary += f"; the longest time without an answer was {silence}"
+    summary += f", more than {apart(within, silence.seconds, digits=2)} s" if long else ""
+    sentences = _describe(run, requests, len(left_out))
+    if least is None and most is None and within is None:
+        return Finding("availability", "unknown", f"{summary}; no limit is set", len(requests), sentences, {}, figures)
+    if not (low or high or long):
+        return Finding("availability", "ok", summary, len(requests), sentences, {}, figures)
+    shown = [r for r in requests if (r.outcome == "ok") is high and (low or high or r.due >= silence.since)]
+    evidence = {"operations": list(dict.fromkeys(r.number for r in shown))[:50]}
+    if not high:
+        failures = answers(r for r in requests if r.outcome != "ok")
+        sentences += [f"{count} times {_explain(error)}" for error, count in failures[:5]]
+    return Finding("availability", "violated", summary, len(requests), sentences, evidence, figures)
 
 
-def _counts(run: Run, o: Operation, options: Options) -> bool:
-    site, kind, mode = options["site"], options["kind"], options["mode"]
-    at_site = not site or fnmatchcase(o.site, site) or side_of(run, o) == site
-    return at_site and (not kind or o.kind == kind) and (not mode or o.mode == mode)
+def _of_these_clients(run: Run, request: Request, options: Options) -> bool:
+    """Returns whether the options `workload`, `site`, `kind` and `mode` select it."""
+    o, workload, site = request.operation, options["workload"], options["site"]
+    if options["kind"] not in ("", o.kind) or options["mode"] not in ("", o.mode):
+        return False
+    at_site = not site or fnmatchcase(o.site, site) or _side(run, request) == site
+    return at_site and (not workload or workload_of(o) == workload)
+
+
+def _describe(run: Run, requests: Sequence[Request], left_out: int) -> list[str]:
+    """Returns sentences on each workload and site, on each side and kind, and on how the requests were counted."""
+    groups = by_group(requests)
+    several = len({workload_of(found[0].operation) for found in groups.values()}) > 1
+    sentences = [
+        f"{group}: {sum(r.outcome == 'ok' for r in found)} of {len(found)} answered"
+        + (f" ({seen})" if (seen := format_answers(found)) else "")
+        for group, found in groups.items()
+        if several or found[0].operation._is_http
+    ]
+    sentences += map(_describe_counts, _count_requests(run, (r for r in requests if not r.operation._is_http)))
+    if waited := len(requests) - len({r.number for r in requests}):
+        sentences.append(f"{waited} of them fell due while their client waited, and count with its next operation")
+    if left_out:
+        sentences.append(f"left out: {counted(left_out, 'operation')} still open at the end of the run or the client")
+    return sentences
 
 
 def _describe_counts(counts: OperationCounts) -> str:
@@ -104,40 +140,34 @@ def _describe_counts(counts: OperationCounts) -> str:
     return f"{what}{where}: {outcomes}"
 
 
-def _frequent_errors(run: Run, numbers: Sequence[int]) -> list[str]:
-    """Errors with their counts, the most frequent first."""
-    counts: dict[str, int] = {}
-    for n in numbers:
-        if run.operations[n].error:
-            counts[run.operations[n].error] = counts.get(run.operations[n].error, 0) + 1
-    ordered = sorted(counts.items(), key=lambda pair: (-pair[1], pair[0]))
-    return [f"{count} times {_explain(error)}" for error, count in ordered[:5]]
-
-
 def _explain(error: str) -> str:
     if error == "StreamBroken":
         return f"{error}: the connection broke before the answer came"
     return f"{error}: {REASONS[error].doc}" if error in REASONS else error
 
 
+_CLIENT_OPTIONS: Mapping[str, Option] = {
+    "workload": Option("text", "count only the workload with this name, or without a name of this type", ""),
+    "site": Option(
+        "text", "count only clients at this site (a pattern), or on this side of a partition: majority, minority", ""
+    ),
+    "kind": Option("word", "count only operations of this kind", ""),
+    "mode": Option("word", "count only reads of this mode", ""),
+    "during": DURING_OPTION,
+}
+
 CHECKS: Mapping[str, Check] = {
     "availability": Check(
-        "The share of answered operations is within the limits.",
+        "The share of answered requests, and the longest time without an answer, are within the limits.",
         _check_availability,
         ("operations",),
         {
-            "site": Option(
-                "text",
-                "count only clients at this site (a pattern), or on this side of a partition: majority, minority",
-                "",
-            ),
-            "kind": Option("word", "count only operations of this kind", ""),
-            "mode": Option("word", "count only reads of this mode", ""),
-            "during": DURING_OPTION,
+            **_CLIENT_OPTIONS,
             "atLeast": Option("share", "the least share that must be answered"),
             "atMost": Option(
                 "share", "the greatest share that may be answered; 0 for a side that must refuse everything"
             ),
+            "within": Option("duration", "the longest time that a workload may go without an answer at any site"),
         },
     )
 }

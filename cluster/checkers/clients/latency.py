@@ -1,12 +1,15 @@
-"""Latency of answered operations: percentiles over a run and over windows of it."""
+"""Latency, counted from when a request was due: percentiles over a run and over windows of it."""
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from cluster.checkers.checker import Check, Finding, nothing_to_check
-from cluster.checkers.fault_windows import DURING_OPTION, counted_windows, in_any_window
+from cluster.checkers.clients._requests import Request, interrupted, requests_of
+from cluster.checkers.clients.availability import _CLIENT_OPTIONS, _of_these_clients
+from cluster.checkers.fault_windows import counted_windows, in_any_window
 from cluster.checkers.numbers import apart
 from cluster.checkers.options import Option, Options
 from cluster.history.record import Operation
@@ -18,7 +21,7 @@ PERCENTS = (50.0, 95.0, 99.0, 100.0)
 
 @dataclass(frozen=True, slots=True)
 class Window:
-    """Operations that began in a window of time. `percentiles`: those of PERCENTS, in seconds."""
+    """Requests that were due in a window of time. `percentiles`: those of PERCENTS, in seconds."""
 
     since: float
     until: float
@@ -28,13 +31,13 @@ class Window:
 
 def over_time(history: Sequence[Operation], width: float) -> list[Window]:
     """Windows of `width` seconds from the first call on, without those that have no answered operation."""
-    answered = [o for o in history if o.outcome == "ok"]
+    answered = [r for r in requests_of(history) if r.outcome == "ok"]
     if not answered:
         return []
-    began = min(o.start for o in answered)
+    began = min(r.due for r in answered)
     windows: dict[int, list[float]] = {}
-    for o in answered:
-        windows.setdefault(int((o.start - began) // width), []).append(o.end - o.start)
+    for r in answered:
+        windows.setdefault(int((r.due - began) // width), []).append(r.latency)
     return [
         Window(began + at * width, began + (at + 1) * width, len(found), _percentiles(sorted(found)))
         for at, found in sorted(windows.items())
@@ -45,48 +48,56 @@ def _percentiles(ordered: Sequence[float]) -> tuple[float, ...]:
     return tuple(percentile(ordered, p) for p in PERCENTS)
 
 
+def _never_answered(request: Request) -> bool:
+    """Returns whether a client of a run waited for it in vain. Of other histories, only answered operations count."""
+    return request.operation.turns is not None and (request.outcome == "unknown" or request.error == "Timeout")
+
+
 def _check_latency(run: Run, options: Options) -> Finding:
+    """A request without an answer is slower than all others. Otherwise a shorter timeout would improve the result."""
     chosen = counted_windows(run, options["during"])
-    numbers = [
-        n
-        for n, o in enumerate(run.operations)
-        if o.outcome == "ok"
-        and in_any_window(o.start, chosen)
-        and (not options["kind"] or o.kind == options["kind"])
-        and (not options["mode"] or o.mode == options["mode"])
+    requests = [
+        r
+        for r in requests_of(run.operations, interrupted(run))
+        if in_any_window(r.due, chosen) and _of_these_clients(run, r, options)
     ]
-    if not numbers:
-        return nothing_to_check("latency", "answered operations that match kind, mode and time")
-    took = sorted(run.operations[n].end - run.operations[n].start for n in numbers)
-    value, percent = percentile(took, options["percentile"]), options["percentile"]
-    names = ("p50", "p95", "p99", "max")
-    figures = {**dict(zip(names, _percentiles(took), strict=True)), f"p{percent:g}": value}
-    limit = 1000 * (value if options["atMost"] is None else options["atMost"])
-    summary = f"p{percent:g} of {len(took)} operations is {apart(1000 * value, limit)} ms"
-    if options["atMost"] is None:
+    answered = sorted((r for r in requests if r.outcome == "ok"), key=lambda r: -r.latency)
+    lost = [r for r in requests if _never_answered(r)]
+    if not answered and not lost:
+        return nothing_to_check("latency", "answered operations that match workload, site, kind, mode and time")
+    took = [r.latency for r in reversed(answered)] + [math.inf] * len(lost)
+    percent, most = options["percentile"], options["atMost"]
+    value = percentile(took, percent)
+    measured = {**dict(zip(("p50", "p95", "p99", "max"), _percentiles(took), strict=True)), f"p{percent:g}": value}
+    figures = {name: seconds for name, seconds in measured.items() if seconds < math.inf}
+    summary = f"p{percent:g} of {len(took)} operations "
+    if value == math.inf:
+        summary += f"has no value, because {len(lost)} of them got no answer"
+    else:
+        summary += f"is {apart(1000 * value, 1000 * (value if most is None else most))} ms"
+    if most is None:
         return Finding("latency", "unknown", f"{summary}; no limit is set", len(took), figures=figures)
-    if value <= options["atMost"]:
+    if value <= most:
         return Finding("latency", "ok", summary, len(took), figures=figures)
-    slowest = sorted(numbers, key=lambda n: run.operations[n].start - run.operations[n].end)[:5]
-    because = [
-        f"{1000 * (run.operations[n].end - run.operations[n].start):.1f} ms: the {run.operations[n].sentence()}"
-        for n in slowest
-    ]
-    summary = f"{summary}, more than {apart(limit, 1000 * value)} ms"
-    return Finding("latency", "violated", summary, len(took), because, {"operations": slowest}, figures)
+    slowest: dict[int, str] = {}
+    for r in (*lost[:2], *answered):
+        if len(slowest) == 5:
+            break
+        waited = f"{1000 * r.latency:.1f} ms" if r.outcome == "ok" else "no answer"
+        slowest.setdefault(r.number, f"{waited}: the {r.operation.sentence()}")
+    summary += f", more than {apart(1000 * most, 1000 * value)} ms" if value < math.inf else ""
+    return Finding("latency", "violated", summary, len(took), [*slowest.values()], {"operations": [*slowest]}, figures)
 
 
 CHECKS: Mapping[str, Check] = {
     "latency": Check(
-        "A percentile of the latency is within its limit.",
+        "A percentile of the latency, from when a request was due, is within its limit.",
         _check_latency,
         ("operations",),
         {
             "percentile": Option("number", "the percentile to check", 99.0, above=0, most=100),
             "atMost": Option("duration", "the most that the percentile may be"),
-            "during": DURING_OPTION,
-            "kind": Option("word", "count only operations of this kind", ""),
-            "mode": Option("word", "count only reads of this mode", ""),
+            **_CLIENT_OPTIONS,
         },
     )
 }

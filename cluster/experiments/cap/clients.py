@@ -9,7 +9,8 @@ from typing import Any
 
 from cluster.config import PROFILES, ClusterSpec, Etcd
 from cluster.errors import StatusError
-from cluster.history.record import Kind, Recorder
+from cluster.experiments.workloads._schedule import settled
+from cluster.history.record import Kind, Recorder, _Turns
 from cluster.rpc import Rpc
 from cluster.topology import store_machines, store_spec
 from cluster.world.host import Address
@@ -49,6 +50,35 @@ class CapSetup:
         return self.client(rpc, next(m for m in self.members if self.machines[m] == machine), TIMEOUT)
 
 
+class _Pace:
+    """Counts the requests that a client would have sent while it waited for longer than usual.
+
+    The client pauses after each answer. Its usual interval is therefore that pause plus its quickest answer so far."""
+
+    def __init__(self, pause: float) -> None:
+        self._pause = pause
+        self._quickest: float | None = None
+        self._waited = 0.0
+        self._answered_at: float | None = None
+
+    def turns(self, start: float) -> _Turns:
+        """Returns the requests for which an operation stands that begins at `start`."""
+        usual = self._quickest or 0.0
+        interval = self._pause + usual
+        missed = int(max(0.0, self._waited - usual) / interval) if interval else 0
+        return _Turns(start - missed * interval, 1 + missed, interval)
+
+    def end(self, start: float, now: float, *, answered: bool) -> _Turns:
+        """Returns the same for an operation that has ended now."""
+        turns = self.turns(start)
+        if answered:
+            turns = settled(turns, self._answered_at, now, TIMEOUT)
+            self._answered_at = now
+            self._quickest = now - start if self._quickest is None else min(self._quickest, now - start)
+        self._waited = now - start
+        return turns
+
+
 class Side:
     """The clients on one side. `name` is recorded as the site of their operations."""
 
@@ -58,6 +88,8 @@ class Side:
         self.recorder = recorder
         self.now = now
         self.first_ack: float | None = None
+        self._paces: dict[str, _Pace] = {}
+        """By read mode, or "" for the writer: the pace of each client that sends requests again and again."""
 
     async def write(self, key: str, value: str) -> bool:
         """Returns whether the write was acknowledged."""
@@ -81,24 +113,33 @@ class Side:
         self, kind: Kind, key: str, value: str | None, mode: str, operation: Callable[[], Awaitable[Any]]
     ) -> tuple[bool, Any]:
         client = f"{self.name}-{mode or 'writer'}"
-        number = self.recorder.invoke(client, kind, key, value, self.now(), mode=mode, site=self.name)
+        start, pace = self.now(), self._paces.get(mode) or _Pace(TIMEOUT)
+        number = self.recorder.invoke(client, kind, key, value, start, mode=mode, site=self.name)
+        self.recorder._stands_for(number, pace.turns(start))
         try:
             result = await operation()
         except StatusError as error:
+            self.recorder._stands_for(number, pace.end(start, self.now(), answered=False))
             self.recorder.failed(number, self.now(), definite=error.definite, error=error.reason)
             return False, None
+        self.recorder._stands_for(number, pace.end(start, self.now(), answered=True))
         self.recorder.ok(number, self.now(), result)
         return True, result
 
     async def keep_writing(self, key: str, pause: float, values: Callable[[], str]) -> None:
+        self._paces[""] = _Pace(pause)
         while True:
             await self.write(key, values())
             await asyncio.sleep(pause)
 
     async def keep_reading(self, key: str, pause: float, mode: str) -> None:
-        while True:
-            await self.read(key, mode)
-            await asyncio.sleep(pause)
+        self._paces[mode] = _Pace(pause)
+        try:
+            while True:
+                await self.read(key, mode)
+                await asyncio.sleep(pause)
+        finally:
+            del self._paces[mode]
 
 
 async def run_for(tasks: Sequence[asyncio.Task[None]], seconds: float) -> None:

@@ -19,6 +19,8 @@ async def poweroff(act: ActionContext) -> ActionResult:
     machines, world = await act.targets("machines"), act.context.world
     hosts = tuple(h for h, s in (await world.host_statuses()).items() if s.machine in machines)
     hits = await act.hosts_in(hosts, ("running", "paused"), "ended")
+    act.since = act.context.log.now()  # or a request that left while the targets were looked up would count as in it
+    act.context._switch(machines, on=False)
     for machine in machines:
         await world.poweroff(machine)
 
@@ -27,6 +29,7 @@ async def poweroff(act: ActionContext) -> ActionResult:
         for machine in machines:
             if machine in existing:
                 await world.poweron(machine)
+        act.context._switch((machine for machine in machines if machine in existing), on=True)
 
     return ActionResult(
         f"power off {join_names(machines)}",
@@ -44,6 +47,7 @@ async def poweron(act: ActionContext) -> ActionResult:
     down = tuple(h for h, s in (await world.host_statuses()).items() if s.machine in machines and s.state == "down")
     for machine in machines:
         await world.poweron(machine)
+    act.context._switch(machines, on=True)
     hits = [(host, "booted", 1, 0) for host in down] or [(machine, "was on already", 0, 0) for machine in machines]
     return ActionResult(
         f"power on {join_names(machines)}", (*machines, *down), (), act.plain_args(), hits=hits, evidence="done"

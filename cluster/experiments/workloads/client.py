@@ -2,11 +2,16 @@
 
 An operation that fails with an indefinite StatusError may have happened. The client then goes on as a new process, as
 in Jepsen.
+
+A client keeps its rate in one of two ways. With `wait_turn` it is sequential, as the checks of sessions, locks and
+leases need, and the turns that pass while it waits count with its next operation. With `_on_schedule` each request
+leaves when it is due, whether or not earlier ones are answered.
 """
 
 from __future__ import annotations
 
 import asyncio
+import heapq
 import re
 import zlib
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
@@ -16,13 +21,20 @@ from typing import Any
 
 from cluster.errors import StatusError, UsageError
 from cluster.experiments.context import RunContext
-from cluster.history.record import Kind
+from cluster.experiments.observer import Observer
+from cluster.experiments.workloads._schedule import Schedule, extended, settled
+from cluster.history.record import _CLIENT_OFF, Kind, _Turns
 from cluster.rpc import Rpc
 from cluster.scenario.model import Workload
 from cluster.topology import store_machines
 from cluster.world.host import Address
 from store.client.client import StoreClient
 from store.engines import Store
+
+_MOST_OPEN = 500
+"""Requests that the clients of one workload have open at most. More would exhaust the sockets of the run's process."""
+_PAUSES = (1.0, 1.2)
+"""A sequential client's turns are so many times 1 / rate apart, so that clients do not stay in step."""
 
 
 def plain_name(name: str) -> str:
@@ -46,6 +58,14 @@ class OperationResult:
     revision: int = 0
 
 
+@dataclass(frozen=True, slots=True)
+class _Turn:
+    """The turn of one request that leaves on schedule. `sender` is a name that has no other operation open."""
+
+    sender: str
+    turns: _Turns
+
+
 @dataclass(slots=True)
 class WorkloadClient:
     """`number` counts the clients of one workload from 0. `site`: the machine that it runs on; "" if it is outside of
@@ -64,6 +84,11 @@ class WorkloadClient:
     """State that all clients of the workload share."""
     _count: int = 0
     _next: float = 0.0
+    _observer: Observer | None = None
+    _schedule: Schedule | None = None
+    _taken: _Turns | None = None
+    """The turns that `wait_turn` has taken for the next operation."""
+    _last_answer: float | None = None
 
     def random_key(self) -> str:
         """One of the workload's keys."""
@@ -98,34 +123,91 @@ class WorkloadClient:
 
     async def wait_turn(self) -> None:
         """Wait until the next operation may begin, so that there are at most `rate` a second."""
-        loop = asyncio.get_running_loop()
+        loop, now, rate = asyncio.get_running_loop(), self.context.log.now, self.workload.rate
+        if self._schedule is None:
+            self._schedule = Schedule(sum(_PAUSES) / 2 / rate if rate > 0 else 0.0, now())
         wait = self._next - loop.time()
         if wait > 0:
+            self._schedule.due = now() + wait
             await asyncio.sleep(wait)
-        if self.workload.rate > 0:
-            self._next = loop.time() + self.rng.uniform(1.0, 1.2) / self.workload.rate
+        self._taken = self._schedule.take(now())
+        if rate > 0:
+            self._next = loop.time() + self.rng.uniform(*_PAUSES) / rate
+
+    async def _rest(self, seconds: float) -> None:
+        """Waits on purpose, as the holder of a lock does. No turn falls due meanwhile."""
+        await asyncio.sleep(seconds)
+        if self._schedule is not None:
+            self._schedule.due += seconds
+
+    async def _on_schedule(self, send: Callable[[_Turn], Awaitable[None]], most_open: int = 0) -> None:
+        """Calls `send` in a new task `rate` times a second, until it is cancelled. `send` passes its turn to `perform`.
+
+        While `most_open` calls are under way, turns wait and count with the next call. By default that is the client's
+        share of what a workload may have open."""
+        workload, now = self.workload, self.context.log.now
+        interval = 1 / workload.rate if workload.rate > 0 else 0.0
+        schedule = Schedule(interval, now() + interval * self.number / workload.clients)  # no burst of all clients
+        free = list(range(most_open or max(1, _MOST_OPEN // workload.clients)))
+        slots = asyncio.Semaphore(len(free))
+
+        async def send_one(slot: int, turns: _Turns) -> None:
+            await send(_Turn(f"{self.name}.{slot}" if slot else self.name, turns))
+            heapq.heappush(free, slot)
+            slots.release()
+
+        async with asyncio.TaskGroup() as group:
+            while True:
+                await asyncio.sleep(max(0.0, schedule.due - now()))
+                await slots.acquire()
+                group.create_task(send_one(heapq.heappop(free), schedule.take(now())))
 
     async def perform(
-        self, kind: Kind, key: str, value: Any, operation: Callable[[], Awaitable[OperationResult]], mode: str = ""
+        self,
+        kind: Kind,
+        key: str,
+        value: Any,
+        operation: Callable[[], Awaitable[OperationResult]],
+        mode: str = "",
+        *,
+        turn: _Turn | None = None,
+        service: str = "",
     ) -> OperationResult | None:
-        """Carry out one operation and record it. Returns None if it failed or if its outcome is unknown."""
+        """Carry out one operation and record it. Returns None if it failed or if its outcome is unknown.
+
+        The recorded error is the reason of the StatusError, or the text that its details have as "seen"."""
         log = self.context.log
-        recorder, label = log.recorder, self.workload.name or self.workload.type
-        invocation = recorder.invoke(self.name, kind, key, value, log.now(), mode=mode, site=self.site)
+        recorder, label, start = log.recorder, self.workload.name or self.workload.type, log.now()
+        name, turns = (turn.sender, turn.turns) if turn else (self.name, self._taken or _Turns(start))
+        self._taken = None
+        number = recorder.invoke(
+            name, kind, key, value, start, mode=mode, site=self.site, workload=label, service=service
+        )
+        recorder._stands_for(number, turns)
         try:
             answer = await operation()
         except StatusError as error:
-            recorder.failed(invocation, log.now(), definite=error.definite, error=error.reason)
+            recorder.failed(number, log.now(), definite=error.definite, error=error.details.get("seen", error.reason))
             log.count_operation(label, "failed" if error.definite else "unknown")
             return None
+        except asyncio.CancelledError:
+            if self.site in self.context._switched_off:
+                recorder.unknown(number, _CLIENT_OFF)
+            elif turn is None:  # no later operation will stand for the turns that have passed
+                recorder._stands_for(number, extended(turns, log.now()))
+            raise
         revision = answer.revision if self.context.spec.engine != "eventual" else 0  # each replica counts its own
-        recorder.ok(invocation, log.now(), answer.result, revision)
+        end = log.now()
+        recorder._stands_for(number, settled(turns, self._last_answer, end, self.workload.timeout))
+        recorder.ok(number, end, answer.result, revision)
+        self._last_answer = end
         log.count_operation(label, "ok")
         return answer
 
 
 ClientFunction = Callable[[WorkloadClient], Coroutine[Any, Any, None]]
-"""Uses the cluster until it is cancelled at the end of the run."""
+"""Uses the cluster until it is cancelled: at the end of the run, or when its machine is switched off. It is called
+again with the same client when the machine is back."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,3 +223,5 @@ class WorkloadType:
     world_reason: str = ""
     asks_pods: bool = False
     """Whether pods answer its clients. Checks of its operations then rest on what ran in the containers."""
+    prepare: Callable[[WorkloadClient], Awaitable[None]] | None = None
+    """Called with a workload's first client before any client runs. If it raises StatusError, the run cannot start."""

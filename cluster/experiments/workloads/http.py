@@ -1,97 +1,169 @@
-"""Workload `http`: GET requests to a Service's ClusterIP, over the data path from the client's machine. Each is
-recorded as a read whose result is the HTTP status; from 500 on it has failed."""
+"""Workload `http`: requests to a Service or to the Ingress controller, over the data path from the client's machine.
+
+Requests leave on schedule, whether or not earlier ones are answered. Each is recorded as a read of the key
+"http/SERVICE" or "http/HOST". It is answered if its whole answer has the expected status, which is its result, and
+the expected text.
+"""
 
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 from cluster.addresses import CLUSTER_DOMAIN, dns_ip, machine_ip
-from cluster.errors import StatusError, UsageError
-from cluster.experiments.workloads.client import OperationResult, WorkloadClient, WorkloadType
+from cluster.api.meta import name_of
+from cluster.errors import StatusError
+from cluster.experiments.workloads._http_backends import service_behind
+from cluster.experiments.workloads._http_request import HttpRequest, Network, failure
+from cluster.experiments.workloads._http_simulated import SimulatedNetwork
+from cluster.experiments.workloads.client import OperationResult, WorkloadClient, WorkloadType, _Turn
+from cluster.scenario.sections import WORKLOADS
+from cluster.scenario.semantics import walk_steps
 from cluster.world.proc.layout import NETWORK_SOCKET
-from cluster.world.proc.network.client import connect
 from cluster.world.proc.network.resolver import resolve
 
 INGRESS = ("kube-system", "kube-ingress")
 FAILURES = {502: "ServiceUnavailable", 503: "ServiceUnavailable", 504: "Timeout"}
-LINE = 64 * 1024
-"""Bytes that a line of the answer may have at most."""
+"""The reasons of the errors that `get` raises for these statuses."""
+
+
+@dataclass(slots=True)
+class _Target:
+    """What the clients of one workload ask. `service` is the Service that they connect to, as it was last seen, and
+    `behind` the one that answers in the end."""
+
+    request: HttpRequest
+    network: Network
+    namespace: str
+    name: str
+    behind: str
+    service: Mapping[str, Any] | None = None
+
+
+async def _prepare(client: WorkloadClient) -> None:
+    """Raises StatusError if the Service or its port does not exist, unless the timeline may yet create it."""
+    context, api = client.context, await client.context.client()
+    target = await _target(client, api, str(client.option("service", "nginx")))
+    if any(step.action in ("apply", "patch") for step in walk_steps(context.scenario.timeline)):
+        return
+    try:
+        _address(client, target)
+    except StatusError as error:
+        text = f"{client.workload.place}: {error.message}"
+        if target.service is None:
+            names = [name_of(each) for each in (await api.list("Service", target.namespace))["items"]]
+            text += f"; the namespace has {', '.join(names[:8]) or 'none'}"
+        raise StatusError("NotFound", text) from None
+
+
+async def _target(client: WorkloadClient, api: Any, service: str) -> _Target:
+    if (known := client.shared.get(service)) is not None:
+        assert isinstance(known, _Target)
+        return known
+    request, host = HttpRequest.of(client.workload.options), str(client.option("host", ""))
+    namespace, name = INGRESS if host else (str(client.option("namespace", "default")), service)
+    behind = f"{namespace}/{name}"
+    if host:
+        behind = service_behind(host, request.path, await _all(api, "Ingress"), await _all(api, "HTTPRoute"))
+    target = client.shared[service] = _Target(request, _network(client), namespace, name, behind)
+    try:
+        target.service = await api.get("Service", name, namespace)
+    except StatusError as error:
+        if error.reason != "NotFound":
+            raise
+    return target
+
+
+async def _all(api: Any, kind: str) -> list[Any]:
+    with suppress(StatusError):  # it serves an explanation only
+        return list((await api.list(kind))["items"])
+    return []
+
+
+def _network(client: WorkloadClient) -> Network:
+    context = client.context
+    if context.environment.name == "sim":
+        return SimulatedNetwork(context, client.rpc.host)
+    from cluster.experiments.workloads._http_real import RealNetwork  # a slow import that few runs need
+
+    folders, direct = context.environment.folders, client.option("resolve", False)  # it may be a pod's address
+    way = Path(folders.container_socket).with_name(NETWORK_SOCKET) if folders and direct else None
+    return RealNetwork(context.spec.subnet, way)
 
 
 async def run_client(workload_client: WorkloadClient) -> None:
     service = str(workload_client.option("service", "nginx"))
-    client = workload_client.context.api_client(workload_client.rpc)
-    workload = workload_client.workload
-    if workload.rate > 0:  # an even load, and no burst of all clients at once
-        await asyncio.sleep(workload_client.number / workload.clients / workload.rate)
+    api = await workload_client.context.client()
+    target = await _target(workload_client, api, service)
     key = f"http/{workload_client.option('host', '') or service}"
-    while True:
-        await workload_client.wait_turn()
-        request = partial(get, workload_client, client, service)
-        await workload_client.perform("read", key, None, request)
+    line, request = f"{target.request.method} {target.request.path}", partial(get, workload_client, api, service)
+
+    async def send(turn: _Turn) -> None:
+        await workload_client.perform("read", key, line, request, turn=turn, service=target.behind)
+
+    await workload_client._on_schedule(send)
 
 
 async def get(workload_client: WorkloadClient, client: Any, service: str) -> OperationResult:
-    """Send one request. A definite ServiceUnavailable if the connection is refused, Timeout if there is no answer."""
-    namespace, host = str(workload_client.option("namespace", "default")), str(workload_client.option("host", ""))
-    if host:
-        namespace, service = INGRESS
-    address: tuple[str, int] | None = workload_client.shared.get(service)
-    if address is None:
-        found = await client.get("Service", service, namespace)
-        address = (str(found["spec"]["clusterIP"]), int(found["spec"]["ports"][0]["port"]))
-        workload_client.shared[service] = address
-    site = workload_client.site
-    source = machine_ip(workload_client.context.spec.subnet, site) if site else ""
+    """Sends one request. Raises StatusError unless the whole answer comes in time and is the expected one."""
+    target, timeout = await _target(workload_client, client, service), workload_client.workload.timeout
+    ip, port = _address(workload_client, target)
     try:
-        async with asyncio.timeout(workload_client.workload.timeout):
+        async with asyncio.timeout(timeout):
             if workload_client.option("resolve", False):
-                name, server = (
-                    f"{service}.{namespace}.svc.{CLUSTER_DOMAIN}",
-                    dns_ip(workload_client.context.spec.subnet),
-                )
-                address = workload_client.rng.choice(await resolve(name, server, source)), address[1]
-            if not address[0].startswith("127."):
-                remedy = "give the workload the option `resolve: true`"
-                raise UsageError(
-                    f"the Service {service} has no address", place=workload_client.workload.place, remedy=remedy
-                )
-            folders = workload_client.context.environment.folders
-            direct = workload_client.option("resolve", False)  # it may be a pod's address
-            way = Path(folders.container_socket).with_name(NETWORK_SOCKET) if folders and direct else None
-            return await _request(address, str(workload_client.option("path", "/")), source, host, way)
-    except ConnectionRefusedError as error:
-        raise StatusError("ServiceUnavailable", str(error)) from None
+                ip = await _resolve(workload_client, target)
+            answer = await target.network.exchange(workload_client.site, (ip, port), target.request)
     except TimeoutError:
-        raise StatusError("Timeout", f"no answer within {workload_client.workload.timeout:g} s") from None
-    except (OSError, RuntimeError, ValueError, asyncio.IncompleteReadError) as error:
-        raise StatusError("StreamBroken", f"{type(error).__name__}: {error}") from None
+        raise failure(f"no answer within {timeout:g} s", "Timeout") from None
+    if answer.status not in target.request.statuses:
+        raise failure(f"HTTP {answer.status}", FAILURES.get(answer.status, "InternalError"), definite=True)
+    if not answer.has_text:
+        raise failure(f"HTTP {answer.status} without the expected text", "InternalError", definite=True)
+    return OperationResult(answer.status)
 
 
-async def _request(address: tuple[str, int], path: str, source: str, host: str, way: Path | None) -> OperationResult:
-    reader, writer = await asyncio.open_connection(sock=await connect(*address, source, way), limit=LINE)
+def _address(client: WorkloadClient, target: _Target) -> tuple[str, int]:
+    """Returns the Service's address and port. Those of a deleted Service stay, as they do for a real client."""
+    if client._observer is not None:
+        target.service = client._observer.object("Service", target.name, target.namespace) or target.service
+    name = f"{target.namespace}/{target.name}"
+    if target.service is None:
+        raise failure(f"there is no Service {name}", "NotFound", definite=True)
+    spec, wanted = target.service["spec"], str(client.option("port", ""))
+    ports = [each for each in spec.get("ports") or () if (each.get("protocol") or "TCP") == "TCP"]
+    port = next((each["port"] for each in ports if wanted in ("", each.get("name"), str(each["port"]))), None)
+    if port is None:
+        others = ", ".join(str(each["port"]) for each in ports) or "none"
+        raise failure(f"the Service {name} has no TCP port {wanted}; it has {others}", "NotFound", definite=True)
+    ip = str(spec.get("clusterIP"))
+    if not ip.startswith("127.") and not client.option("resolve", False):
+        text = f"the Service {name} has no address; give the workload the option `resolve: true`"
+        raise failure(text, "NotFound", definite=True)
+    return ip, int(port)
+
+
+async def _resolve(client: WorkloadClient, target: _Target) -> str:
+    subnet, name = client.context.spec.subnet, f"{target.name}.{target.namespace}.svc.{CLUSTER_DOMAIN}"
     try:
-        writer.write(f"GET {path} HTTP/1.1\r\nHost: {host or address[0]}\r\nConnection: close\r\n\r\n".encode())
-        await writer.drain()
-        words = (await reader.readline()).split()
-        if len(words) < 2:
-            raise ValueError("the answer is not HTTP")
-        if (status := int(words[1])) >= 500:
-            raise StatusError(FAILURES.get(status, "InternalError"), f"HTTP status {status}")
-        return OperationResult(status)
-    finally:
-        writer.close()
+        found = await resolve(name, dns_ip(subnet), machine_ip(subnet, client.site) if client.site else "")
+    except (StatusError, ConnectionError):
+        raise failure("name not resolved", "NotFound", definite=True) from None
+    ip = client.rng.choice(found)
+    if not ip.startswith("127."):
+        raise failure(f"the name leads to {ip}, outside of the cluster", "NotFound", definite=True)
+    return ip
 
 
 HTTP = WorkloadType(
     run_client,
-    "GETs at a Service's address, through the real proxies",
-    {"service": "nginx", "namespace": "default", "path": "/", "host": "", "resolve": False},
+    WORKLOADS["http"].doc,
+    {name: spec.default for name, spec in WORKLOADS["http"].options.items()},
     needs="cluster",
-    worlds=("proc",),
-    world_reason="only real proxies listen on a Service's address; simulated ones keep just their table",
     asks_pods=True,
+    prepare=_prepare,
 )

@@ -36,7 +36,7 @@ async def _hold(client: WorkloadClient, store: StoreClient, lock: str, owner: st
     loop = asyncio.get_running_loop()
     end = loop.time() + client.rng.uniform(0.2, 1.0) * float(client.option("hold", 1.0))
     while loop.time() < end:
-        await asyncio.sleep(min(float(client.option("seconds", 2)) / 3, max(0.0, end - loop.time())))
+        await client._rest(min(float(client.option("seconds", 2)) / 3, max(0.0, end - loop.time())))
         if loop.time() >= end:
             break
         kept = await client.perform("keepalive", lock, owner, partial(keepalive, store, lease))

@@ -119,7 +119,7 @@ async def delete(collection: ObjectCollection, key: str) -> OperationResult:
 async def observe(client: WorkloadClient, collection: ObjectCollection) -> None:
     """Watch the objects through one apiserver. All events go into the run's log, and those of each watch also into the
     journal as one record "watched"."""
-    since = 0
+    since = client.shared.get(client.name, 0)  # as far as it had come before its machine was switched off
     while True:
         try:
             if not since:
@@ -140,7 +140,7 @@ async def _watch_once(client: WorkloadClient, collection: ObjectCollection, sinc
         async with watch as events:
             async for event in events:
                 obj, type = event["object"], event["type"]
-                last = max(last, revision_of(obj))
+                last = client.shared[client.name] = max(last, revision_of(obj))
                 received.append([revision_of(obj), type, "" if type == "BOOKMARK" else key_of(obj)])
                 if type != "BOOKMARK":
                     log.add_object_event(collection.kind, type, obj, client.name)

@@ -10,25 +10,38 @@ from cluster.errors import StatusError, UsageError
 from cluster.experiments.context import CLIENTS, RunContext
 from cluster.experiments.observer import Observer
 from cluster.experiments.targets import TargetResolver
-from cluster.experiments.workloads.client import WorkloadClient, plain_name
+from cluster.experiments.workloads.client import WorkloadClient, WorkloadType, plain_name
 from cluster.experiments.workloads.registry import find_workload
 from cluster.scenario.model import Workload
 from cluster.world.host import Address
 
 
 class WorkloadRunner:
-    """`machines`: the machine of each client."""
+    """Runs each client while its machine is on. `machines`: the machine of each client."""
 
-    def __init__(self, context: RunContext) -> None:
+    def __init__(self, context: RunContext, observer: Observer | None = None) -> None:
+        """Raises UsageError if this world or cluster cannot run one of the workloads."""
         self.context = context
         self.machines: dict[Address, str] = {}
         self._types = [find_workload(w, context.scenario, context.environment.name) for w in context.scenario.workloads]
         self.asks_pods = any(type.asks_pods for type in self._types)
+        self._observer = observer
+        self._clients: list[tuple[WorkloadClient, WorkloadType]] = []
+        self._running: dict[Address, asyncio.Task[None]] = {}
         self._tasks: list[asyncio.Task[None]] = []
+        for workload, type in zip(context.scenario.workloads, self._types, strict=True):
+            if type.asks_pods and context.environment.name == "proc" and context.spec.runtime == "simulated":
+                text = f"{workload.type} needs pods that answer, and the containers of this cluster are simulated"
+                remedy = "run it in a cluster with `pack: 0`, or with --world sim"
+                raise UsageError(text, place=workload.place, remedy=remedy)
 
     async def start(self) -> None:
         """Start all clients. UsageError if `at` of a workload names a machine that does not exist."""
         resolver = TargetResolver(Observer(self.context))
+        if self.context.environment.spec is not None:
+            machines = (await self.context.machines()).items()
+            off = (name for name, hosts in machines if all(host.state == "down" for host in hosts.values()))
+            self.context._switched_off.update(off)
         for index, (workload, type) in enumerate(zip(self.context.scenario.workloads, self._types, strict=True)):
             sites = await self._sites(workload, resolver)
             shared: dict[str, Any] = {}
@@ -38,10 +51,27 @@ class WorkloadRunner:
                 rpc = await self.context.connect(name, site or CLIENTS)
                 self.machines[name] = site or CLIENTS
                 rng = self.context.rng(f"workload/{name}")
-                serial = len(self._tasks)
+                serial = len(self._clients)
                 client = WorkloadClient(self.context, workload, number, name, site, serial, rpc, rng, shared)
-                task = asyncio.get_running_loop().create_task(type.run_client(client), name=name)
+                client._observer = self._observer
+                self._clients.append((client, type))
+        for client, type in self._clients:
+            if type.prepare is not None and client.number == 0:
+                await type.prepare(client)
+        self.context._on_power.append(self._follow_power)
+        self._follow_power()
+
+    def _follow_power(self) -> None:
+        """Ends the clients of machines that are off, and starts those of the others."""
+        for client, type in self._clients:
+            off = client.site in self.context._switched_off
+            if off and client.name in self._running:
+                self._running.pop(client.name).cancel()
+            elif not off and client.name not in self._running:
+                client._schedule = None  # nothing was due while it was off
+                task = asyncio.get_running_loop().create_task(type.run_client(client), name=client.name)
                 task.add_done_callback(self._on_done)
+                self._running[client.name] = task
                 self._tasks.append(task)
 
     async def _sites(self, workload: Workload, resolver: TargetResolver) -> tuple[str, ...]:
@@ -55,14 +85,15 @@ class WorkloadRunner:
     def _on_done(self, task: asyncio.Task[None]) -> None:
         """A client ends only when it is cancelled. Any other end is a bug, which is reported as the run's problem."""
         if not task.cancelled() and (error := task.exception()) is not None:
+            error = error.exceptions[0] if isinstance(error, ExceptionGroup) else error
             log = self.context.log
             log.problem = log.problem or f"client {task.get_name()}: {type(error).__name__}: {error}"
 
     async def stop(self) -> None:
         """Cancel all clients. Operations that have no answer yet stay unknown."""
-        tasks, self._tasks = self._tasks, []
+        tasks, self._tasks, self._clients = self._tasks, [], []
         for task in tasks:
             task.cancel()
         for task in tasks:
-            with suppress(asyncio.CancelledError, StatusError, UsageError):
+            with suppress(asyncio.CancelledError, StatusError, UsageError, ExceptionGroup):
                 await task

@@ -40,17 +40,19 @@ async def _write(client: WorkloadClient, store: Store) -> None:
 
 async def _watch(client: WorkloadClient, store: Store) -> None:
     start = PREFIX.encode()
-    revision = await _current_revision(store)
-    _log_mode(client, revision, "began")
+    revision = client.shared.get(client.name)  # as far as it had come before its machine was switched off
+    if revision is None:
+        revision = client.shared[client.name] = await _current_revision(store)
+        _log_mode(client, revision, "began")
     while True:
         try:
             async with store.watch(start, prefix_end(start), revision=revision + 1) as batches:
                 async for batch in batches:
                     _log_events(client, batch)
-                    revision = max(revision, batch.revision)
+                    revision = client.shared[client.name] = max(revision, batch.revision)
         except StatusError as error:
             if error.reason == "Compacted":
-                revision = int(error.details.get("compacted", revision))
+                revision = client.shared[client.name] = int(error.details.get("compacted", revision))
                 _log_mode(client, revision, "lost")
             await asyncio.sleep(RETRY_DELAY)
 

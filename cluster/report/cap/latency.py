@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from cluster.checkers.clients._requests import requests_of
 from cluster.history.record import Operation
 from cluster.quantiles import quantile
 from cluster.report.cap.ledger import by_side_and_kind, ledger_of
@@ -31,8 +32,8 @@ def latencies(history: Sequence[Operation], order: Sequence[Any]) -> list[Latenc
     ledger = ledger_of(history, order)
     rows: list[LatencyRow] = []
     for (side, what), selected in by_side_and_kind(history).items():
-        took = sorted(o.end - o.start for o in selected if o.outcome == "ok")
+        took = sorted(r.latency for r in requests_of(selected) if r.outcome == "ok")
         p50, p99 = (quantile(took, share) if took else None for share in (0.5, 0.99))
-        stale = ledger.row(selected, side).stale
-        rows.append(LatencyRow(side, what, len(selected), len(took), p50, p99, stale))
+        counts = ledger.row(selected, side)
+        rows.append(LatencyRow(side, what, counts.tried, counts.answered, p50, p99, counts.stale))
     return rows

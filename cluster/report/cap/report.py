@@ -7,7 +7,7 @@ from typing import Any
 
 from cluster.history.record import Operation
 from cluster.report.cap.latency import LatencyRow
-from cluster.report.cap.ledger import LedgerRow
+from cluster.report.cap.ledger import LedgerRow, by_side_and_kind
 
 AVAILABLE_ENGINES = ("eventual",)
 """Engines that promise to answer on both sides."""
@@ -116,10 +116,17 @@ class CapReport:
         ]
 
     def _answered_except(self, few: int) -> list[tuple[Any, str]]:
+        """`few` counts operations that were sent. Each of them may stand for several requests of the ledger."""
         rows = [self.row(side, kind) for side in SIDES for kind in KINDS]
+        sent = by_side_and_kind(self.partition_operations())
+
+        def failed(row: LedgerRow) -> int:
+            operations = sent.get((row.side, row.what))
+            return sum(o.outcome != "ok" for o in operations) if operations else row.tried - row.answered
+
         return [
             (
-                row.tried and row.answered >= row.tried - few,
+                row.tried and failed(row) <= few,
                 f"not every {row.what} was answered on the {row.side}'s side",
             )
             for row in rows

@@ -123,7 +123,7 @@ def test_impossible_scenarios_are_refused_before_anything_starts() -> None:
         simulate(make_scenario(step("drain", {"targets": "worker-0"}), shape=STORE), 1)
     assert "whole cluster" in str(caught.value)
     assert "scenario:drain" in str(caught.value)
-    with pytest.raises(UsageError, match="http cannot run in sim"):
-        simulate(make_scenario(shape=STORE.__class__(), workload="http"), 1)
+    with pytest.raises(UsageError, match="http needs apiservers"):
+        simulate(make_scenario(shape=STORE, workload="http"), 1)
     with pytest.raises(UsageError, match="no workload .registers.; did you mean 'register'"):
         simulate(make_scenario(workload="registers"), 1)

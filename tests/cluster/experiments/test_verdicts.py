@@ -193,11 +193,11 @@ def test_a_blocking_entry_needs_an_end(entry):
 def test_a_calm_run_is_wholly_available():
     clients = "workload: {type: register, clients: 1, rate: 1000}\n"
     run, verdict = play(STORE + clients, "wait: 1s", checks="{availability: {atLeast: 100%}}")
-    answered = sum(o.outcome == "ok" for o in run.operations)
+    answered = [o for o in run.operations if o.outcome == "ok"]
     finding = verdict.results[0].finding
     assert verdict.outcome == "holds"
-    assert finding.summary.startswith(f"100.0% of {answered} operations")
-    assert finding.because[-1].startswith(f"left out: {len(run.operations) - answered} operation")
+    assert finding.summary.startswith(f"100.0% of {sum(o.turns.number for o in answered)} operations")
+    assert finding.because[-1].startswith(f"left out: {len(run.operations) - len(answered)} operation")
 
 
 def test_a_jitter_alone_spreads_the_delay():

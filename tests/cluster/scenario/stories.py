@@ -150,11 +150,23 @@ def _within_totals(timeline: list[Step]) -> bool:
     return added <= _limits.MAX_MEMBERS
 
 
+HTTP_OPTIONS = {
+    "method": ["GET", "POST"],
+    "path": ["/", "/a?b=c#d"],
+    "host": ["shop.test"],
+    "port": ["80", "web"],
+    "headers": [{"Accept": "*/*", "X-Try": 2}],
+    "status": [("200",), ("200-299", "4xx")],
+}
+
+
 @st.composite
 def workloads(draw: st.DrawFn) -> Workload:
     kind = draw(st.sampled_from(list(WORKLOADS)))
     options = {
-        name: draw(_value("", name, spec)) for name, spec in WORKLOADS[kind].options.items() if draw(st.booleans())
+        name: draw(st.sampled_from(HTTP_OPTIONS[name]) if name in HTTP_OPTIONS else _value("", name, spec))
+        for name, spec in WORKLOADS[kind].options.items()
+        if draw(st.booleans())
     }
     at = draw(st.sampled_from([(), (target("masters"),), (target("master-0"), target("worker-1"))]))
     return Workload(

@@ -116,8 +116,8 @@ WRONG = [
         "f.yaml:3: workloads[1]: two workloads are called 'a'; names that tell them apart",
     ),
     (
-        HEAD + "worlds: [sim]\nworkload: http\n",
-        "f.yaml:4: workload: workload http cannot be played in sim; worlds: [proc]",
+        HEAD + "workload: {type: http, options: {status: ok}}\n",
+        "f.yaml:3: workload: 'ok' is no HTTP status; such as 200, 200-299 or 4xx",
     ),
     (
         HEAD + "steadyState: [operations ok >= 3]\n",

@@ -29,7 +29,15 @@ def test_notes(entries, words):
     assert [(place, words in text) for place, text in found] == ([("s.yaml:4", True)] if words else [])
 
 
-def test_http_clients_need_real_processes():
-    scenario = read(f"{HEAD}workload: http", "s.yaml")
+def test_an_ingress_needs_real_processes():
+    text = "capstan: 1\ncluster: {addons: [ingress]}\nchecks: [faults-hit]\nworkload: {type: http, options: {host: a}}"
+    scenario = read(text, "s.yaml")
     assert possible_worlds(scenario) == ("proc",)
     assert list(notes(scenario)) == [("s.yaml:1", "its workloads and actions run in proc only")]
+
+
+def test_the_sim_has_the_connections_of_http_clients_but_guesses_their_answers():
+    text = f"{HEAD}workload: {{type: http, options: {{path: /cart}}}}\ntimeline: [partition: worker-0 | worker-1]"
+    guess, cut = (sentence for _, sentence in notes(read(text, "s.yaml")))
+    assert guess == "the sim can only guess how pods answer to this path"
+    assert "the sim has none" not in cut

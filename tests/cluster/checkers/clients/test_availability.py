@@ -30,7 +30,7 @@ def test_availability_is_counted_per_side() -> None:
     case = run(operations=history, strikes=[cut(5, 10)])
     minority = run_check("availability", case, site="minority", during="partition", atMost=0)
     assert (minority.outcome, minority.looked_at) == ("ok", 2)
-    assert minority.figures == {"answered": 0.0, "refused": 0.5, "unanswered": 0.5}
+    assert minority.figures == {"answered": 0.0, "refused": 0.5, "unanswered": 0.5, "silence": 1.0}
     majority = run_check("availability", case, site="majority", during="partition", atLeast="100%")
     assert (majority.outcome, majority.looked_at) == ("ok", 2)
     low = run_check("availability", case, during="fault", atLeast=0.9)

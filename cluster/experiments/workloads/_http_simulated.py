@@ -1,0 +1,103 @@
+"""HTTP requests in the simulator. The simulated data path carries them, and this module says what a pod answers.
+
+That is known only for a stock web server that is asked for its front page. For everything else it is a guess, which
+goes into the journal and makes the verdict unknown unless the scenario accepts it with `standIns`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping
+from pkgutil import resolve_name
+from typing import Any, Protocol
+
+from cluster._simulated.manifest import Handler, manifest_of
+from cluster._simulated.model import Model, model_of
+from cluster.addresses import machine_ip
+from cluster.api import meta, views
+from cluster.experiments.context import RunContext
+from cluster.experiments.workloads._http_request import NOT_HTTP, RESET, HttpAnswer, HttpRequest, failure, refused
+from cluster.world.host import Host
+from cluster.world.sim import SimWorld
+
+DATA_PATH = "nodes.datapath._simulated:SimulatedDataPath"
+"""It is named and not imported, as every part of a node is (cluster/topology.py)."""
+ANSWER_BYTES = 600
+"""The size of a stock server's answer, for faults that limit the bandwidth."""
+
+Object = Mapping[str, Any]
+Listens = Callable[[str, str, int], bool]
+"""Says whether a container listens on a port. Its arguments are the pod's uid, the container's name and the port."""
+
+
+class DataPath(Protocol):
+    async def exchange(
+        self, source: tuple[str, str], to: tuple[str, int], sizes: tuple[int, int], listens: Listens
+    ) -> tuple[str, str, int]: ...
+
+    def power_off(self, machines: Collection[str]) -> None: ...
+
+
+class SimulatedNetwork:
+    """`host` is one of the run's own, in whose journal the guesses are noted."""
+
+    def __init__(self, context: RunContext, host: Host) -> None:
+        assert isinstance(context.world, SimWorld)
+        network = context.world.network
+        rng = context.rng(f"data-path/{host.name}")
+        self._path: DataPath = resolve_name(DATA_PATH)(network.rules, network.records, rng, host.links)
+        context._on_power.append(lambda: self._path.power_off(context._switched_off))
+        self._context = context
+        self._host = host
+        self._pods: dict[str, Object] = {}
+        self._models: dict[tuple[str, str], Model] = {}
+        self._events_read = 0
+        self._guessed: set[str] = set()
+
+    async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
+        source = (machine_ip(self._context.spec.subnet, site), site) if site else ("127.0.0.1", "")
+        sizes = len(request.encode(address[0])), ANSWER_BYTES
+        try:
+            uid, name, port = await self._path.exchange(source, address, sizes, self._listens)
+        except ConnectionRefusedError:
+            raise refused() from None
+        except ConnectionResetError:
+            raise failure(RESET) from None
+        answers = self._model(uid, name).answers(Handler("", "httpGet", port=port, path=request.path))
+        if answers is False:  # a database
+            raise failure(NOT_HTTP)
+        if answers and request.is_plain:
+            return HttpAnswer(200)
+        self._guess(uid, name, f"answers {request.method} {request.path} as the workload expects")
+        return HttpAnswer(min(request.statuses))
+
+    def _listens(self, uid: str, name: str, port: int) -> bool:
+        model = self._model(uid, name)
+        if model.is_opaque:
+            self._guess(uid, name, f"answers on port {port}")
+        return model.is_opaque or (model.server is not None and model.server.port == port)
+
+    def _model(self, uid: str, name: str) -> Model:
+        """Nothing is known of a container whose pod the run's observer has not seen."""
+        if (uid, name) not in self._models:
+            container = self._container(uid, name)
+            if not container:
+                return Model(is_opaque=True)
+            self._models[uid, name] = model_of(manifest_of(self._pods[uid]["spec"], container, of_job=False))
+        return self._models[uid, name]
+
+    def _container(self, uid: str, name: str) -> Object:
+        events = self._context.log.events
+        for event in events[self._events_read :]:
+            if event.kind == "Pod":
+                self._pods[meta.uid_of(event.object)] = event.object
+        self._events_read = len(events)
+        pod = self._pods.get(uid, {"spec": {}})
+        return next((c for c in (*views.containers(pod), *views.init_containers(pod)) if c["name"] == name), {})
+
+    def _guess(self, uid: str, name: str, what: str) -> None:
+        image = self._container(uid, name).get("image", "unknown")
+        if image not in self._guessed:
+            self._guessed.add(image)
+            pod = meta.key_of(self._pods[uid]) if uid in self._pods else uid
+            text = f"pod {pod}: the simulator runs no program, and guesses that {image} {what}"
+            self._host.note("guess", {"image": image, "text": text})
