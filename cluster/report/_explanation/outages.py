@@ -13,10 +13,11 @@ from dataclasses import dataclass
 
 from cluster.api import meta
 from cluster.checkers._observation import Observation, observation_of
+from cluster.checkers.clients._requests import workload_of
 from cluster.checkers.fault_windows import fault_end
 from cluster.checkers.numbers import counted
 from cluster.checkers.object_checks import Object, ObjectCache
-from cluster.history.record import Operation
+from cluster.history.record import _CLIENT_OFF, Operation
 from cluster.history.run import InjectedFault, Run
 from cluster.report._explanation import pods, services
 from cluster.report._explanation.section import Section, section
@@ -73,7 +74,7 @@ def _find(run: Run) -> Iterator[Outage]:
     by_target: dict[str, list[Operation]] = {}
     for operation in run.operations:
         # A request without an answer and without an error was cut off by the end of the run.
-        if operation.key.startswith(PREFIX) and (operation.outcome == "ok" or operation.error):
+        if operation.key.startswith(PREFIX) and (operation.outcome == "ok" or operation.error not in ("", _CLIENT_OFF)):
             by_target.setdefault(operation.key.removeprefix(PREFIX), []).append(operation)
     for target, requests in by_target.items():
         requests.sort(key=lambda request: request.start)
@@ -91,7 +92,8 @@ def _find(run: Run) -> Iterator[Outage]:
 def _explain(run: Run, outage: Outage, seen: Observation, histories: Sequence[ServiceHistory]) -> Section:
     since, until = outage.since, outage.until
     objects = pods.objects_at(seen.events, (since + until) / 2)
-    asked = [history for history in histories if outage.target in (history.key, history.key.partition("/")[2])]
+    names = {request.service or outage.target for request in outage.failed}
+    asked = [history for history in histories if names & {history.key, history.key.partition("/")[2]}]
     histories = [*asked, *(history for history in histories if history not in asked)]
     blind = any(gap.kind == "EndpointSlice" and gap.since < until and since < gap.until for gap in seen.gaps)
     faults = [
@@ -129,7 +131,7 @@ def _end(outage: Outage) -> float:
 
 
 def _workload(request: Operation) -> str:
-    return request.client.rpartition("-client-")[0] or request.client
+    return workload_of(request) or request.client
 
 
 def _answers(outage: Outage) -> Iterator[str]:
