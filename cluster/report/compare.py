@@ -121,7 +121,7 @@ def _figures(first: ComparedRun, second: ComparedRun) -> list[Difference]:
 
 def _numbers(side: ComparedRun) -> dict[str, float]:
     found: dict[str, float] = {f"Latency {name} (s)": value for name, value in side.overall.items()}
-    outcomes = [request.outcome for request in requests_of(side.run.operations)]
+    outcomes: list[str] = [request.outcome for request in requests_of(side.run.operations)]
     if outcomes:
         for outcome, word in (("ok", "Answered"), ("fail", "Refused"), ("unknown", "Unanswered")):
             found[f"{word} (share)"] = outcomes.count(outcome) / len(outcomes)

@@ -10,7 +10,13 @@ from cluster.errors import UsageError
 
 DEFAULT_STATUS = ("200-399",)
 """What Kubernetes' HTTP probes take for success."""
-_PLAIN = {"method": ("GET", "HEAD"), "path": ("/",), "headers": ({},), "body": ("",), "text": ("",)}
+_PLAIN: Mapping[str, Sequence[object]] = {
+    "method": ("GET", "HEAD"),
+    "path": ("/",),
+    "headers": ({},),
+    "body": ("",),
+    "text": ("",),
+}
 """The values of options for which the answer of a stock web server is known."""
 _STATUS = re.compile(r"([1-5]\d\d)(?:-([1-5]\d\d))?|([1-5])xx", re.ASCII)
 _TOKEN = re.compile(r"[\w!#$%&'*+.^`|~-]+", re.ASCII)

@@ -63,13 +63,13 @@ class SimulatedDataPath:
         """Connects from an address and machine, sends a request and waits for the answer, for ever if need be.
 
         `sizes` are the bytes of both. `listens` says of a pod's uid, a container's name and a port whether there is a
-        server. Returns those three for the one that answered. Raises ConnectionRefusedError, or
-        ConnectionResetError if the server ends before it has answered."""
+        server. Returns those three for the one that answered. Raises ConnectionRefusedError if the Service has no
+        endpoint, and ConnectionResetError if no server listens at the endpoint or it ends before it has answered."""
         route, flow = await self._connect(End(source[0], source[1] or OUTSIDE), ServiceAddress(*to, "TCP"))
         here = (each for each in self._running.values() if each.end == route.hops[-1])
         server = next((each for each in here if listens(*each.key, route.port)), None)
-        if server is None:
-            raise ConnectionRefusedError
+        if server is None:  # as on real processes, where the Service's listener has accepted the connection by then
+            raise ConnectionResetError
         route.count_open(1)
         try:
             await self._carry(flow, FORTH, sizes[0])

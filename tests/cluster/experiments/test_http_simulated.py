@@ -82,7 +82,8 @@ def test_requests_meet_delays_pauses_and_ends_of_containers():
     assert all(0.1 < o.end - o.start < 0.11 for o in delayed)
     assert all(o.end == pytest.approx(run.strikes[1].until, abs=0.01) for o in paused)
     assert {o.result for group in unnoticed for o in group} == {200}
-    assert {o.error for o in killed} == {"connection refused"}
+    assert {o.error for o in killed} <= {"connection refused", "connection reset"}
+    assert killed
 
 
 def test_workloads_are_judged_apart_and_leave_the_checks_of_the_store_alone():
@@ -91,7 +92,7 @@ def test_workloads_are_judged_apart_and_leave_the_checks_of_the_store_alone():
     assert [r.finding.outcome for r in verdict.results[:2]] == ["ok", "ok"]
     assert verdict.results[2].finding.outcome != "violated"
     assert run_check("availability", run, workload="front", atLeast=1).outcome == "ok"
-    assert "x connection refused" in run_check("availability", run, workload="back", atLeast=1).summary
+    assert "x connection reset" in run_check("availability", run, workload="back", atLeast=1).summary
     assert "100.0% failed, 0.0% got no answer (20 x HTTP 200)" in run_check("availability", run, workload="odd").summary
 
 
@@ -105,7 +106,7 @@ def test_a_client_on_a_machine_that_is_off_sees_nothing():
 
 def test_a_server_on_a_machine_that_is_off_does_not_answer():
     run, _ = play("wait: 1s, {poweroff: worker-1, for: 1s}", seconds=2)
-    assert seen(run, run.strikes[0].since + 0.01, run.strikes[0].until).keys() == {"connection refused"}
+    assert seen(run, run.strikes[0].since + 0.01, run.strikes[0].until).keys() == {"connection reset"}
 
 
 @pytest.mark.parametrize(("image", "options"), [("nginx", "path: /cart"), ("nginx", "text: hello"), ("python", "")])
