@@ -30,14 +30,17 @@ OUR_LIMITS = (errno.EMFILE, errno.ENFILE, errno.EADDRNOTAVAIL, errno.ENOBUFS)
 class RealNetwork:
     """`data_path` is the socket at which connections to pods' own addresses are announced. Services need none."""
 
-    def __init__(self, subnet: int, data_path: Path | None) -> None:
+    def __init__(self, subnet: int, data_path: Path | None, longest_line: int) -> None:
+        self._longest_line = longest_line
         self._subnet = subnet
         self._data_path = data_path
 
     async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
         source = machine_ip(self._subnet, site) if site else ""
         try:
-            return await exchange(await connect(*address, source, self._data_path), address[0], request)
+            return await exchange(
+                await connect(*address, source, self._data_path), address[0], request, self._longest_line
+            )
         except ConnectionRefusedError:
             raise refused() from None
         except OSError as error:
@@ -56,11 +59,16 @@ class _Reader(ResponseHandler):
         super().connection_lost(exc)
 
 
-async def exchange(sock: socket.socket, host: str, request: HttpRequest) -> HttpAnswer:
+async def exchange(sock: socket.socket, host: str, request: HttpRequest, longest_line: int) -> HttpAnswer:
     """Sends the request on a connected socket, reads the whole answer and closes the socket."""
     loop = asyncio.get_running_loop()
     reader = _Reader(loop)
-    reader.set_response_params(skip_payload=request.method == "HEAD", read_until_eof=True)
+    reader.set_response_params(
+        skip_payload=request.method == "HEAD",
+        read_until_eof=True,
+        max_line_size=longest_line,
+        max_field_size=longest_line,
+    )
     transport, _ = await loop.create_connection(lambda: reader, sock=sock)
     head = None
     try:

@@ -30,6 +30,8 @@ from cluster.world.proc.network.resolver import resolve
 INGRESS = ("kube-system", "kube-ingress")
 FAILURES = {502: "ServiceUnavailable", 503: "ServiceUnavailable", 504: "Timeout"}
 """The reasons of the errors that `get` raises for these statuses."""
+LINE = 64 * 1024
+"""Bytes that the status line or a header of an answer may have at most."""
 
 
 @dataclass(slots=True)
@@ -93,7 +95,7 @@ def _network(client: WorkloadClient) -> Network:
 
     folders, direct = context.environment.folders, client.option("resolve", False)  # it may be a pod's address
     way = Path(folders.container_socket).with_name(NETWORK_SOCKET) if folders and direct else None
-    return RealNetwork(context.spec.subnet, way)
+    return RealNetwork(context.spec.subnet, way, LINE)
 
 
 async def run_client(workload_client: WorkloadClient) -> None:

@@ -44,7 +44,9 @@ def ask(parts, **options):
     async def main():
         async with await asyncio.start_server(serve, "127.0.0.1", 0) as server:
             spec = {"clusterIP": "127.0.0.1", "ports": [{"port": server.sockets[0].getsockname()[1]}]}
-            target = http._Target(HttpRequest.of(options), RealNetwork(0, None), "default", "web", "", {"spec": spec})
+            target = http._Target(
+                HttpRequest.of(options), RealNetwork(0, None, http.LINE), "default", "web", "", {"spec": spec}
+            )
             workload = Workload("", "http", timeout=0.05 if HANG in parts else 60, options=options)
             client = WorkloadClient(SimpleNamespace(), workload, 0, "c", "", 0, None, None, {"web": target})
             try:
@@ -66,6 +68,7 @@ def whole(status, body=b""):
     [
         ([whole(200, b"hello")], {}, 200),
         ([whole(302)], {}, 302),
+        ([OK + b"Set-Cookie: " + b"a" * 20_000 + b"\r\nContent-Length: 0\r\n\r\n"], {}, 200),
         ([whole(404, b"no rule")], {}, "HTTP 404"),
         ([whole(500)], {}, "HTTP 500"),
         ([whole(404)], {"status": ("4xx",)}, 404),
