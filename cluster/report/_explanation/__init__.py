@@ -12,7 +12,7 @@ from __future__ import annotations
 from cluster.checkers.checker import Verdict
 from cluster.history.run import Run
 from cluster.report._explanation.outages import outages
-from cluster.report._explanation.scenes import scenes
+from cluster.report._explanation.scenes import last_scene, scenes
 from cluster.report._explanation.section import Section, as_lines
 
 __all__ = ["Section", "explain", "explanation_lines"]
@@ -20,7 +20,9 @@ __all__ = ["Section", "explain", "explanation_lines"]
 
 def explain(run: Run, verdict: Verdict) -> list[Section]:
     """Returns the parts of the explanation. A run that holds has only its outages."""
-    return [*(() if verdict.outcome == "holds" else scenes(run)), *outages(run)]
+    if verdict.outcome == "holds":
+        return outages(run)
+    return [*scenes(run), *outages(run)] or last_scene(run)
 
 
 def explanation_lines(run: Run, verdict: Verdict) -> list[str]:

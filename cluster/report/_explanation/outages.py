@@ -9,23 +9,21 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from cluster.api import meta
 from cluster.checkers._observation import Observation, observation_of
-from cluster.checkers.clients._requests import workload_of
+from cluster.checkers.clients._requests import interrupted, requests_of, workload_of
 from cluster.checkers.fault_windows import fault_end
 from cluster.checkers.numbers import counted
 from cluster.checkers.object_checks import Object, ObjectCache
-from cluster.history.record import _CLIENT_OFF, Operation
+from cluster.history.record import Operation
 from cluster.history.run import InjectedFault, Run
 from cluster.report._explanation import pods, services
 from cluster.report._explanation.section import Section, section
 from cluster.report._explanation.services import ServiceHistory
 from cluster.report.templates import some_of
 
-PREFIX = "http/"
-"""How the keys of requests to an application begin. The name of the Service or of the Ingress's host follows."""
 CALM = 2.0
 """Seconds with answers and without a failure that end an outage."""
 AFTERMATH = 5.0
@@ -38,7 +36,7 @@ SAME_TIME = "At the same time,"
 
 @dataclass(frozen=True, slots=True)
 class Outage:
-    """`since` and `until` are the starts of its first and last failed request. `requests` are all that went to this
+    """`since` and `until` are when its first and last failed request were due. `requests` are all that went to this
     target in the whole run."""
 
     target: str
@@ -71,12 +69,14 @@ def outages(run: Run) -> list[Section]:
 
 
 def _find(run: Run) -> Iterator[Outage]:
-    by_target: dict[str, list[Operation]] = {}
-    for operation in run.operations:
-        # A request without an answer and without an error was cut off by the end of the run.
-        if operation.key.startswith(PREFIX) and (operation.outcome == "ok" or operation.error not in ("", _CLIENT_OFF)):
-            by_target.setdefault(operation.key.removeprefix(PREFIX), []).append(operation)
-    for target, requests in by_target.items():
+    by_target: dict[tuple[str, str], list[Operation]] = {}
+    of_http = any(operation._is_http for operation in run.operations)
+    for due in requests_of(run.operations, interrupted(run)) if of_http else ():
+        if due.operation._is_http:
+            error = "" if due.outcome == "ok" else due.error or "no answer"
+            request = replace(due.operation, start=due.due, outcome=due.outcome, error=error)
+            by_target.setdefault((request.key.removeprefix("http/"), request.service), []).append(request)
+    for (target, _), requests in by_target.items():
         requests.sort(key=lambda request: request.start)
         failed: list[Operation] = []
         for request in requests:
@@ -92,8 +92,9 @@ def _find(run: Run) -> Iterator[Outage]:
 def _explain(run: Run, outage: Outage, seen: Observation, histories: Sequence[ServiceHistory]) -> Section:
     since, until = outage.since, outage.until
     objects = pods.objects_at(seen.events, (since + until) / 2)
-    names = {request.service or outage.target for request in outage.failed}
-    asked = [history for history in histories if names & {history.key, history.key.partition("/")[2]}]
+    # Folders of earlier releases have only the Service's name, without its namespace.
+    wanted = outage.failed[0].service or outage.target
+    asked = [history for history in histories if wanted in (history.key, history.key.partition("/")[2])]
     histories = [*asked, *(history for history in histories if history not in asked)]
     blind = any(gap.kind == "EndpointSlice" and gap.since < until and since < gap.until for gap in seen.gaps)
     faults = [
@@ -166,6 +167,9 @@ def _from_the_start(
             f"Workload {some_of(never)} got no good answer in the whole run, with or without faults. "
             f"Check the Service or host, the namespace, the port and the path that it asks for. {there}"
         )
+        first = outage.failed[0]
+        if first.workload and not first.service and first.error == "HTTP 404":  # earlier releases recorded neither
+            yield f"No rule of an Ingress or an HTTPRoute led the host {outage.target} and its path to one Service."
     elif run.strikes and outage.failed[0].end < min(fault.since for fault in run.strikes):
         yield "The outage began before the first fault."
 

@@ -30,8 +30,13 @@ def scenes(run: Run) -> list[Section]:
                 failures.append([])
             failures[-1].append(moment)
     found = [_scene(run, f"What was seen at {each[-1].time:.1f} s", each) for each in failures[:MAX_SCENES]]
-    found = found or [_scene(run, "What was seen at the end of the run", ())]
     return [scene for scene in found if scene.sentences]
+
+
+def last_scene(run: Run) -> list[Section]:
+    """Returns one for the end of the run, or none if all pods were well then."""
+    scene = _scene(run, "What was seen at the end of the run", ())
+    return [scene] if scene.sentences else []
 
 
 def _scene(run: Run, title: str, failed: Sequence[TimelineEvent]) -> Section:
@@ -39,7 +44,7 @@ def _scene(run: Run, title: str, failed: Sequence[TimelineEvent]) -> Section:
     objects = pods.objects_at(observer_events(run), time)
     groups = pods.unwell(objects)
     sentences = [
-        *(sentence for moment in failed for sentence in _subjects(moment, objects)),
+        *(sentence for moment in failed for sentence in _subjects(run, moment, objects)),
         *pods.describe(groups, objects),
         *(pods.warnings(run, time - RECENT, time, groups) if failed or groups else ()),
     ]
@@ -50,14 +55,17 @@ def _scene(run: Run, title: str, failed: Sequence[TimelineEvent]) -> Section:
     return section(title, time, time, sentences, logs[: 2 * pods.MAX_GROUPS])
 
 
-def _subjects(moment: TimelineEvent, objects: ObjectCache) -> Iterator[str]:
+def _subjects(run: Run, moment: TimelineEvent, objects: ObjectCache) -> Iterator[str]:
     """Yields the state of each object that the condition names."""
     words = set(re.findall(r"[\w./-]+", moment.text.partition("; ")[0]))
     kind = "Service" if moment.about == "EndpointSlice" else moment.about
-    for key, obj in objects.by_kind(kind).items():
+    last_seen = {meta.key_of(e.object): e.time for e in observer_events(run, kind) if e.time <= moment.time}
+    for key, time in last_seen.items():
         if kind == "Event" or not {key, key.removeprefix("default/")} & words:
             continue
-        if kind == "Service":
+        if (obj := objects.by_kind(kind).get(key)) is None:
+            yield f"{kind} {key} was deleted at {time:.1f} s."
+        elif kind == "Service":
             yield from services.mistakes(obj, objects)
         else:
             yield f"{kind} {key} has {_cells(kind, obj)}."

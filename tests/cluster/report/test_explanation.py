@@ -1,6 +1,8 @@
 """A failed run says what was seen instead, and an outage says what was behind it."""
 
 import json
+import re
+from collections import Counter
 from dataclasses import replace
 from functools import cache
 from xml.etree import ElementTree
@@ -143,6 +145,14 @@ def test_a_service_with_a_wrong_label_is_named():
     assert wanted in said(run)
 
 
+def test_a_condition_on_a_deleted_object_says_so():
+    rest = (
+        "steadyState: {after: 1s, conditions: [deployment web is rolled out]}\nchecks: [steady-state]\nduration: 1s\n"
+    )
+    _, run = play(deployment("web", 1), rest + "timeline: [{delete: {kind: deployment, name: web}}]\n")
+    assert f"Deployment default/web was deleted at {run.strikes[0].since:.1f} s." in said(run)
+
+
 # ── outages ──
 
 
@@ -154,6 +164,7 @@ def shop():
     objects += service("api", "api") + service("db", "db") + service("typo", "api", 8080)
     rest = "steadyState: [endpoints api = 1, endpoints db = 1]\nduration: 1s\nchecks: [faults-hit]\ntimeline:\n"
     rest += "- wait: 1s\n- isolate: zone:b\n- await: endpoints db = 0\n- wait: 1s\n"
+    rest += "workload: {type: http, name: front, clients: 1, at: worker-0, options: {service: db}}\n"
     return play(objects, rest)[1]
 
 
@@ -191,6 +202,17 @@ def test_an_outage_names_its_time_the_clients_the_fault_and_the_pod():
     assert f"struck pod {api}" not in text
 
 
+def test_the_outage_of_simulated_clients_counts_what_availability_counts():
+    (outage,) = explain(shop(), Verdict("holds", ""))
+    errors = Counter(operation.error for operation in shop().operations if operation.error)
+    assert outage.sentences[0].startswith(f"Workload front on worker-0: {errors.total()} of ")
+    assert all(
+        f"{errors[error]} x {error}" in outage.sentences[0] for error in ("connection refused", "no answer within 1 s")
+    )
+    assert re.search(r"Cause of \d+ failures: Service default/db had no ready endpoint", said(shop()))
+    assert "in zone b, the only ready endpoint of Service default/db" in said(shop())
+
+
 def with_endpoints_again():
     slices = (e for e in shop().events if e.kind == "EndpointSlice" and e.object["metadata"]["name"].startswith("db"))
     return max(event.time for event in slices)
@@ -217,6 +239,12 @@ def test_requests_that_never_worked_are_not_blamed_on_the_fault():
     assert "Workload front got no good answer in the whole run, with or without faults." in text
     assert "Service default/typo sends port 80 to port 8080 of its pods, but they declare only 80." in text
     assert "isolate" not in text
+
+
+def test_a_host_without_a_rule_is_named():
+    run = asked("shop.tset", "HTTP 404", -1, 999)
+    run = replace(run, operations=tuple(replace(o, workload="front") for o in run.operations))
+    assert "No rule of an Ingress or an HTTPRoute led the host shop.tset and its path to one Service." in said(run)
 
 
 def test_two_outages_are_apart_and_a_calm_run_has_none():
