@@ -28,6 +28,7 @@ GROUND = (
     "cluster.wire",
     "cluster.world.host",
     "cluster.world._container_rules",
+    "cluster.world._protocol_rules",
     "cluster.world.api_faults",
     "cluster.world.disk_faults",
     "cluster.world.faults",

@@ -9,7 +9,7 @@ import shutil
 import tempfile
 import textwrap
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
@@ -57,9 +57,11 @@ def load_run(folder: Path) -> tuple[Run, Verdict, list[str]]:
     return run, verdict, missing
 
 
-def replaying(file: str, world: str, seed: int, *, schedule: str = "", on: str = "") -> str:
+def replaying(
+    file: str, world: str, seed: int, *, schedule: str = "", on: str = "", more: Sequence[str | Path] = ()
+) -> str:
     """Returns the command that repeats the run."""
-    return files._run_command(file, world, seed, schedule, on, folder=Path.cwd() if on else None)
+    return files._run_command(file, world, seed, schedule, on, folder=Path.cwd() if on else None, more=more)
 
 
 def now() -> str:

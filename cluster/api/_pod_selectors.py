@@ -1,17 +1,23 @@
 """Reads the text with which targets, conditions and checks name pods: [NAMESPACE/]KEY=VALUE[,KEY=VALUE...].
 
 A plus may stand for the comma, because a comma separates targets. `NAMESPACE/` alone means all pods there. A prefix
-with a dot belongs to the label's key, as in `example.com/app=web`.
+with a dot belongs to the label's key, as in `example.com/app=web`. `!=` negates a term, and the value `*` stands for
+any. A key that begins with a dot is a field of the pod, as in `.status.phase=Running` or `.metadata.annotations.KEY=V`.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.api.meta import labels_of, namespace_of
-from cluster.api.selectors import Selector, parse_label_selector
+from cluster.api.meta import annotations_of, labels_of, namespace_of
+from cluster.api.selectors import Requirement, Selector, field_text, parse_label_selector
+
+TERM = r"[-a-zA-Z0-9_./]+!?=(?:\*|[-a-zA-Z0-9_.]*)"
+"""A regular expression for one KEY=VALUE."""
+ANNOTATION = ".metadata.annotations."
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,12 +26,22 @@ class PodSelector:
 
     namespace: str
     labels: Selector
+    fields: Selector = Selector()
 
     def selects(self, namespace: str, labels: Mapping[str, str]) -> bool:
         return self.namespace in ("", namespace) and self.labels.matches(labels)
 
     def matches(self, obj: Mapping[str, Any]) -> bool:
-        return self.selects(namespace_of(obj), labels_of(obj))
+        if not self.selects(namespace_of(obj), labels_of(obj)):
+            return False
+        values = ((each.key, _field(obj, each.key)) for each in self.fields.requirements)
+        return self.fields.matches({key: value for key, value in values if value is not None})
+
+
+def _field(obj: Mapping[str, Any], key: str) -> str | None:
+    if key.startswith(ANNOTATION):
+        return annotations_of(obj).get(key.removeprefix(ANNOTATION))
+    return field_text(obj, key[1:])
 
 
 def split_namespace(text: str) -> tuple[str, str]:
@@ -36,5 +52,21 @@ def split_namespace(text: str) -> tuple[str, str]:
 
 def parse_pods(text: str, default_namespace: str = "") -> PodSelector:
     """Raises StatusError if the labels are no label selector."""
-    namespace, labels = split_namespace(text)
-    return PodSelector(namespace or default_namespace, parse_label_selector(labels.replace("+", ",")))
+    namespace, rest = split_namespace(text)
+    terms = re.split("[+,]", rest)
+    labels = ",".join(_label_term(term) for term in terms if not term.startswith("."))
+    fields = tuple(_field_term(term) for term in terms if term.startswith("."))
+    return PodSelector(namespace or default_namespace, parse_label_selector(labels), Selector(fields))
+
+
+def _label_term(term: str) -> str:
+    """Returns the term in the grammar of Kubernetes, where `KEY` and `!KEY` ask whether a label exists."""
+    return f"!{term.removesuffix('!=*')}" if term.endswith("!=*") else term.removesuffix("=*")
+
+
+def _field_term(term: str) -> Requirement:
+    key, _, value = term.partition("=")
+    negated, key = key.endswith("!"), key.removesuffix("!")
+    if value == "*":
+        return Requirement(key, "DoesNotExist" if negated else "Exists")
+    return Requirement(key, "NotIn" if negated else "In", (value,))

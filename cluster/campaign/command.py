@@ -46,10 +46,14 @@ class CampaignOptions:
     shrink: bool = False
     as_json: bool = False
     twice: float = SHARE
+    more: tuple[str | Path, ...] = ()
+    """The options that brought an application along."""
 
     def replay(self, seed: int, schedule: str | None = None) -> str:
         """The one command that does a seed again."""
-        return files._run_command(self.file, "sim", seed, self.schedule if schedule is None else schedule)
+        return files._run_command(
+            self.file, "sim", seed, self.schedule if schedule is None else schedule, more=self.more
+        )
 
 
 def command(scenario: Scenario, *, file: str, world: str, output: str, **flags: Any) -> int:
@@ -70,6 +74,7 @@ def command(scenario: Scenario, *, file: str, world: str, output: str, **flags: 
         flags.get("directory", ""),
         bool(flags.get("shrink")),
         output == "json",
+        more=flags.get("more", ()),
     )
     check_supported(scenario, "sim")
     parse_schedule(order.schedule, 0)  # UsageError for one that there is not

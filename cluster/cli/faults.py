@@ -407,6 +407,7 @@ def _container_fault(r: Mapping[str, Any]) -> str:
         case VolumeFault.TYPE:
             error = errno.errorcode.get(r["error"], f"error {r['error']}")
             effect = error if r["error"] else f"+{format_duration(r['seconds'])}"
+            effect = effect if r.get("mode") is None else f"mode {r['mode']:04o}"
             share = f"{r['probability'] * 100:g}% of " if r["probability"] < 1 else ""
             calls = "all calls" if set(r["calls"]) == set(_VOLUME_CALLS) else ",".join(r["calls"])
             files = f" ({','.join(r['files'])})" if r["files"] else ""

@@ -35,6 +35,7 @@ from cluster.report.summary import summary
 from cluster.report.verdict import to_data
 from cluster.scenario import files
 from cluster.scenario.model import Scenario
+from cluster.units import parse_share
 from cluster.world.journal import Record
 from cluster.world.proc._platform import require_linux
 
@@ -48,6 +49,15 @@ _WHY_DIFFERENT = {
 
 @click.command("run")
 @click.argument("file", metavar="SCENARIO")
+@click.option(
+    "-f",
+    "--filename",
+    "manifests",
+    multiple=True,
+    help="Manifests of the application, as a file or folder; repeatable.",
+)
+@click.option("--url", default="", help="Let clients ask this Service or Ingress host: http://web:8080/health.")
+@click.option("--at-least", "at_least", default="", help="Share of their requests to be answered.  [default: 99%]")
 @click.option(
     "--world", "world", default="", help="sim (simulated) or proc (real processes); else the scenario's first."
 )
@@ -66,10 +76,12 @@ _WHY_DIFFERENT = {
 def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     """Run SCENARIO, a file or the name of a shipped one (`scenario list`), check it, and record it in a folder.
 
+    SCENARIO may be a file of Chaos Mesh or Litmus; -f and --url bring its application and clients along.
+
     With --seeds it is a campaign: many simulated runs, of which only failures are recorded (docs/campaigns.md).
 
     Exit status: 0 all checks hold, 1 one is violated, 2 unknown."""
-    scenario = files.load(file, CHECKS)
+    scenario, flags["more"] = _load(file, flags)
     if flags["seeds"] or flags["shrink"] or flags["on"].startswith("dask:"):
         import importlib
 
@@ -90,7 +102,7 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
         require_linux()
     printer = RunPrinter(quiet=output == "json")
     place = Path(flags["directory"]) if flags["directory"] else _new_folder(scenario, chosen, seed)
-    replay = replaying(file, chosen, seed, schedule=flags["schedule"], on=flags["on"])
+    replay = replaying(file, chosen, seed, schedule=flags["schedule"], on=flags["on"], more=flags["more"])
     venue = RunEnvironment(chosen, replay=replay, started_at=runs.now(), schedule=flags["schedule"])
     runs.begin_record(place, scenario, str(files.find(file).absolute()), venue, seed)
     printer.begin(scenario, venue, seed)
@@ -104,6 +116,19 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
         data = {"folder": str(place), "seed": seed, "world": chosen, **to_data(verdict)}
         print(out.to_json(data | ({"explanation": lines} if (lines := explanation_lines(run, verdict)) else {})))
     return INTERRUPTED if run.meta.problem == "it was interrupted" else verdict.status
+
+
+def _load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path, ...]]:
+    """Returns the scenario with what -f, --url and --at-least add, and these options for a command that repeats it."""
+    manifests, url, share = flags.get("manifests", ()), flags.get("url", ""), flags.get("at_least", "")
+    if share and not url:
+        raise UsageError("is for the clients of --url", place="--at-least", remedy="add --url http://SERVICE/")
+    at_least, own = parse_share(share or "99%", place="--at-least"), not flags["on"] or flags["on"].startswith("dask:")
+    scenario = files._load_with_application(file, CHECKS, manifests, url, at_least, own_cluster=own)
+    for note in files._conversion_notes(scenario):
+        print(f"note: {note}", file=sys.stderr)
+    given = [*(("-f", Path(each)) for each in manifests), ("--url", url), ("--at-least", share)]
+    return scenario, tuple(word for option in given if option[1] for word in option)
 
 
 def _new_folder(scenario: Scenario, world: str, seed: int) -> Path:

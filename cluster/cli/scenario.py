@@ -94,7 +94,7 @@ def check_command(paths: tuple[str, ...]) -> int:
         else:
             entries, checks = _count(len(scenario.timeline), "entry", "entries"), _count(len(scenario.checks), "check")
             print(f"{path}: {scenario.title}: {entries}, {checks}")
-            for place, note in notes(scenario):
+            for place, note in (*((path, note) for note in files._conversion_notes(scenario)), *notes(scenario)):
                 print(f"{place}: note: {note}")
     return 2 if wrong else 0
 
@@ -126,7 +126,7 @@ def schema_text() -> str:
 @click.option("--name", "cluster", default="dev", show_default=True, help="chaostoolkit: cluster to inject them into.")
 @click.option("--partly", is_flag=True, help="chaostoolkit: leave out what it cannot express, and name it.")
 def convert_command(path: str, form: str, target: str, launcher: str, cluster: str, partly: bool) -> int:
-    """Convert FILE, a scenario or an experiment of Chaos Mesh or Chaos Toolkit, to one of two formats."""
+    """Convert FILE, a scenario or an experiment of Chaos Mesh, Litmus or Chaos Toolkit, to one of two formats."""
     scenario = files.load(path, CHECKS)
     if form == "capstan":
         from cluster.scenario import writer as scenario_writer

@@ -54,6 +54,9 @@ def _absent(kind: str, name: str, default: str | None, events: Sequence[ObjectEv
 
 def _no_pods(text: str, events: Sequence[ObjectEvent]) -> str:
     pods = parse_pods(text, "default" if text else "")
+    if pods.fields.requirements:  # a template has no name, node or phase
+        found = any(pods.matches(event.object) for event in events if event.kind == "Pod")
+        return "" if found else f"the run has seen no pod that {text} selects"
     seen = {(namespace, tuple(labels.items())) for namespace, labels in _labels(events)}
     if not text or any(pods.selects(namespace, dict(labels)) for namespace, labels in seen):
         return ""

@@ -20,6 +20,7 @@ from cluster.api.meta import condition as condition_of
 from cluster.api.meta import deleting, generation_of, labels_of, name_of, parse_time, revision_of
 from cluster.errors import StatusError, UsageError
 from cluster.experiments._kinds import kind_named
+from cluster.experiments._readiness import unready
 from cluster.experiments._subjects import unmatched
 from cluster.experiments.observer import POLL_INTERVAL, PROBE_TIMEOUT, Observer, leader_of
 from cluster.experiments.targets import TargetResolver
@@ -67,6 +68,10 @@ class ConditionEvaluator:
         """("role" or "lease", name) to the host that had it when the latest fault was injected."""
         self._values: dict[str, ConditionValue] = {}
         """By the text of a condition: what was seen when it was last evaluated."""
+        self._unready: dict[str, list[str]] = {}
+        """By the text of a condition `pods ... are Ready`: what was missing then."""
+        self._ended_before: dict[int, int] = {}
+        """By the id of a condition: the number of operations that had ended when the wait for it began."""
 
     async def holds(self, condition: Condition) -> bool | None:
         """Whether the condition holds now; None if that is unknown."""
@@ -83,6 +88,7 @@ class ConditionEvaluator:
     async def wait(self, condition: Condition, within: float) -> bool | None:
         """True as soon as the condition holds. After `within` seconds False, or None if it is unknown."""
         loop = asyncio.get_running_loop()
+        self._ended_before[id(condition)] = len(self.observer.context.log._answered)
         end, verified = loop.time() + within, condition.subject not in CACHED_KINDS
         while True:
             held = await self.holds(condition)
@@ -141,6 +147,8 @@ class ConditionEvaluator:
             text += f"; the observer has not seen {f'revision {missing}' if missing else 'any objects'} yet"
         elif outcome != "ok" and (nothing := self._unmatched(condition)):
             text += f"; {nothing}"
+        elif outcome != "ok" and (missing_pods := self._unready.get(condition.text)):
+            text += f" ({'; '.join(missing_pods[:5])}{'; ...' if len(missing_pods) > 5 else ''})"
         elif outcome != "ok" and type(value) in (int, float):
             text += f"; seen: {value:g}"
         about = CACHED_KINDS.get(condition.subject) or ("operations" if condition.subject == "operations" else "")
@@ -187,11 +195,18 @@ class ConditionEvaluator:
     async def pods(self, c: Condition) -> ConditionValue:
         wanted = parse_pods(c.name, "default" if c.name else "")
         pods = [pod for pod in self.observer.objects("Pod", wanted.namespace or None) if wanted.matches(pod)]
+        node = ""
         if c.where:
             node = await self.resolver.resolve_one(c.where) if ":" in c.where else c.where
             if not node:
                 return None
             pods = [pod for pod in pods if _spec(pod).get("nodeName") == node]
+        if c.predicate == "are Ready":
+            events = self.observer.context.log.events
+            seen = [*(e.object for e in events if e.kind == "Pod" and wanted.matches(e.object)), *pods]
+            seen = [pod for pod in seen if node in ("", _spec(pod).get("nodeName")) and not deleting(pod)]
+            self._unready[c.text] = unready(seen, self.observer.objects)
+            return not self._unready[c.text] if seen else None
         return float(POD_COUNTS[c.predicate](pods))
 
     async def pod(self, c: Condition) -> ConditionValue:
@@ -357,6 +372,10 @@ class ConditionEvaluator:
         return None if not hosts else up is (c.predicate == "is up")
 
     async def operations(self, c: Condition) -> ConditionValue:
+        if c.predicate in ("answering", "failing"):
+            ended = self.observer.context.log._answered[self._ended_before.get(id(c), 0) :]
+            latest = [ok == (c.predicate == "answering") for name, ok in reversed(ended) if c.name in ("", name)]
+            return float([*latest, False].index(False)) if latest else None
         by_workload = self.observer.context.log.operation_counts
         counts = [by_workload.get(c.name, {})] if c.name else list(by_workload.values())
         wanted = ("ok", "failed", "unknown") if c.predicate == "count" else (c.predicate,)

@@ -34,6 +34,8 @@ COUNTED = {
     "cloud": "request",
     "reset": "connection",
     "halfOpen": "connection",
+    "dns": "lookup",
+    "http": "request",
 }
 """What the rules of an action count, if not messages."""
 _NO_CONTAINER_HIT = {
@@ -157,7 +159,7 @@ def _describe_counts(fault: InjectedFault, links: Sequence[LinkCount]) -> str:
         return describe_changes(links) or _NO_CONTAINER_HIT.get(ACTIONS[fault.action].group, "no container was running")
     what = "watch event" if fault.args.get("way") == "missed" else COUNTED.get(fault.action, "message")
     hit, passed = sum(link.hit for link in links), sum(link.passed for link in links)
-    if all(is_traffic(link.dst) for link in links) and (links or _names_pods(fault)):
+    if all(is_traffic(link.dst) for link in links) and (links or (_names_pods(fault) and what == "message")):
         what = "connection"
     elif connections := sum(link.hit for link in links if is_traffic(link.dst)):
         return f"{counted(hit - connections, what)} and {counted(connections, 'connection')} hit, {passed} let through"

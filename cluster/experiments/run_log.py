@@ -33,6 +33,8 @@ class RunLog:
         self.phases: dict[str, tuple[float, float]] = {}
         self.finals: dict[str, Any] = {}
         self.problem = ""
+        self._answered: list[tuple[str, bool]] = []
+        """The workload of each counted operation and whether it was answered, in the order of their ends."""
         self.operation_counts: dict[str, dict[str, int]] = {}
         """By workload and outcome: the number of operations since the timeline began."""
         self.counting = False
@@ -69,6 +71,7 @@ class RunLog:
         if self.counting:
             counts = self.operation_counts.setdefault(workload, {})
             counts[outcome] = counts.get(outcome, 0) + 1
+            self._answered.append((workload, outcome == "ok"))
         for callback in list(self.on_operation):
             callback()
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import difflib
 import math
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from random import Random
 from typing import Any, Literal
 
@@ -27,6 +27,8 @@ TargetKind = Literal["hosts", "machines", "any", "ends"]
 stays the host, machine or pod that it names."""
 Lookup = Callable[["TargetResolver", str], Awaitable[Sequence[str]]]
 """Finds the hosts or machines that have a role. The text is what follows the colon, as in `zone:a`."""
+_Drawn = dict[tuple[str, bool], Sequence[str]]
+"""What targets have meant, by their text and by whether they were the far end of a link."""
 
 
 class TargetResolver:
@@ -36,13 +38,28 @@ class TargetResolver:
         self._hosts: Mapping[Address, HostStatus] = {}
         self._pod_machines: dict[str, str] = {}
 
-    async def resolve(self, targets: Sequence[Target], rng: Random, want: TargetKind = "any") -> tuple[str, ...]:
+    async def resolve(
+        self,
+        targets: Sequence[Target],
+        rng: Random,
+        want: TargetKind = "any",
+        *,
+        drawn: _Drawn | None = None,
+        avoid: Collection[str] = (),
+        far_end: bool = False,
+    ) -> tuple[str, ...]:
         """The names of all hosts and machines that the targets mean, each once, in the order of the targets. `want`:
-        "hosts" replaces a machine with all its hosts, "machines" a host with its machine, "any" leaves both."""
+        "hosts" replaces a machine with all its hosts, "machines" a host with its machine, "any" leaves both.
+
+        A target that is in `drawn` means what it says there, and the others are added to it; those at the `far_end` of
+        a link are kept apart. A random choice leaves out the names in `avoid` if there are enough others."""
         self._hosts = await self.context.world.host_statuses()
         found: dict[str, None] = {}
         for target in targets:
-            names = await self._target(target, rng)
+            key = target.text, far_end
+            names = (drawn or {}).get(key) or await self._target(target, rng, avoid)
+            if drawn is not None:
+                drawn[key] = names
             self._reject_external_etcd(target, names)
             if want != "ends" and any(name.startswith(POD) for name in names):
                 remedy = "name its machine: node-of:POD"
@@ -50,16 +67,25 @@ class TargetResolver:
             found.update(dict.fromkeys(self._convert(names, want)))
         return tuple(found)
 
-    async def resolve_groups(self, groups: Sequence[Sequence[Target]], rng: Random) -> tuple[tuple[str, ...], ...]:
-        """The sides of a partition: machines or hosts. `rest` means all machines that no other group names."""
+    async def resolve_groups(
+        self, groups: Sequence[Sequence[Target]], rng: Random, *, drawn: _Drawn | None = None
+    ) -> tuple[tuple[str, ...], ...]:
+        """The sides of a partition. `rest` means all machines that no other group names. Only a pod may be on several
+        sides, and is then cut off from the others on each of them."""
         self._hosts = await self.context.world.host_statuses()
         rest = [all(t.included == (TargetTerm("rest"),) for t in group) and bool(group) for group in groups]
-        named = [() if r else await self.resolve(g, rng, "ends") for g, r in zip(groups, rest, strict=True)]
+        named: list[tuple[str, ...]] = []
+        for targets, is_rest in zip(groups, rest, strict=True):
+            earlier = {name for each in named for name in each}
+            given = () if is_rest else targets
+            remembered = drawn if len(named) < 2 else None
+            side = await self.resolve(given, rng, "ends", drawn=remembered, avoid=earlier, far_end=bool(earlier))
+            named.append(side)
         taken = {self.machine(name) for group in named for name in group if not name.startswith(POD)}
         others = tuple(m for m in self._machines() if m not in taken)
         result = tuple(others if r else group for group, r in zip(named, rest, strict=True))
         for i, group in enumerate(result):
-            twice = next((n for n in group if any(n in other for other in result[:i])), "")
+            twice = next((n for n in group if not n.startswith(POD) and any(n in other for other in result[:i])), "")
             if twice:
                 raise UsageError(
                     f"{twice} is on two sides of the partition", remedy="name each machine on one side only"
@@ -88,10 +114,14 @@ class TargetResolver:
 
     # ── one target ───────────────────────────────────────────────────────────────────────────────────────────
 
-    async def _target(self, target: Target, rng: Random) -> Sequence[str]:
+    async def _target(self, target: Target, rng: Random, avoid: Collection[str] = ()) -> Sequence[str]:
         found: dict[str, None] = {}
         for term in target.included:
             found.update(dict.fromkeys(await self._term(term)))
+        if target.on:
+            machines = {self.machine(name) for term in target.on for name in await self._term(term)}
+            if not (found := {name: None for name in found if self.machine(name) in machines}):
+                raise UsageError("none of them is on such a machine now", place=target.text, status=1)
         for term in target.excluded:
             for name in await self._term(term):
                 found.pop(name, None)
@@ -101,7 +131,10 @@ class TargetResolver:
             raise UsageError(
                 "nothing is left after `except`", place=target.text, remedy="exclude fewer of them", status=1
             )
-        return select_amount(list(found), target, rng)
+        chosen, others = select_amount(list(found), target, rng), [name for name in found if name not in avoid]
+        if any(name in avoid for name in chosen) and len(others) >= len(chosen):
+            return sorted(rng.sample(others, len(chosen)), key=others.index)
+        return chosen
 
     async def _term(self, term: TargetTerm) -> Sequence[str]:
         lookup = LOOKUPS.get(term.role)
@@ -194,6 +227,13 @@ class TargetResolver:
         found = self.observer.object("Pod", pod)
         return [str((found or {}).get("spec", {}).get("nodeName") or "")]
 
+    async def _zone_of(self, pod: str) -> Sequence[str]:
+        [node] = await self.node_of(pod)
+        for zone in self.context.spec.zones:
+            if node in (workers := await self.zone(zone)):
+                return workers
+        return []
+
     async def nodes_of(self, pair: str) -> Sequence[str]:
         await self.observer.load("Pod")
         pods = filter(parse_pods(pair).matches, self.observer.objects("Pod"))
@@ -249,6 +289,7 @@ NONE_FOUND: Mapping[str, str] = {
     "pods": "no pod with these labels is on a node now",
     "pods-on": "no pod is on such a node now",
     "node-of": "no pod {} is on a node now",
+    "zone-of": "no pod {} is on a node of a zone now",
     "nodes-of": "no pod with these labels is on a node now",
 }
 """By role: why it means no host now."""
@@ -265,6 +306,10 @@ def select_amount(names: list[str], target: Target, rng: Random) -> list[str]:
             wanted = 1
         case "count":
             wanted = int(target.number)
+        case "at-most":
+            wanted = min(count, int(target.number))
+        case "share-rounded-down":
+            wanted = max(1, math.floor(round(target.number * count, 9)))
         case "share":
             wanted = max(1, math.floor(target.number * count + 0.5))
         case "up-to":
@@ -313,6 +358,7 @@ LOOKUPS: Mapping[str, Lookup] = {
     "pods": TargetResolver.pods,
     "pods-on": TargetResolver._pods_on,
     "node-of": TargetResolver.node_of,
+    "zone-of": TargetResolver._zone_of,
     "nodes-of": TargetResolver.nodes_of,
     "minority-with-leader": TargetResolver.minority_with_leader,
 }

@@ -18,7 +18,7 @@ from cluster.experiments.context import RunContext
 from cluster.experiments.evidence import describe_changes, proof_of
 from cluster.experiments.nemesis.action import ActionContext, ActionResult
 from cluster.experiments.observer import Observer
-from cluster.experiments.targets import TargetResolver
+from cluster.experiments.targets import TargetResolver, _Drawn
 from cluster.history.run import InjectedFault, LinkCount
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import Condition, Step
@@ -52,6 +52,8 @@ class Timeline:
         self._tasks: set[asyncio.Task[None]] = set()
         self._repeating: set[asyncio.Task[None]] = set()
         self._began = 0.0
+        self._drawn: dict[str, _Drawn] = {}
+        """By the path of an entry, what its targets meant when it last acted."""
         self._changes = [
             c for c in _conditions(context.scenario.timeline) if c.predicate in ("changed", "changed hands")
         ]
@@ -154,6 +156,11 @@ class Timeline:
                 await asyncio.gather(*(self._run_sequence((s,), f"{path}/{i}") for i, s in enumerate(step.steps)))
             case _:
                 act = ActionContext(self.context, self.resolver, self.observer, step, rng)
+                parent, _, last = path.rpartition("/")
+                number = int(last.partition("#")[0])
+                if step.same_targets:
+                    act._drawn.update(self._drawn.get(f"{parent}/{number - 1}", {}))
+                self._drawn[f"{parent}/{number}"] = act._drawn
                 await self._run_action(step, act, path)
 
     async def _await(self, step: Step) -> None:

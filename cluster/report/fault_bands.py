@@ -21,6 +21,8 @@ FAMILIES: Mapping[str, tuple[str, ...]] = {
         "dropNth",
         "reset",
         "halfOpen",
+        "dns",
+        "http",
     ),
     "process": ("kill", "pause", "resume", "restart", "crashLoop", "killAfter", "stress"),
     "machine": ("poweroff", "poweron", "join", "leave", "cordon", "drain"),

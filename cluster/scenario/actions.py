@@ -93,10 +93,12 @@ _CLOCK_DIFFERENCE = FieldSpec("duration", "difference; may be negative", require
 PARTITION_SHAPES = ("isolate", "halves", "majorities-ring", "bridge", "minority-with-leader", "minority", "random")
 DISTRIBUTIONS = ("constant", "uniform", "normal", "exponential")
 DISK_FAULTS = ("full", "write-error", "sync-error", "slow", "lie", "flip", "tear")
-_VOLUME_FAULTS = ("full", "write-error", "sync-error", "slow", "error")
+_VOLUME_FAULTS = ("full", "write-error", "sync-error", "slow", "error", "permissions")
 """The ways in which the volume of a pod can fail."""
 _VOLUME_CALLS = ("open", "read", "write", "sync", "stat", "list", "mkdir", "remove", "rename")
-_CONTAINERS = FieldSpec("words", "of pods: only the containers with these names", ())
+_FIRST = "(first)"
+"""Stands for the name of each pod's first container."""
+_CONTAINERS = FieldSpec("words", f"of pods: only the containers with these names, or `{_FIRST}`", ())
 API_FAULTS = ("slow", "overloaded", "stale", "error", "missed")
 
 ACTIONS: Mapping[str, ActionSpec] = {
@@ -219,6 +221,50 @@ ACTIONS: Mapping[str, ActionSpec] = {
         worlds=("proc",),
         world_reason="simulated pods open no connections",
     ),
+    "dns": ActionSpec(
+        "Give pods wrong answers when they look up names.",
+        "network",
+        {
+            "targets": _targets_field("pods"),
+            "way": FieldSpec(
+                "word", "SERVFAIL, NXDOMAIN or a wrong address", "error", choices=("error", "missing", "random")
+            ),
+            "names": FieldSpec("words", "only these whole names (patterns such as db.*)", ()),
+            "probability": FieldSpec("share", "probability for each lookup", 1.0),
+        },
+        reversible=True,
+        worlds=("proc",),
+        world_reason="simulated pods look up no names",
+    ),
+    "http": ActionSpec(
+        "Delay, abort or change the HTTP/1 requests that pods get, or their responses.",
+        "network",
+        {
+            "targets": _targets_field("pods"),
+            "phase": FieldSpec("word", "the message that it acts on", "response", choices=("request", "response")),
+            "port": FieldSpec("integer", "only at this port of the pod", 0, least=0, most=65535),
+            "path": FieldSpec("text", "only for this path (a pattern such as /api/*)", ""),
+            "method": FieldSpec("text", "only for this method", ""),
+            "ifRequestHeaders": FieldSpec("mapping", "only if the request has these headers", {}),
+            "ifResponseHeaders": FieldSpec("mapping", "only if the response has these headers", {}),
+            "ifStatus": FieldSpec("integer", "only if the response has this status", 0, least=0, most=599),
+            "probability": FieldSpec("share", "probability for each message", 1.0),
+            "by": FieldSpec("duration", "delay", 0.0),
+            "abort": FieldSpec("flag", "reset the connection", False),
+            "status": FieldSpec("integer", "new status of the response", 0, least=0, most=599),
+            "body": FieldSpec("text", "new body"),
+            "mergeJson": FieldSpec("mapping", "JSON merge patch for the body", {}),
+            "setHeaders": FieldSpec("mapping", "headers to replace", {}),
+            "addHeaders": FieldSpec("mapping", "headers to add; a value may be a list", {}),
+            "setMethod": FieldSpec("text", "new method of the request", ""),
+            "setPath": FieldSpec("text", "new path of the request", ""),
+            "setQuery": FieldSpec("mapping", "parameters of the request to replace", {}),
+            "addQuery": FieldSpec("mapping", "parameters to add; a value may be a list", {}),
+        },
+        reversible=True,
+        worlds=("proc",),
+        world_reason="simulated pods speak no HTTP",
+    ),
     # ── processes ──
     "kill": ActionSpec(
         "SIGKILL. The host or container stays dead until it is restarted, or until the end of `for`.",
@@ -328,18 +374,19 @@ ACTIONS: Mapping[str, ActionSpec] = {
     # ── disks ──
     "disk": ActionSpec(
         "Let the disks of hosts, or the volumes of pods, fail or misbehave. `lie`, `flip` and `tear` are for hosts. "
-        "`error`, which fails every call, is for pods.",
+        "`error`, which fails every call, and `permissions` are for pods.",
         "disk",
         {
             "targets": _targets_field("hosts, machines with all their hosts, or pods"),
-            "way": FieldSpec("word", "kind of failure", required=True, choices=(*DISK_FAULTS, "error")),
+            "way": FieldSpec("word", "kind of failure", required=True, choices=(*DISK_FAULTS, "error", "permissions")),
             "probability": FieldSpec("share", "probability for each sync of a host, or each call of a pod", 1.0),
             "by": FieldSpec("duration", "slow: delay of each of them", 0.05),
             "files": FieldSpec("words", "only these files or folders, from the top of the disk or volume: wal/*", ()),
             "containers": _CONTAINERS,
-            "volume": FieldSpec("text", "of pods: only the volume at this mountPath", ""),
+            "volume": FieldSpec("text", "of pods: only the volume with this mountPath or name", ""),
             "calls": FieldSpec("words", "of pods: these calls instead of the way's own", (), choices=_VOLUME_CALLS),
             "errno": FieldSpec("integer", "of pods: this error instead of the way's own", 0, least=0, most=133),
+            "mode": FieldSpec("word", "permissions: those that `stat` reports, in octal", ""),
         },
         reversible=True,
     ),
@@ -397,10 +444,11 @@ ACTIONS: Mapping[str, ActionSpec] = {
         {"object": FieldSpec("object", "objects or manifests", required=True, short=True)},
     ),
     "delete": ActionSpec(
-        "Delete objects.",
+        "Delete pods by a target, or objects of any kind by name or labels.",
         "objects",
         {
-            "kind": FieldSpec("word", "kind of the objects", required=True),
+            "targets": FieldSpec("targets", "pods; or", (), short=True),
+            "kind": FieldSpec("word", "kind of the objects", ""),
             "name": FieldSpec("text", "name of one object; or", ""),
             "labels": FieldSpec("text", "labels of several, such as app=nginx", ""),
             "amount": FieldSpec("text", "how many of those with the labels: all, one, 2, 50%, up to 40%, some", "all"),

@@ -17,6 +17,7 @@ import difflib
 import re
 from collections.abc import Mapping, Sequence
 
+from cluster.api._pod_selectors import TERM
 from cluster.errors import UsageError
 from cluster.scenario import target
 from cluster.scenario.condition_subjects import SUBJECTS, Predicate
@@ -27,9 +28,7 @@ _MACHINE = re.compile(r"(master|worker)-(\d+)", re.ASCII)
 _OPERATOR = re.compile(r"\s*(>=|<=|!=|==|<|>)\s*")
 _COMPARED = re.compile(r"(?:([A-Za-z]+) ?)?(>=|<=|!=|==|=|<|>) ?(\S+)", re.ASCII)
 _NUMBER = re.compile(r"\d+(\.\d+)?", re.ASCII)
-_LABELS = re.compile(
-    r"([-a-z0-9.]+/)?([-a-zA-Z0-9_./]+=[-a-zA-Z0-9_.]*([,+][-a-zA-Z0-9_./]+=[-a-zA-Z0-9_.]*)*)?", re.ASCII
-)
+_LABELS = re.compile(rf"([-a-z0-9.]+/)?({TERM}([,+]{TERM})*)?", re.ASCII)
 _WORD = re.compile(r"[A-Za-z0-9][-A-Za-z0-9_./:=]*", re.ASCII)
 _OTHER_WORDS = {"is gone": ("exists", True), "has no leader": ("has a leader", True), "is free": ("is held", True)}
 """Other words for a predicate, and whether they say the opposite."""
@@ -40,7 +39,7 @@ def parse(text: str) -> Condition:
     written = " ".join(text.split())
     if not written:
         raise UsageError("an empty condition", remedy="such as `store has a leader` or `pods app=nginx ready >= 3`")
-    words = _OPERATOR.sub(r" \1 ", written).split()
+    words = _words(written)
     negated = words[0].lower() == "not"
     words = words[1:] if negated else words
     if words[:1] and words[0].lower() in ("all", "every") and len(words) > 1:
@@ -49,6 +48,15 @@ def parse(text: str) -> Condition:
     if subject:
         return _finish(written, (subject, name, where), rest, negated)
     return _bare(written, name, rest, negated)
+
+
+def _words(written: str) -> list[str]:
+    """Splits a condition at spaces and around operators, but not at the `!=` in the labels of `pods app!=web`."""
+    words: list[str] = []
+    for word in written.split():
+        whole = words[-1:] == ["pods"] and _LABELS.fullmatch(word) and _names("pods", word.replace("!=", "="))
+        words += [word] if whole else _OPERATOR.sub(r" \1 ", word).split()
+    return words
 
 
 def _split(words: Sequence[str], written: str) -> tuple[str, str, str, list[str]]:

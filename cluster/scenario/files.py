@@ -1,15 +1,19 @@
-"""A scenario from a file of any format that is read: ours, Chaos Mesh's resources, Chaos Toolkit's experiments and
-their journals.
+"""A scenario from a file of any format that is read: ours, Chaos Mesh's resources, Litmus's engines, Chaos Toolkit's
+experiments and their journals.
 """
 
 from __future__ import annotations
 
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 from cluster.documents.reader import read_text
 from cluster.errors import UsageError
 from cluster.program import _command_line, program
-from cluster.scenario import reader, yaml_source
+from cluster.scenario import _application, reader, yaml_source
 from cluster.scenario.model import Scenario
 from cluster.scenario.parse_context import SHIPPED, CheckSchemas
 from cluster.scenario.yaml_source import YamlPart
@@ -22,12 +26,46 @@ def load(path: str | Path, known: CheckSchemas | None = None) -> Scenario:
     return parse(read_text(file), str(path), file.parent, known)
 
 
+def _load_with_application(
+    path: str, known: CheckSchemas, manifests: Sequence[str], url: str, at_least: float, *, own_cluster: bool
+) -> Scenario:
+    """Loads a scenario, and adds manifests and clients for a URL. Its text then holds all of that, so that the run's
+    folder is enough to repeat or judge it. `own_cluster`: nothing else will be in the cluster."""
+    file, objects = find(path), _application.read_manifests(manifests)
+    text = read_text(file)
+    scenario = _parse_resources(yaml_source.compose_all(text, path), text, path, objects, url)
+    if scenario is None:
+        scenario = _application.with_objects(parse(text, path, file.parent, known), objects)
+    elif own_cluster and not scenario.shape.objects and (wanted := _selected_pods(scenario)):
+        remedy = "bring the application along with -f MANIFEST, or name a running cluster with --on"
+        raise UsageError(f"it selects the pods {wanted}, and a new cluster has none", place=path, remedy=remedy)
+    if not objects and not url:
+        return scenario
+    if scenario.shape.only == "store":
+        raise UsageError("an application in a cluster of the store alone", place=path, remedy="cluster.only: cluster")
+    if url:
+        scenario = _application.with_clients(scenario, url, at_least, complete=own_cluster)
+    from cluster.scenario import writer
+
+    whole = writer.dump(scenario)
+    reader.read(whole, f"{path} with its application", file.parent, known)
+    return replace(scenario, text=whole)
+
+
+def _selected_pods(scenario: Scenario) -> str:
+    names = (each.name for each in scenario.steady.conditions if each.subject == "pods")
+    return next((name for name in names if not name.startswith("kube-system/")), "")
+
+
+def _conversion_notes(scenario: Scenario) -> list[str]:
+    """Returns what the reader of another tool's file has noted about the parts that it carried over only partly."""
+    return re.findall(r"Note: (.+?)\.(?= Note: |$)", scenario.teaches) if scenario.teaches.startswith("Note: ") else []
+
+
 def parse(text: str, place: str, folder: Path | None = None, known: CheckSchemas | None = None) -> Scenario:
     parts = yaml_source.compose_all(text, place)
-    if any(_is_chaos_mesh(part) for part in parts):
-        from cluster.scenario.chaosmesh import reader as chaosmesh_reader
-
-        return chaosmesh_reader.read(text, place)
+    if (scenario := _parse_resources(parts, text, place)) is not None:
+        return scenario
     if len(parts) == 1 and _is_experiment(parts[0]):
         from cluster.scenario.chaostoolkit import reader as chaostoolkit_reader
 
@@ -35,9 +73,22 @@ def parse(text: str, place: str, folder: Path | None = None, known: CheckSchemas
     return reader.read(text, place, folder, known)
 
 
-def _is_chaos_mesh(part: YamlPart) -> bool:
-    version = part.fields().get("apiVersion")
-    return version is not None and (version.text or "").startswith("chaos-mesh.org/")
+def _parse_resources(
+    parts: Sequence[YamlPart], text: str, place: str, objects: Sequence[Mapping[str, Any]] = (), url: str = ""
+) -> Scenario | None:
+    """Reads a file of Chaos Mesh or Litmus. Returns None for any other."""
+    groups = {
+        (part.fields()["apiVersion"].text or "").partition("/")[0] for part in parts if "apiVersion" in part.fields()
+    }
+    if "chaos-mesh.org" in groups:
+        from cluster.scenario.chaosmesh import reader as chaosmesh_reader
+
+        return chaosmesh_reader.read(text, place, objects, url)
+    if "litmuschaos.io" in groups or ("argoproj.io" in groups and "litmuschaos" in text):
+        from cluster.scenario import _litmus
+
+        return _litmus.read(text, place, objects)
+    return None
 
 
 def _is_experiment(part: YamlPart) -> bool:
@@ -67,8 +118,17 @@ def find(path: str | Path) -> Path:
     raise UsageError("there is no such scenario", place=str(path), remedy=remedy)
 
 
-def _run_command(file: str, world: str, seed: int, schedule: str = "", on: str = "", folder: Path | None = None) -> str:
-    """Returns the command line that repeats a run. `folder` is where its cluster or its images are, if it needs any."""
-    options = [*(("--schedule", schedule) if schedule else ()), *(("--on", on) if on else ())]
+def _run_command(
+    file: str,
+    world: str,
+    seed: int,
+    schedule: str = "",
+    on: str = "",
+    folder: Path | None = None,
+    more: Sequence[str | Path] = (),
+) -> str:
+    """Returns the command line that repeats a run. `folder` is where its cluster or its images are, if it needs any.
+    `more` are further options."""
+    options = [*more, *(("--schedule", schedule) if schedule else ()), *(("--on", on) if on else ())]
     scenario = Path(file) if Path(file).is_file() else file
     return _command_line("run", scenario, "--world", world, "--seed", str(seed), *options, folder=folder)

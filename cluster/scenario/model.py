@@ -31,7 +31,8 @@ class Target:
     """The target of a fault, resolved when the fault begins. `included` is a union, `excluded` what is taken out of
     it, `amount` how many of the rest: "all"; "one", "count" (`number`), "share" (`number` of 1), "up-to" (at least one
     and at most the share `number`), "some" (a random subset that is not empty), "minority", "majority", chosen at
-    random. "share-rounded-up" and "up-to-rounded-up" round as Chaos Mesh does."""
+    random. "share-rounded-up" and "up-to-rounded-up" round as Chaos Mesh does, and "share-rounded-down" as Litmus does;
+    "at-most" is `number`, or all if there are fewer. `on`: only what is on these machines is included."""
 
     text: str
     """As it was written, for reports."""
@@ -39,6 +40,7 @@ class Target:
     excluded: tuple[TargetTerm, ...] = ()
     amount: str = "all"
     number: float = 0.0
+    on: tuple[TargetTerm, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,6 +88,8 @@ class Step:
     chance: float = 1.0
     steps: tuple[Step, ...] = ()
     blocking: bool = False
+    same_targets: bool = False
+    """A target that the previous entry has too means what it meant there, and is not drawn again."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ from cluster.scenario.model import Scenario, Step, Target
 from cluster.scenario.semantics import possible_worlds, walk_steps
 from cluster.scenario.target_semantics import _ignored_fields
 
-WORKER_ROLES = ("workers", "zone", "label", "node-of", "nodes-of")
+WORKER_ROLES = ("workers", "zone", "label", "node-of", "zone-of", "nodes-of")
 
 
 def notes(scenario: Scenario) -> Iterator[tuple[str, str]]:
@@ -34,7 +34,7 @@ def notes(scenario: Scenario) -> Iterator[tuple[str, str]]:
     for step in walk_steps(scenario.timeline):
         if step.action == "sequence":
             yield from _early_waits(step.steps)
-        if ACTIONS[step.action].group == "network" and _names_pods(step):
+        if ACTIONS[step.action].group == "network" and _names_pods(step) and step.action not in ("dns", "http"):
             text = f"{step.action} of pods can meet only their connections, and no message of a component"
             yield step.place, text + unseen
         elif ACTIONS[step.action].group == "network" and _between_workers(step):

@@ -98,6 +98,7 @@ STEP: Mapping[str, FieldSpec] = {
     "until": FieldSpec("condition", "condition that ends the repetition (with `every`)"),
     "chance": FieldSpec("share", "probability that the action happens at all", 1.0),
     "blocking": FieldSpec("flag", "the next entry begins after the last repetition and its `for`", False),
+    "sameTargets": FieldSpec("flag", "a target that the previous entry has too is not drawn again", False),
 }
 """What every entry of a timeline may have beside its action."""
 

@@ -3,8 +3,9 @@
     store-1   worker-2   kind:store   leader:store   one of members   50% of workers   minority of members
     members except leader:store   2 of zone:a   machine of leader:store   store-0, store-1   nodes-of:app=nginx
 
-    target := [amount "of"] ["machine of"] names ["except" names]        names := name ("," name)*
-    amount := "all" | "one" | "some" | "minority" | "majority" | a number | ["up to"] a percentage ["rounded up"]
+    target := [amount "of"] ["machine of"] names ["on" names] ["except" names]        names := name ("," name)*
+    amount := "all" | "one" | "some" | "minority" | "majority" | ["at most"] a number
+            | ["up to"] a percentage ["rounded up"] | a percentage "rounded down"
 
 A text is one `Target`: its amount is of all the names after it. A YAML list is a union of such texts.
 `cluster.experiments` resolves roles when the fault begins.
@@ -18,7 +19,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Literal
 
-from cluster.api._pod_selectors import split_namespace
+from cluster.api._pod_selectors import TERM, split_namespace
 from cluster.errors import UsageError
 from cluster.scenario.model import Target, TargetTerm
 
@@ -75,6 +76,9 @@ ROLES: Mapping[str, Role] = {
         "the member of the store that an apiserver talks to", "store-of:apiserver-1", "HOST", needs="links"
     ),
     "node-of": Role("the machine that a pod runs on", "node-of:web-0", "POD", gives="machines", needs="pods"),
+    "zone-of": Role(
+        "the worker machines of the zone that a pod runs in", "zone-of:db-0", "POD", gives="machines", needs="pods"
+    ),
     "nodes-of": Role(
         "the machines that run pods with labels ([NAMESPACE/]KEY=VALUE[+KEY=VALUE])",
         "nodes-of:app=nginx",
@@ -103,9 +107,11 @@ AMOUNTS: Mapping[str, str] = {
     "all": "every one of them (the default)",
     "one": "one, chosen at random",
     "N": "so many, chosen at random: `2 of members`",
+    "at most N": "so many, or all if there are fewer: `at most 2 of pods:app=web`",
     "P%": "that share of them, rounded to the nearest whole number, at least one: `50% of workers`",
     "up to P%": "a random number of them, at least one and at most that share: `up to 40% of workers`",
     "P% rounded up": "the same two, rounded up: `30% rounded up of workers`, `up to 30% rounded up of workers`",
+    "P% rounded down": "that share, rounded down, at least one: `50% rounded down of workers`",
     "some": "a random subset that is not empty",
     "minority": "the largest number that is less than half",
     "majority": "the smallest number that is more than half",
@@ -115,8 +121,10 @@ _NAME = re.compile(r"[a-z0-9]([-a-z0-9.]*[a-z0-9])?", re.ASCII)
 _POD = re.compile(r"([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[a-z0-9]([-a-z0-9.]*[a-z0-9])?", re.ASCII)
 _ONE = r"[-a-zA-Z0-9_./]+=[-a-zA-Z0-9_.]*"
 _LABEL = re.compile(rf"{_ONE}([+]{_ONE})*", re.ASCII)
-_PODS = re.compile(rf"[-a-z0-9]+/|([-a-z0-9]+/)?{_ONE}([+]{_ONE})*", re.ASCII)
-_AMOUNT = re.compile(r"((?:up to )?\d+(?:\.\d+)?%(?: rounded up)?|\d+|[A-Za-z]+)\s+of\s+(.+)", re.ASCII | re.DOTALL)
+_PODS = re.compile(rf"[-a-z0-9]+/|([-a-z0-9]+/)?{TERM}([+]{TERM})*", re.ASCII)
+_AMOUNT = re.compile(
+    r"((?:up to )?\d+(?:\.\d+)?%(?: rounded (?:up|down))?|(?:at most )?\d+|[A-Za-z]+)\s+of\s+(.+)", re.ASCII | re.DOTALL
+)
 _MACHINE = re.compile(r"machines?\s+of\s+(.+)", re.ASCII | re.DOTALL)
 _REMEDY = "such as store-1, leader:store, one of members"
 
@@ -138,10 +146,13 @@ def parse(text: str) -> Target:
     kept, *taken = re.split(r"\s+except\s+", rest)
     if len(taken) > 1:
         raise UsageError(f"{written!r} says `except` twice", remedy="one `except` with a comma: X except A, B")
-    of = _atoms(kept, written)
+    kept, _, places = kept.partition(" on ")
+    of, on = _atoms(kept, written), _atoms(places, written) if places else ()
+    if pod := next(filter(_is_pod, on), None):
+        raise UsageError(f"{describe(pod)} is no machine in {written!r}", remedy="such as `on worker-1` or `on zone:a`")
     if machine:
         of = tuple(replace(atom, machine=True) for atom in of)
-    return Target(written, of, _atoms(taken[0], written) if taken else (), amount, number)
+    return Target(written, of, _atoms(taken[0], written) if taken else (), amount, number, on)
 
 
 GROUPS_REMEDY = 'such as "master-0 | rest" or "master-0 | master-1, master-2"'
@@ -159,6 +170,10 @@ def parse_groups(text: str) -> tuple[Target, ...]:
 
 def parse_amount(word: str, written: str) -> tuple[str, float]:
     """`Target.amount` and `Target.number` of "one", "2", "50%", "up to 40%"; `written` is quoted in the UsageError."""
+    if word.startswith("at most ") and word.removeprefix("at most ").isdecimal():
+        return "at-most", parse_amount(word.removeprefix("at most "), written)[1]
+    if match := re.fullmatch(r"(\d+(?:\.\d+)?%) rounded down", word, re.ASCII):
+        return "share-rounded-down", parse_amount(match[1], written)[1]
     if match := re.fullmatch(r"(up to )?(\d+(?:\.\d+)?)%( rounded up)?", word, re.ASCII):
         share = float(match[2]) / 100
         if not 0 < share <= 1:
@@ -244,9 +259,9 @@ def _argument(role: str, spec: Role, arg: str) -> str:
         return arg
     if spec.argument == "HOST" and arg.partition(":")[0] in ("leader", "holder"):
         return describe(_atom(arg, arg))
-    fits = {"nodes-of": _PODS, "pods": _PODS, "label": _LABEL, "node-of": _POD, "pod": _POD, "holder": _POD}.get(
-        role, _NAME
-    )
+    fits = {"nodes-of": _PODS, "pods": _PODS, "label": _LABEL}.get(role, _NAME)
+    if spec.argument in ("POD", "LEASE"):
+        fits = _POD
     if role == "pods-on":
         fits = _PODS if "=" in arg else _POD
     if role == "zone":

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import difflib
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
+from typing import Any
 
 from cluster.errors import UsageError
 from cluster.scenario.actions import _VOLUME_FAULTS, ACTIONS
@@ -77,7 +78,8 @@ def cluster_extent(shape: ClusterShape, steps: Sequence[Step]) -> ClusterExtent:
 
 
 def check_target(target: Target, extent: ClusterExtent) -> list[Problem]:
-    found = [w for atom in (*target.included, *target.excluded) if (w := _check_term(atom, extent)) is not None]
+    terms = (*target.included, *target.excluded, *target.on)
+    found = [w for atom in terms if (w := _check_term(atom, extent)) is not None]
     if found:
         return found
     of = [_resolve_names(atom, extent) for atom in target.included]
@@ -103,6 +105,8 @@ def _check_term(atom: TargetTerm, extent: ClusterExtent) -> Problem | None:
         return f"{describe(atom)} in a cluster of the store alone", alone
     if atom.role == "zone":
         return _zone(atom.arg, extent)
+    if atom.role == "zone-of" and not shape.zones:
+        return f"{describe(atom)} in a cluster without zones", "cluster.zones: [a, b, c], or `up --zones a,b,c`"
     if atom.role in ("workers", "label", "node-of", "nodes-of", "pod", "pods", "pods-on") and not extent.workers:
         return f"{describe(atom)} in a cluster without workers", "cluster.workers: 3"
     if shape.engine in LEADERLESS and role.needs == "store" and atom.arg in ("store", ""):
@@ -227,6 +231,10 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
     if step.action == "partition":
         yield from _partition(step, extent)
     yield from _containers(step)
+    if step.action in ("dns", "http"):
+        if not all(_is_pod(term) for target in step.args.get("targets") or () for term in target.included):
+            yield "this action is for pods", "targets such as pod:web-0 or pods:app=web"
+        yield from _http(step.args) if step.action == "http" else ()
     if step.action in ON_WORKERS:
         yield from _only("worker", step.args.get("targets", ()), extent)
     if step.action in ON_MEMBERS:
@@ -238,9 +246,7 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
     if step.action == "cloud" and "cloud" not in extent.shape.addons:
         yield "this cluster has no cloud", "cluster.addons: [cloud], or `up --cloud`"
     if step.action == "delete":
-        yield from _amount(str(step.args.get("amount", "all")))
-    if step.action == "delete" and bool(step.args.get("name")) == bool(step.args.get("labels")):
-        yield "name or labels, and not both", "name: web-0, or labels: app=nginx"
+        yield from _delete(step)
     at_least = {"n": 1, "members": 1, "workers": 1, "replicas": 0, "thenEvery": 0, "rate": 1e-9}
     for name, low in at_least.items():
         value = step.args.get(name)
@@ -251,15 +257,70 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
         yield f"{named!r} is not an object", "KIND/NAME, as deployment/nginx"
 
 
+_HTTP_PHASES = {
+    "request": ("setMethod", "setPath", "setQuery", "addQuery"),
+    "response": ("status", "ifStatus", "ifResponseHeaders"),
+}
+"""The fields of the action `http` that have a meaning in one phase only."""
+_TOKEN = re.compile(r"[-!#$%&'*+.^_`|~0-9A-Za-z]+")
+
+
+def _http(args: Mapping[str, Any]) -> Iterator[Problem]:
+    changes = ("status", "mergeJson", "setHeaders", "addHeaders", *_HTTP_PHASES["request"])
+    changed = args.get("body") is not None or any(args.get(name) for name in changes)
+    if not changed and not args.get("by") and not args.get("abort"):
+        yield "it does nothing", "such as status: 503, by: 2s or abort: true"
+    if changed and args.get("abort"):
+        yield "an aborted message is not delivered, so it cannot be changed too", "abort, or the changes"
+    for phase, names in _HTTP_PHASES.items():
+        for name in (name for name in names if args.get(name) and args.get("phase", "response") != phase):
+            yield f"`{name}` is for the {phase}", f"phase: {phase}"
+    for name in ("status", "ifStatus"):
+        if 0 < args.get(name, 0) < 200:
+            yield f"{name} {args[name]} is not possible", "200 to 599"
+    for name in ("method", "setMethod"):
+        if args.get(name) and not _TOKEN.fullmatch(args[name]):
+            yield f"{args[name]!r} is no method", "such as POST"
+    for name, pattern in (("path", r"[/*][!-~]*"), ("setPath", r"/[!->@-~]*")):
+        if args.get(name) and not re.fullmatch(pattern, args[name]):
+            yield f"{args[name]!r} is no path", "such as /api/items"
+    for name in ("ifRequestHeaders", "ifResponseHeaders", "setHeaders", "addHeaders", "setQuery", "addQuery"):
+        for key, value in (args.get(name) or {}).items():
+            values = value if isinstance(value, list) else [value]
+            plain = all(isinstance(each, str | int | float) and str(each).isprintable() for each in values)
+            if not plain or ("Headers" in name and not _TOKEN.fullmatch(str(key))):
+                yield f"{key!r} in {name} is not a name with a text of one line", "such as {Retry-After: '5'}"
+            elif name[:3] in ("set", "add") and str(key).lower() in ("content-length", "transfer-encoding"):
+                yield f"{key} follows from the body", "leave it out"
+
+
+def _delete(step: Step) -> Iterator[Problem]:
+    args, fields = step.args, ACTIONS["delete"].fields
+    if not args.get("targets"):
+        if not args.get("kind"):
+            yield "'kind' is missing", "kind: Pod with a name or labels, or targets such as `one of pods:app=web`"
+        yield from _amount(str(args.get("amount", "all")))
+        if bool(args.get("name")) == bool(args.get("labels")):
+            yield "name or labels, and not both", "name: web-0, or labels: app=nginx"
+        return
+    if not all(_is_pod(term) for target in args["targets"] for term in target.included):
+        yield "its targets are pods", "such as `one of pods:app=web`; for other objects give kind and name"
+    for name in ("kind", "name", "labels", "amount", "namespace"):
+        if args.get(name, fields[name].default) != fields[name].default:
+            yield f"`{name}` beside targets", "one of the two: a target names namespace, labels and amount itself"
+
+
 def _containers(step: Step) -> Iterator[Problem]:
     """Checks that what is for pods is said of pods, and what is for hosts of hosts."""
     args = step.args
     pods = [_is_pod(term) for target in args.get("targets") or () for term in target.included]
-    if not pods or ACTIONS[step.action].group == "network":
+    if not pods or ACTIONS[step.action].group == "network" or step.action == "delete":
         return
     if not any(pods):
-        given = [name for name in ("containers", "volume", "calls", "errno") if args.get(name)]
-        given += ["way: error"] if step.action == "disk" and args.get("way") == "error" else []
+        given = [name for name in ("containers", "volume", "calls", "errno", "mode") if args.get(name)]
+        given += (
+            [f"way: {args['way']}"] if step.action == "disk" and args.get("way") in ("error", "permissions") else []
+        )
         for what in ["this action"] if step.action == "stress" else given:
             yield f"{what} is for pods", "targets such as pod:web-0 or pods:app=web"
     elif "containers" not in ACTIONS[step.action].fields:
@@ -283,12 +344,18 @@ def _containers(step: Step) -> Iterator[Problem]:
             yield f"the volume of a pod cannot {args['way']}", f"one of {', '.join(_VOLUME_FAULTS)}"
         if args.get("way") == "slow" and args.get("errno"):
             yield "a slow call does not fail", "leave out errno, or write way: error"
-        if args.get("volume") and not args["volume"].startswith("/"):
-            yield f"{args['volume']!r} is no mountPath", "such as /data"
+        if args.get("way") == "permissions" and not re.fullmatch(r"0?[0-7]{1,4}", args.get("mode", "")):
+            yield "way: permissions needs a mode in octal", "such as mode: 0400"
+        if "/" in args.get("volume", "") and not args["volume"].startswith("/"):
+            yield f"{args['volume']!r} is no mountPath", "such as /data, or the name of a volume"
 
 
 _FIELDS_OF_WAYS: dict[str, dict[str, tuple[str, ...]]] = {
-    "disk": {"by": ("slow",)},
+    "disk": {
+        "by": ("slow",),
+        "mode": ("permissions",),
+        **dict.fromkeys(("calls", "errno"), tuple(way for way in _VOLUME_FAULTS if way != "permissions")),
+    },
     "cloud": {"by": ("slow",)},
     "api": {
         "by": ("slow",),

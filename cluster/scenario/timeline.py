@@ -15,7 +15,7 @@ from typing import Any
 
 from cluster.scenario import fields
 from cluster.scenario.actions import ACTIONS, ActionSpec
-from cluster.scenario.model import Step
+from cluster.scenario.model import Step, Target
 from cluster.scenario.parse_context import ParseContext
 from cluster.scenario.sections import STEP
 from cluster.scenario.yaml_source import YamlPart, null_part, suggest
@@ -31,7 +31,20 @@ def steps(part: YamlPart, reading: ParseContext) -> tuple[Step, ...]:
         reading.problems.add(part, f"{part.describe_type()} where a list of entries is meant", "- kill: leader:store")
         return ()
     read = [_step(item, reading) for item in part.items()]
+    for item, before, step in zip(part.items(), [None, *read], read, strict=False):
+        if step is not None and step.same_targets and not _target_texts(step) & _target_texts(before):
+            text = "sameTargets, and the previous entry has none of these targets"
+            reading.problems.add(item, text, "write the target as it stands there")
     return tuple(step for step in read if step is not None)
+
+
+def _target_texts(step: Step | None) -> set[str]:
+    def texts(value: object) -> set[str]:
+        if isinstance(value, tuple):
+            return {text for item in value for text in texts(item)}
+        return {value.text} if isinstance(value, Target) else set()
+
+    return texts(tuple(step.args.values())) if step else set()
 
 
 def _step(part: YamlPart, reading: ParseContext) -> Step | None:
@@ -68,6 +81,7 @@ def _step(part: YamlPart, reading: ParseContext) -> Step | None:
         chance=read.get("chance", 1.0),
         steps=children,
         blocking=read.get("blocking", False),
+        same_targets=read.get("sameTargets", False),
     )
     _agree(step, common, action, reading)
     reading.steps.append((step, part))
@@ -108,6 +122,8 @@ def _arguments(
         for key, item in beside.items():
             reading.problems.unknown(item, key, STEP)
         children = steps(inner, reading)
+        if name == "parallel" and any(child.same_targets for child in children):
+            reading.problems.add(inner, "sameTargets in parallel, where no entry is the previous one", "use `sequence`")
         if inner.is_list and not inner.items():
             reading.problems.add(inner, f"{name} of nothing", "at least one entry")
         return {}, children

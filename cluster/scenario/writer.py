@@ -15,7 +15,7 @@ from cluster.scenario.model import WORLDS, CheckSpec, Scenario, Step, Target, Wo
 from cluster.scenario.sections import CLUSTER, FORMAT, STEADY, STEP, TOP, WORKLOAD, WORKLOADS
 from cluster.units import format_duration, format_number, format_share, format_size
 
-STEP_NAMES = {"for": "lasting"}
+STEP_NAMES = {"for": "lasting", "sameTargets": "same_targets"}
 """Keys of an entry that `Step` names otherwise."""
 
 

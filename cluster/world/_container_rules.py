@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from typing import Any, ClassVar
 
+from cluster.world._protocol_rules import PROTOCOL_RULES
 from cluster.world.faults import POD, Link, Rule, from_data
 
 OUT_OF_REACH = "is out of reach: "
@@ -83,6 +84,8 @@ class VolumeFault(ContainerRule):
     spared: str = ""
     way: str = ""
     """What the entry called it; only for people to read."""
+    mode: int | None = None
+    """The permissions that `stat` reports instead of the true ones."""
 
     def covers(self, mount: str, inside: str) -> bool:
         """Returns whether the rule is for the file at the path `inside` of the volume whose mountPath is `mount`."""
@@ -107,8 +110,9 @@ CONTAINER_RULES: Mapping[str, type[ContainerRule]] = {
 
 
 def any_rule_from_data(data: Mapping[str, Any]) -> Rule:
-    """Reads what `to_data` has made of a rule of any type, those for containers included."""
-    kind = CONTAINER_RULES.get(data.get("type", ""))
+    """Reads what `to_data` has made of a rule of any type, those for containers, DNS and HTTP included."""
+    name = data.get("type", "")
+    kind: type[Rule] | None = CONTAINER_RULES.get(name) or PROTOCOL_RULES.get(name)
     if kind is None:
         return from_data(data)
     given: dict[str, Any] = {key: tuple(value) if isinstance(value, list) else value for key, value in data.items()}

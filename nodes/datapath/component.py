@@ -20,6 +20,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cluster.addresses import BALANCER, DNS_PORT, PORT_SHIFT
+from cluster.world._protocol_rules import PROTOCOL_RULES
 from cluster.world.faults import Rule
 from cluster.world.host import Host
 from cluster.world.proc.host import ProcLinks
@@ -155,6 +156,7 @@ class DataPath:
         pods = {pod.name if pod.name in named else pod.machine: pod for pod in self._router.pods.values()}.values()
         pairs = [(pod, other) for pod in pods for other in (*pods, *self._router.machines.values())]
         ids = {rule.id for pair in pairs for way in self._faults.along(pair, "tcp") for rule, _ in way}
+        ids |= {rule.id for rule in self._network.rules.rules if rule.TYPE in PROTOCOL_RULES}
         if ids:
             self._host.note("unreached", {"rules": sorted(ids), "why": min(self._unreached)})
 

@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
+from nodes.datapath._dns_faults import wrong_answer
 from nodes.datapath.listeners import Listener, Listeners, open_socket
 from nodes.datapath.relay import CHUNK, Readers
 from nodes.datapath.routing import Route, Router
@@ -125,7 +126,9 @@ class Datagrams:
         if session.flow.is_cut(direction):
             return
         with suppress(OSError):
-            if direction == FORTH:
+            if direction == FORTH and (answer := wrong_answer(data, session.route, self._router, self._faults)):
+                self._send(session, BACK, answer)
+            elif direction == FORTH:
                 session.server.send(data)
             else:
                 session.listener.sock.sendto(data, session.client)

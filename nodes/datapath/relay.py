@@ -7,9 +7,10 @@ import math
 import select
 import socket
 import struct
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from cluster.world.faults import HalfOpen
+from nodes.datapath._http_faults import Aborted, HttpFilter
 from nodes.datapath.shaping import BACK, FORTH, Flow, Stream
 
 CHUNK = 64 * 1024
@@ -73,6 +74,13 @@ class Relay:
         self._pipes[BACK].reverse, self._pipes[FORTH].reverse = self._pipes
         self._half_open: HalfOpen | None = None
         self._unanswered = False
+        self._reads_http = False
+
+    def _read_http(self, filters: Sequence[HttpFilter]) -> None:
+        """Sends all further bytes through a filter for each direction. Call `follow_rules` next."""
+        self._reads_http = True
+        for pipe, each in zip(self._pipes, filters, strict=True):
+            pipe.filter = None if pipe._ended else each
 
     def follow_rules(self) -> None:
         """At the start, and whenever the rules have changed."""
@@ -136,6 +144,7 @@ class _Pipe:
         self.sink = sink
         self.stream = stream
         self.done = False
+        self.filter: HttpFilter | None = None
         self._relay = relay
         self._loop = relay.readers.loop
         self._backlog = bytearray()
@@ -147,7 +156,7 @@ class _Pipe:
 
     def follow_rules(self) -> None:
         if self._straight:  # nothing waits
-            self._straight = not any(self._relay.flow.effects)
+            self._straight = not any(self._relay.flow.effects) and self.filter is None
         else:
             self.stream.rules_changed(self._loop.time())
             self.advance()
@@ -167,7 +176,7 @@ class _Pipe:
         else:
             self._ended = not data
             if not self._straight:
-                self.stream.put(data)
+                (self.filter or self.stream).put(data)
         self.advance()
 
     def _write(self, data: bytes | bytearray) -> int:
@@ -189,25 +198,32 @@ class _Pipe:
             return
         self._stop_waiting()
         now = self._loop.time()
+        try:
+            for piece in self.filter.take(now) if self.filter else ():
+                self.stream.put(piece)
+        except Aborted:
+            self._relay.close(abort=True)
+            return
+        held_until = self.filter.wake_at if self.filter else math.inf
         self._backlog += b"".join(self.stream.take(now))
         if self._backlog:
             del self._backlog[: self._write(self._backlog)]
-        idle = self.stream.is_empty and not self._backlog
+        idle = self.stream.is_empty and not self._backlog and held_until == math.inf
         if self.done:
             return
         if idle and self._ended:
             self._finish()
             return
-        self._straight = idle and not any(self._relay.flow.effects)
-        if self._ended or self._backlog or self.stream.size >= WINDOW:
+        self._straight = idle and not any(self._relay.flow.effects) and self.filter is None
+        if self._ended or self._backlog or self.stream.size >= WINDOW or held_until < math.inf:
             self._relay.readers.remove(self.source)
         else:
             self._relay.readers.add(self.source, self._read)
         if self._backlog:
             self._waits_to_write = True
             self._loop.add_writer(self.sink.fileno(), self.advance)
-        elif self.stream.wake_at < math.inf:
-            self._timer = self._loop.call_later(max(self.stream.wake_at - now, 0.001), self.advance)
+        elif (wake_at := min(self.stream.wake_at, held_until)) < math.inf:
+            self._timer = self._loop.call_later(max(wake_at - now, 0.001), self.advance)
 
     def _finish(self) -> None:
         self.stop()

@@ -15,6 +15,7 @@ from random import Random
 
 from cluster.addresses import BALANCER
 from cluster.backoff import Backoff
+from cluster.world._protocol_rules import DnsFault, HttpFault
 from cluster.world.faults import (
     DELIVER,
     Bandwidth,
@@ -53,6 +54,12 @@ class TrafficFaults:
         self._states: dict[tuple[str, str, str], LinkState] = {}
         self.on_hit: Callable[[Rule, Route], None] = lambda rule, route: None
         self._paths: dict[tuple[tuple[End, ...], str], list[list[Effect]]] = {}
+
+    def draws(self, rule: DnsFault | HttpFault, route: Route, matches: bool) -> bool:
+        """Decides whether a rule acts on one lookup or HTTP message, and counts that."""
+        hit = matches and self.rng.random() < rule.probability
+        self.rules.count(rule.id, route.hops[0].name, f"{rule.TYPE}:{route.hops[-1].name}", hit)
+        return hit
 
     def rules_changed(self) -> None:
         ids = {rule.id for rule in self.rules.rules}

@@ -16,6 +16,7 @@ from functools import partial
 
 from cluster.backoff import Backoff
 from cluster.world.proc.network.ports import bind_source, local_port
+from nodes.datapath._http_faults import filters, rules_on
 from nodes.datapath.listeners import Listener, Listeners, listen, open_socket
 from nodes.datapath.relay import Readers, Relay, reset
 from nodes.datapath.routing import End, NoRoute, Route, Router
@@ -85,7 +86,7 @@ class Streams:
 
     def rules_changed(self) -> None:
         for relay in list(self.relays):
-            relay.follow_rules()
+            self._follow_rules(relay)
         for attempt in [a for a in self._waiting if a.gate is not None and a.handshake is None]:
             self._retry(attempt)
 
@@ -213,6 +214,12 @@ class Streams:
         relay = Relay(self._readers, client, server, flow, attempt.handshake or 0.0, self._on_close)
         self.relays[relay] = route
         route.count_open(1)
+        self._follow_rules(relay)
+
+    def _follow_rules(self, relay: Relay) -> None:
+        route = self.relays[relay]
+        if not relay._reads_http and rules_on(route, self._faults):
+            relay._read_http(filters(route, self._faults))
         relay.follow_rules()
 
     def _on_close(self, relay: Relay) -> None:

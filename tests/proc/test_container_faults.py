@@ -180,6 +180,10 @@ def test_a_volume_fails_and_is_slow(shell, cluster):
             time.sleep(0.2)
             assert app.lines() == before
         until(lambda: len(app.lines()) > len(before))
+        with cluster.fault("disk", app.target, way="permissions", mode="0421", volume="data") as fault:
+            modes = shell.run("exec", app.name, "-c", "app", "--", "stat", "-c", "%a %F", "data", "other").splitlines()
+            assert [mode == "421 directory" for mode in modes] == [True, False]
+            assert fault.hits
         [fault] = cluster.strike({"disk": app.target, "way": "sync-error"}, "200ms")
         assert fault.proof == "nothing to hit"
 

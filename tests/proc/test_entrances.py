@@ -39,6 +39,8 @@ FAULTS = {
     "dropNth": ({"n": 7, "kinds": "udp.*"}, ""),
     "reset": ({"from": "worker-0"}, ""),
     "halfOpen": ({"from": "worker-1"}, ""),
+    "dns": ({"targets": "pod:idle", "names": "db.*"}, ""),
+    "http": ({"targets": "pod:idle", "status": 503}, ""),
     "kill": ({"targets": "cloud-controller-manager-0"}, "cloud-controller-manager-0"),
     "pause": ({"targets": "scheduler-0"}, "scheduler-0"),
     "crashLoop": ({"targets": "proxy-0", "up": "1h"}, ""),

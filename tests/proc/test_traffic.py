@@ -17,6 +17,7 @@ import pytest
 from cluster.addresses import _MACHINE_LOCALHOST, machine_ip
 from cluster.experiments.evidence import _data_path_outages
 from cluster.world import faults
+from cluster.world._protocol_rules import DnsFault, HttpFault
 from cluster.world.proc.journal import read_all
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.network import seccomp
@@ -267,6 +268,24 @@ def test_reset_and_half_open(cluster):
     assert cluster.do("a", "ask", cluster.ip["c"]).startswith("c ")
     cluster.control("heal")
     assert cluster.do("a", "say") == "ConnectionResetError"
+
+
+def test_dns_and_http_faults_reach_only_their_pods_and_also_open_connections(cluster):
+    request = "GET /a HTTP/1.1\r\nHost: c\r\n\r\n"
+    cluster.do("a", "connect", cluster.ip["far"])
+    cluster.do("a", "say")
+    cluster.fault(DnsFault(src=("pod/default/a",), kinds=("db",)))
+    cluster.fault(HttpFault(dst=("pod/default/c",), phase="request", port=80, set_path="/b", seconds=0.1))
+    answer, seconds = cluster.timed("a", "say", request)
+    assert "GET /b HTTP/1.1" in answer
+    assert seconds >= 0.1
+    assert cluster.do("a", "ask", cluster.ip["c"]).startswith("c "), "what is no HTTP passes"
+    asked = [("a", "db"), ("a", "web"), ("b", "db")]
+    assert [cluster.do(pod, "lookup", NAMESERVER, name) for pod, name in asked] == [2, None, None]
+    assert [(f["hit"], f["passed"]) for f in json.loads(cluster.run("faults", "-o", "json"))] == [(1, 1), (1, 0)]
+    cluster.fault(HttpFault(dst=("pod/default/c",), phase="request", abort=True))
+    cluster.do("a", "connect", cluster.ip["far"])
+    assert cluster.do("a", "say", request) == "ConnectionResetError"
 
 
 def test_a_fault_on_one_pod_in_faults_and_trace(cluster):

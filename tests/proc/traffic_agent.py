@@ -63,6 +63,16 @@ def udp(ip, port=80, timeout=20, connected=False, answers=1):
         return ", ".join(sock.recv(100).decode() for _ in range(answers))
 
 
+def lookup(ip, name):
+    """Returns the code of the answer to a DNS query for a name of one label, or None if the query was echoed."""
+    query = struct.pack("!6HB", 7, 0x100, 1, 0, 0, 0, len(name)) + name.encode() + struct.pack("!BHH", 0, 1, 1)
+    with socket.socket(type=socket.SOCK_DGRAM) as sock:
+        sock.settimeout(20)
+        sock.sendto(query, (ip, 53))
+        answer = sock.recv(512)
+    return None if answer.endswith(b" " + query) else answer[3] & 15
+
+
 def batch(how, ip, port=80, timeout=20):
     """Sends two datagrams from a socket that is not connected, and returns the answers."""
     with socket.socket(type=socket.SOCK_DGRAM) as sock:
@@ -90,7 +100,8 @@ class Orders(socketserver.StreamRequestHandler):
         verb, args, options = json.loads(self.rfile.readline())
         began = time.monotonic()
         try:
-            result = {"connect": connect, "say": say, "ask": ask, "udp": udp, "batch": batch}[verb](*args, **options)
+            verbs = {"connect": connect, "say": say, "ask": ask, "udp": udp, "batch": batch, "lookup": lookup}
+            result = verbs[verb](*args, **options)
         except OSError as error:
             result = type(error).__name__
         self.wfile.write(json.dumps([result, time.monotonic() - began]).encode())

@@ -14,7 +14,7 @@ from typing import Any
 
 from cluster.api._service_account import SERVICE_ACCOUNT
 from cluster.experiments.nemesis.action import ActionContext, ActionFunction, ActionResult, change, join_names
-from cluster.scenario.actions import _VOLUME_CALLS
+from cluster.scenario.actions import _FIRST, _VOLUME_CALLS
 from cluster.units import format_duration
 from cluster.world._container_rules import (
     ContainerClock,
@@ -34,6 +34,7 @@ _WAYS: Mapping[str, tuple[tuple[str, ...], int]] = {
     "sync-error": (("sync",), errno.EIO),
     "error": (_VOLUME_CALLS, errno.EIO),
     "slow": (("read", "write", "sync"), 0),
+    "permissions": (("stat",), 0),
 }
 """By way of the action `disk`: the calls that it acts on, and their error."""
 
@@ -51,6 +52,8 @@ async def _choose(act: ActionContext, *, first: bool = False) -> Chosen:
 
     Raises UsageError if none of the pods has a container that the entry names."""
     wanted = tuple(act.arg("containers"))
+    if wanted == (_FIRST,):
+        wanted, first = (), True
     present = {pod: [each["name"] for each in _containers(act, pod)] for pod in await act.targets("ends")}
     known = dict.fromkeys(name for names in present.values() for name in names)
     for name in wanted:
@@ -60,16 +63,28 @@ async def _choose(act: ActionContext, *, first: bool = False) -> Chosen:
     return {pod: wanted or (tuple(names[:1]) if first else ()) for pod, names in present.items()}
 
 
-def _check_volume(act: ActionContext, chosen: Chosen, volume: str) -> list[str]:
-    """Returns the mountPaths that a fault is for: `volume`, or all of the chosen containers if that is empty. Raises
-    UsageError if they mount no such volume."""
-    paths = dict.fromkeys(
-        mount["mountPath"].rstrip("/")
+def _mount_path(act: ActionContext, chosen: Chosen, volume: str) -> str:
+    """Returns the mountPath of the volume with this name, or else the text as it is."""
+    paths = dict.fromkeys(mount["mountPath"] for mount in _mounts(act, chosen) if mount["name"] == volume)
+    if len(paths) > 1:
+        raise act.usage_error(f"the volume {volume} is mounted at {join_names(list(paths))}", "name one mountPath")
+    return str(next(iter(paths), volume))
+
+
+def _mounts(act: ActionContext, chosen: Chosen) -> list[Mapping[str, Any]]:
+    return [
+        mount
         for pod, names in chosen.items()
         for container in _containers(act, pod)
         if not names or container["name"] in names
         for mount in container.get("volumeMounts") or ()
-    )
+    ]
+
+
+def _check_volume(act: ActionContext, chosen: Chosen, volume: str) -> list[str]:
+    """Returns the mountPaths that a fault is for: `volume`, or all of the chosen containers if that is empty. Raises
+    UsageError if they mount no such volume."""
+    paths = dict.fromkeys(mount["mountPath"].rstrip("/") for mount in _mounts(act, chosen))
     wanted = volume.rstrip("/")
     if wanted in paths:
         return [wanted]
@@ -110,7 +125,7 @@ def _finished(act: ActionContext, chosen: Chosen) -> list[tuple[str, str, int, i
 
 
 def _describe(act: ActionContext, chosen: Chosen) -> str:
-    names = act.arg("containers")
+    names = dict.fromkeys(name for each in chosen.values() for name in each) if act.arg("containers") else ()
     return join_names(list(chosen)) + (f" [{', '.join(names)}]" if names else "")
 
 
@@ -187,7 +202,8 @@ async def strobe(act: ActionContext) -> ActionResult:
 
 
 async def disk(act: ActionContext) -> ActionResult:
-    chosen, way, volume = await _choose(act), act.arg("way"), act.arg("volume")
+    chosen, way = await _choose(act), act.arg("way")
+    volume = _mount_path(act, chosen, act.arg("volume"))
     _check_files(act, _check_volume(act, chosen, volume))
     calls, error = _WAYS[way]
     rule = VolumeFault(
@@ -195,12 +211,13 @@ async def disk(act: ActionContext) -> ActionResult:
         files=tuple(act.arg("files")),
         calls=tuple(act.arg("calls")) or calls,
         error=act.arg("errno") or error,
-        seconds=0.0 if error else act.arg("by"),
+        seconds=act.arg("by") if way == "slow" else 0.0,
         probability=act.arg("probability"),
         spared=SERVICE_ACCOUNT,
         way=way,
+        mode=int(act.arg("mode"), 8) if way == "permissions" else None,
     )
-    how = way if error else f"slow by {format_duration(rule.seconds)}"
+    how = f"slow by {format_duration(rule.seconds)}" if way == "slow" else f"{way} {act.arg('mode')}".rstrip()
     return await _install(act, chosen, rule, f"{volume or 'volumes'} of", f": {how}")
 
 

@@ -11,7 +11,7 @@ from typing import Any, Literal, TypeVar
 from cluster.errors import UsageError
 from cluster.experiments.context import _COMMANDS, RunContext
 from cluster.experiments.observer import Observer
-from cluster.experiments.targets import TargetKind, TargetResolver
+from cluster.experiments.targets import TargetKind, TargetResolver, _Drawn
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import Condition, Step, Target
 from cluster.world.faults import Rule
@@ -52,6 +52,7 @@ class ActionContext:
     rng: Random
     since: float = 0.0
     _installed: dict[str, Rule] = field(default_factory=dict, init=False)
+    _drawn: _Drawn = field(default_factory=dict, init=False)
     _half_done: ActionResult | None = field(default=None, init=False)
     """Undoes what the action has changed so far, in case it fails before it returns its result."""
 
@@ -69,13 +70,18 @@ class ActionContext:
         return self.step.args.get(name, default)
 
     async def targets(self, want: TargetKind, name: str = "targets") -> tuple[str, ...]:
-        return self.mark_resolved(await self.resolver.resolve(_as_tuple(self.arg(name)), self.rng, want))
+        given = _as_tuple(self.arg(name))
+        return self.mark_resolved(await self.resolver.resolve(given, self.rng, want, drawn=self._drawn))
 
-    async def optional_targets(self, name: str) -> tuple[str, ...]:
-        """The hosts or machines of an argument; empty if the scenario does not give it."""
+    async def optional_targets(self, name: str, near: Sequence[str] = ()) -> tuple[str, ...]:
+        """The hosts or machines of an argument; empty if the scenario does not give it. `near` is the other
+        end of the link, which a random choice avoids."""
         given = _as_tuple(self.arg(name))
         want: TargetKind = "ends" if ACTIONS[self.step.action].group == "network" else "any"
-        return self.mark_resolved(await self.resolver.resolve(given, self.rng, want) if given else ())
+        if not given:
+            return self.mark_resolved(())
+        found = await self.resolver.resolve(given, self.rng, want, drawn=self._drawn, avoid=near, far_end=bool(near))
+        return self.mark_resolved(found)
 
     async def machines(self) -> tuple[str, ...]:
         """All machines of the cluster."""

@@ -42,7 +42,7 @@ async def partition(act: ActionContext) -> ActionResult:
     if shape:
         cut = await _shaped(act, shape)
     else:
-        groups = act.mark_resolved(await act.resolver.resolve_groups(act.arg("between"), act.rng))
+        groups = act.mark_resolved(await act.resolver.resolve_groups(act.arg("between"), act.rng, drawn=act._drawn))
         if len(groups) < 2:
             raise act.usage_error("a partition of one group divides nothing", "two or more groups, or a shape")
         cut = partitions.divide(groups, one_way=act.arg("oneWay"))
@@ -106,7 +106,8 @@ def _link_action(
     name."""
 
     async def run(act: ActionContext) -> ActionResult:
-        src, dst = await act.optional_targets("from"), await act.optional_targets("to")
+        src = await act.optional_targets("from")
+        dst = await act.optional_targets("to", near=src)
         any_machine = await act.any_machine()
         fields = {
             "src": src or any_machine,

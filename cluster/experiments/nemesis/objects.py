@@ -3,19 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 from cluster.api.kinds import KINDS, Kind
-from cluster.api.meta import deleting, name_of, namespace_of, revision_of
+from cluster.api.meta import deleting, key_of, name_of, namespace_of, revision_of
 from cluster.client.cache import is_removed
 from cluster.client.client import Client
 from cluster.errors import StatusError, UsageError
 from cluster.experiments._kinds import kind_named
-from cluster.experiments.nemesis.action import ActionContext, ActionResult, change
+from cluster.experiments.nemesis.action import ActionContext, ActionResult, change, join_names
 from cluster.experiments.targets import select_amount
 from cluster.scenario.model import Target
 from cluster.scenario.parse_context import gateway_kind
 from cluster.scenario.target import parse_amount
+from cluster.world.faults import POD
 
 Object = Mapping[str, Any]
 
@@ -90,7 +92,29 @@ async def apply(act: ActionContext) -> ActionResult:
     return _result(act, f"apply {', '.join(write.name for write in done)}", done)
 
 
+async def _delete_pods(act: ActionContext) -> ActionResult:
+    """Deletes the pods that the targets mean. A random choice prefers those whose deletion has not begun."""
+    client, grace, writes = await act.context.client(), act.arg("grace"), []
+    await act.observer.load("Pod")
+    pods = {POD + key_of(pod): pod for pod in act.observer.objects("Pod")}
+    leaving = {name for name, pod in pods.items() if deleting(pod)}
+    chosen = await act.resolver.resolve(act.arg("targets"), act.rng, "ends", drawn=act._drawn, avoid=leaving)
+    for name in act.mark_resolved(chosen):
+        namespace, _, bare = name.removeprefix(POD).partition("/")
+        try:
+            before = pods.get(name) or await client.get("Pod", bare, namespace)
+            after = await client.delete("Pod", bare, namespace, grace=None if grace < 0 else round(grace))
+            writes.append(Write(KINDS["Pod"], before, after))
+        except StatusError as error:
+            if error.reason != "NotFound":
+                raise
+    result = _result(act, f"delete {join_names(chosen)}", writes, "deleted")
+    return replace(result, targets=chosen, hits=result.hits or [(name, "was gone already", 0, 0) for name in chosen])
+
+
 async def delete(act: ActionContext) -> ActionResult:
+    if act.arg("targets"):
+        return await _delete_pods(act)
     client, namespace, grace = await act.context.client(), act.arg("namespace"), act.arg("grace")
     kind, seconds = await kind_named(client, act.arg("kind")), None if grace < 0 else round(grace)
     where = namespace if kind.namespaced else ""

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 
 from cluster.experiments.nemesis import (
     _containers,
+    _protocols,
     api,
     clock,
     cloud,
@@ -30,6 +31,8 @@ ACTION_FUNCTIONS: Mapping[str, ActionFunction] = {
     "dropNth": network.drop_nth,
     "reset": network.reset,
     "halfOpen": network.half_open,
+    "dns": _protocols.dns,
+    "http": _protocols.http,
     "kill": process.kill,
     "pause": process.pause,
     "resume": process.resume,

@@ -1,24 +1,27 @@
 """The targets that a Chaos Mesh selector means.
 
-Chaos Mesh strikes pods, and our control plane does not run in pods. So
-- pods of the control plane, by the labels that kubeadm gives them (component: etcd, k8s-app: kube-proxy, ...), are our
-  hosts: kind:store, kind:apiserver, kind:controller-manager, kind:scheduler, kind:proxy; with `nodes` those on them;
-- any other pods are those that there are when the fault strikes: pods:default/app=nginx, pod:default/web-0;
-- `nodes` and `nodeSelectors` alone are the pods on these nodes, and for NetworkChaos the machines.
+Chaos Mesh strikes the pods that meet all parts of a selector, in the namespaces that it names or else in that of the
+resource. Our control plane does not run in pods. So in kube-system, and only there, the labels and names that kubeadm
+gives its pods (component: etcd, k8s-app: kube-proxy, etcd-master-0) mean our hosts. Any other pods are those that there
+are when the fault strikes: pods:default/app=nginx, pod:default/web-0.
+
 Must not drop a field: what cannot be said is a problem with its place.
 """
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import product
 
-from cluster.errors import UsageError
+from cluster.api._pod_selectors import ANNOTATION, TERM, parse_pods
+from cluster.errors import StatusError, UsageError
 from cluster.scenario import target
 from cluster.scenario.model import Target
 from cluster.scenario.parse_context import ParseContext
-from cluster.scenario.yaml_source import YamlPart
+from cluster.scenario.yaml_source import YamlPart, suggest
 
 KUBEADM = {
     ("component", "etcd"): "store",
@@ -32,6 +35,15 @@ STATIC_POD = re.compile(r"(etcd|kube-apiserver|kube-controller-manager|kube-sche
 MODES = ("one", "all", "fixed", "fixed-percent", "random-max-percent")
 _MACHINE = re.compile(r"(master|worker)-(\d+)", re.ASCII)
 _NO = "has no counterpart here"
+_SYSTEM = "kube-system"
+_CONTROL_PLANE = ("tier", "control-plane")
+_PHASES = ("Pending", "Running", "Succeeded", "Failed", "Unknown")
+_FIELDS = (
+    *("metadata.name", "metadata.namespace", "status.phase", "status.podIP", "status.nominatedNodeName"),
+    *("spec.nodeName", "spec.restartPolicy", "spec.schedulerName", "spec.serviceAccountName"),
+)
+_MOST_ALTERNATIVES = 200
+_MIXED = "components and pods in one selector; two experiments, such as for component: etcd and for k8s-app: kube-dns"
 
 
 @dataclass(slots=True)
@@ -73,36 +85,41 @@ class FieldReader:
 class SelectedTargets:
     """What a selector has chosen: the union of the targets in `words`, which are hosts if `hosts` is set, and else
     pods. `pods` names those by namespace and by name or labels: (namespace, "web-0", "") or (namespace, "",
-    "app=nginx")."""
+    "app=nginx"). `machines`: only what is on one of these is meant. `notes`: what a reader might not expect."""
 
     words: tuple[str, ...]
     hosts: bool
     pods: tuple[tuple[str, str, str], ...] = ()
+    machines: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
 
 
 def parse_target(
     part: YamlPart, namespace: str, reading: ParseContext, *, network: bool = False
 ) -> tuple[Target, SelectedTargets] | None:
-    """The target of a mapping with `selector`, `mode` and `value` (a spec, or its `target`); these are taken."""
+    """The target of a mapping with `selector`, `mode` and `value` (a spec, or its `target`); these are taken.
+    `network` has no effect, because a selector means the same pods for every kind of chaos."""
     fields = part.fields()
     if "selector" not in fields:
-        reading.problems.add(part, "'selector' is missing", "the pods or nodes that it selects")
+        reading.problems.add(part, "'selector' is missing", "the pods that it selects")
         return None
     chosen = _select(fields["selector"], namespace, reading)
     amount = _amount(fields, part, reading)
     if chosen is None or amount is None:
         return None
-    words = ", ".join(chosen.words)
-    if network:
-        machines = (re.sub(r"^pods-on:[^/]*/(?=.*=)", "label:", word) for word in chosen.words)
-        words = ", ".join(dict.fromkeys(re.sub(r"^pods-on:[^/]*/", "", word) for word in machines))
+    found = _as_target(chosen, amount, fields["selector"], reading)
+    return None if found is None else (found, chosen)
+
+
+def _as_target(chosen: SelectedTargets, amount: str, part: YamlPart, reading: ParseContext) -> Target | None:
+    words = ", ".join(chosen.words) + (f" on {', '.join(chosen.machines)}" if chosen.machines else "")
     try:
         found = target.parse(words if amount == "all" else f"{amount} of {words}")
     except UsageError as error:
-        reading.problems.add_error(fields["selector"], error)
+        reading.problems.add_error(part, error)
         return None
-    reading.targets.append((found, fields["selector"]))
-    return found, chosen
+    reading.targets.append((found, part))
+    return found
 
 
 def _amount(fields: Mapping[str, YamlPart], part: YamlPart, reading: ParseContext) -> str | None:
@@ -127,7 +144,7 @@ def _amount(fields: Mapping[str, YamlPart], part: YamlPart, reading: ParseContex
         reading.problems.add(where, f"mode {said} needs a value, not {number!r}", f"a number from 1 to {highest}")
         return None
     share = f"{number}% rounded up"
-    return {"fixed": number, "fixed-percent": share, "random-max-percent": f"up to {share}"}[said]
+    return {"fixed": f"at most {number}", "fixed-percent": share, "random-max-percent": f"up to {share}"}[said]
 
 
 def _select(part: YamlPart, default: str, reading: ParseContext) -> SelectedTargets | None:
@@ -136,24 +153,29 @@ def _select(part: YamlPart, default: str, reading: ParseContext) -> SelectedTarg
         return None
     given = FieldReader(part, reading)
     before = len(reading.problems.found)
-    namespaces = _words(given.optional("namespaces"), reading)
+    namespaces = list(dict.fromkeys(_words(given.optional("namespaces"), reading))) or [default]
     nodes = _words(given.optional("nodes"), reading)
-    labels = _pairs(given.optional("labelSelectors"), reading)
-    node_labels = _pairs(given.optional("nodeSelectors"), reading)
+    node_labels = _terms(given.optional("nodeSelectors"), "", reading)
     pods = given.optional("pods")
-    asked = [labels, *_expressions(given.optional("expressionSelectors"), reading)]
-    given.reject_unread(
-        {
-            "annotationSelectors": "cannot be said here; use labelSelectors",
-            "fieldSelectors": "cannot be said here; use pods or nodes",
-            "podPhaseSelectors": "cannot be said here; use labelSelectors",
-            "physicalMachines": "are not here; use nodes",
-        }
-    )
+    asked = [
+        *([term] for term in _terms(given.optional("labelSelectors"), "", reading)),
+        *_expressions(given.optional("expressionSelectors"), reading),
+        *([term] for term in _terms(given.optional("annotationSelectors"), ANNOTATION, reading)),
+        *([term] for term in _field_terms(given.optional("fieldSelectors"), reading)),
+        *_phases(given.optional("podPhaseSelectors"), reading),
+    ]
+    given.reject_unread({"physicalMachines": "are not here; use nodes"})
     if len(reading.problems.found) > before:
         return None
-    alternatives = _combined(asked)
-    found = _chosen(namespaces or [default], (nodes, node_labels), alternatives, pods, reading)
+    found: SelectedTargets | str
+    if pods is not None:
+        ignored = asked or nodes or node_labels
+        found = _named(pods, ("beside `pods`, Chaos Mesh ignores the rest of a selector",) if ignored else (), reading)
+    elif math.prod(map(len, asked)) * len(namespaces) > _MOST_ALTERNATIVES:
+        found = f"more than {_MOST_ALTERNATIVES} combinations of namespaces and values; fewer values"
+    else:
+        alternatives = list(dict.fromkeys("+".join(dict.fromkeys(terms)) for terms in product(*asked)))
+        found = _chosen(namespaces, alternatives, nodes, "+".join(node_labels))
     if isinstance(found, str):
         what, _, remedy = found.partition("; ")
         reading.problems.add(part, what, remedy)
@@ -162,80 +184,79 @@ def _select(part: YamlPart, default: str, reading: ParseContext) -> SelectedTarg
 
 
 def _chosen(
-    namespaces: Sequence[str],
-    places: tuple[Sequence[str], Mapping[str, str]],
-    alternatives: Sequence[Mapping[str, str]],
-    pods: YamlPart | None,
-    reading: ParseContext,
+    namespaces: Sequence[str], alternatives: Sequence[str], nodes: Sequence[str], node_labels: str
 ) -> SelectedTargets | str:
     """What the parts of a selector mean together, or why they mean nothing here: "what; remedy"."""
-    nodes, node_labels = places
-    labelled = [labels for labels in alternatives if labels]
-    if pods is not None:
-        if labelled or nodes or node_labels:
-            return "pods by name and by something else; one of the two"
-        return _named(pods, reading)
-    if labelled:
-        kinds = [_component(labels) for labels in labelled]
-        if all(kinds):
-            if node_labels:
-                return "components by nodeSelectors cannot be said here; use nodes"
-            return _components([k for k in kinds if k], nodes)
-        if any(kinds):
-            return "components and pods in one selector; two experiments"
-        if nodes or node_labels:
-            return "pods by labels on certain nodes cannot be said here; labels alone, or nodes alone"
-        said = [(ns, "+".join(f"{k}={v}" for k, v in labels.items())) for ns in namespaces for labels in labelled]
-        return SelectedTargets(
-            tuple(f"pods:{ns}/{text}" for ns, text in said), False, tuple((ns, "", t) for ns, t in said)
-        )
-    if nodes or node_labels:
-        if nodes and node_labels:
-            return "nodes and nodeSelectors together cannot be said here; one of the two"
-        wrong = [n for n in nodes if not _MACHINE.fullmatch(n)]
-        if wrong:
-            return f"there is no node {wrong[0]!r}; machines are called master-0, worker-0, ..."
-        label = "+".join(f"{k}={v}" for k, v in node_labels.items())
-        return SelectedTargets(tuple(f"pods-on:{ns}/{node}" for ns in namespaces for node in nodes or [label]), False)
-    return SelectedTargets(tuple(f"pods:{ns}/" for ns in namespaces), False, tuple((ns, "", "") for ns in namespaces))
+    try:
+        kinds = [_matching_components(terms) for terms in alternatives]
+    except StatusError as error:
+        return f"{error}; labels such as app: web"
+    only_components = all(kinds) and all(map(_asks_for_components, alternatives))
+    if _SYSTEM in namespaces and any(kinds):
+        if not only_components or len(namespaces) > 1:
+            return _MIXED
+        if node_labels or any(term[0] == "." for terms in alternatives for term in _lasting(terms).split("+")):
+            return "components by their fields or by nodeSelectors cannot be said here; use labelSelectors and nodes"
+        return _components([kind for each in kinds for kind in each], nodes)
+    if wrong := next((node for node in nodes if not _MACHINE.fullmatch(node)), ""):
+        return f"there is no node {wrong!r}; machines are called master-0, worker-0, ..."
+    said = list(product(namespaces, alternatives))
+    note = f"these labels mean pods in {', '.join(namespaces)}, and the cluster's own components only in {_SYSTEM}"
+    return SelectedTargets(
+        tuple(f"pods:{namespace}/{terms}" for namespace, terms in said),
+        False,
+        tuple((namespace, "", terms) for namespace, terms in said),
+        (*dict.fromkeys(nodes), *([f"label:{node_labels}"] if node_labels else ())),
+        (note,) if only_components else (),
+    )
 
 
-def _component(labels: Mapping[str, str]) -> str:
-    found = [KUBEADM[pair] for pair in labels.items() if pair in KUBEADM]
-    others = [k for k, v in labels.items() if (k, v) not in KUBEADM and (k, v) != ("tier", "control-plane")]
-    return found[0] if len(found) == 1 and not others else ""
+def _lasting(terms: str) -> str:
+    """Returns the terms without the one that asks for running pods."""
+    return "+".join(term for term in terms.split("+") if term != ".status.phase=Running")
+
+
+def _matching_components(terms: str) -> list[str]:
+    """Returns the kinds of hosts whose pods would have these labels in a cluster of kubeadm."""
+    wanted = parse_pods(f"{_SYSTEM}/{terms}").labels
+    return [
+        kind
+        for label, kind in KUBEADM.items()
+        if wanted.matches(dict([label] if kind == "proxy" else [label, _CONTROL_PLANE]))
+    ]
+
+
+def _asks_for_components(terms: str) -> bool:
+    return any(f"{key}={value}" in terms.split("+") for key, value in (*KUBEADM, _CONTROL_PLANE))
 
 
 def _components(kinds: Sequence[str], nodes: Sequence[str]) -> SelectedTargets | str:
     if not nodes:
         return SelectedTargets(tuple(f"kind:{kind}" for kind in dict.fromkeys(kinds)), True)
-    side = {"proxy": "worker"}
     words = []
-    for kind in dict.fromkeys(kinds):
-        for node in nodes:
-            match = _MACHINE.fullmatch(node)
-            if match is None or match[1] != side.get(kind, "master"):
-                return f"{kind} does not run on {node!r}; such as {side.get(kind, 'master')}-0"
-            words.append(f"{kind}-{match[2]}")
-    return SelectedTargets(tuple(words), True)
+    for node in nodes:
+        match = _MACHINE.fullmatch(node)
+        there = [kind for kind in kinds if match and match[1] == ("worker" if kind == "proxy" else "master")]
+        if match is None or not there:
+            return f"{kinds[0]} does not run on {node!r}; such as {'worker' if kinds[0] == 'proxy' else 'master'}-0"
+        words += [f"{kind}-{match[2]}" for kind in there]
+    return SelectedTargets(tuple(dict.fromkeys(words)), True)
 
 
-def _named(part: YamlPart, reading: ParseContext) -> SelectedTargets | str:
-    words, pods, hosts = [], [], []
+def _named(part: YamlPart, notes: tuple[str, ...], reading: ParseContext) -> SelectedTargets | str:
+    hosts, pods = [], []
     for namespace, names in part.fields().items():
-        for name in _words(names, reading):
-            match = STATIC_POD.fullmatch(name)
-            if match:
-                words.append(f"{KUBEADM[('component', match[1])]}-{match[2]}")
+        for name in dict.fromkeys(_words(names, reading)):
+            if namespace == _SYSTEM and (match := STATIC_POD.fullmatch(name)):
+                hosts.append(f"{KUBEADM[('component', match[1])]}-{match[2]}")
             else:
-                words.append(f"pod:{namespace}/{name}")
                 pods.append((namespace, name, ""))
-            hosts.append(match is not None)
-    if not words:
+    if not hosts and not pods:
         return "no pod is named; pods: {default: [web-0]}"
-    if any(hosts) and not all(hosts):
-        return "components and pods in one selector; two experiments"
-    return SelectedTargets(tuple(words), all(hosts), tuple(pods))
+    if hosts and pods:
+        return _MIXED
+    words = hosts or [f"pod:{namespace}/{name}" for namespace, name, _ in pods]
+    return SelectedTargets(tuple(words), bool(hosts), tuple(pods), notes=notes)
 
 
 def _words(part: YamlPart | None, reading: ParseContext) -> list[str]:
@@ -257,28 +278,50 @@ def _pairs(part: YamlPart | None, reading: ParseContext) -> dict[str, str]:
     return {key: value or "" for key, value in found.items()}
 
 
-def _expressions(part: YamlPart | None, reading: ParseContext) -> list[list[dict[str, str]]]:
-    """For each expression the labels that it allows, as alternatives."""
-    if part is None:
-        return []
-    found = []
-    for item in part.items():
+def _checked(terms: list[str], part: YamlPart, reading: ParseContext) -> list[str]:
+    for term in terms:
+        if not re.fullmatch(TERM, term, re.ASCII):
+            reading.problems.add(part, f"{term!r} cannot be said here", "values of letters, digits, - _ and .")
+    return terms
+
+
+def _terms(part: YamlPart | None, prefix: str, reading: ParseContext) -> list[str]:
+    """Returns a KEY=VALUE for each entry of a mapping."""
+    terms = [f"{prefix}{key}={value}" for key, value in _pairs(part, reading).items()]
+    return _checked(terms, part, reading) if part is not None else []
+
+
+def _field_terms(part: YamlPart | None, reading: ParseContext) -> list[str]:
+    for key, item in part.fields().items() if part is not None else ():
+        if key not in _FIELDS:
+            reading.problems.add(item, f"pods cannot be selected by {key!r}", suggest(key, _FIELDS))
+    return _terms(part, ".", reading)
+
+
+def _phases(part: YamlPart | None, reading: ParseContext) -> list[list[str]]:
+    phases = _words(part, reading)
+    for phase in phases:
+        if part is not None and phase not in _PHASES:
+            reading.problems.add(part, f"{phase!r} is no phase", suggest(phase, _PHASES))
+    return [[f".status.phase={phase}" for phase in phases]] if phases else []
+
+
+def _expressions(part: YamlPart | None, reading: ParseContext) -> list[list[str]]:
+    """Returns lists of terms. A pod has to meet one term of each list."""
+    found: list[list[str]] = []
+    if part is not None and not part.is_list:
+        reading.problems.add(part, "this is a list", "such as [{key: app, operator: In, values: [web]}]")
+    for item in part.items() if part is not None else ():
         fields = FieldReader(item, reading)
         key, operator, values = fields.text("key"), fields.text("operator"), _words(fields.optional("values"), reading)
         fields.reject_unread()
-        if operator != "In" or not values or not key:
-            reading.problems.add(
-                item, f"operator {operator!r} cannot be said here", "operator: In, with key and values"
-            )
-            continue
-        found.append([{key: value} for value in values])
+        if operator == "In" and values:
+            found.append(_checked([f"{key}={value}" for value in values], item, reading))
+        elif operator == "NotIn" and values:
+            found += [_checked([f"{key}!={value}"], item, reading) for value in values]
+        elif operator in ("Exists", "DoesNotExist") and not values:
+            found.append(_checked([f"{key}=*" if operator == "Exists" else f"{key}!=*"], item, reading))
+        else:
+            remedy = "In or NotIn with values, Exists or DoesNotExist without"
+            reading.problems.add(item, f"operator {operator!r} is not possible like this", remedy)
     return found
-
-
-def _combined(asked: Sequence[object]) -> list[dict[str, str]]:
-    """Labels that all hold, once for each choice among the alternatives."""
-    result: list[dict[str, str]] = [{}]
-    for one in asked:
-        choices = [one] if isinstance(one, dict) else one if isinstance(one, list) else []
-        result = [{**have, **choice} for have in result for choice in choices] if choices else result
-    return result

@@ -167,6 +167,9 @@ class _MethodBuilder:
         return activity
 
     def _refuse(self, step: Step) -> None:
+        if step.same_targets:
+            text = f"{step.action}: an activity is a process of its own, and does not know the previous one's targets"
+            raise UsageError(text, place=step.place, remedy="put both entries into one `sequence`")
         if step.at is not None and not self.exact:
             text = f"{step.action}: `at` after an entry that waits for a condition"
             raise UsageError(text, place=step.place, remedy="Chaos Toolkit has pauses only: `after`, or wait before it")

@@ -124,7 +124,7 @@ def test_a_run_of_another_tools_file_is_judged_again(
         "spec": {
             "action": "delay",
             "mode": "all",
-            "selector": {"labelSelectors": {"component": "etcd"}},
+            "selector": {"namespaces": ["kube-system"], "labelSelectors": {"component": "etcd"}},
             "delay": {"latency": "5ms"},
             "duration": "1s",
         },

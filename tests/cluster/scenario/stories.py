@@ -47,7 +47,7 @@ def _targets(action: str, name: str) -> st.SearchStrategy[Any]:
         words: tuple[str, ...] = ("worker-1", "workers", "zone:a", "one of workers", "node-of:web-0")
     elif action in ON_MEMBERS:
         words = ("store-1", "members", "leader:store", "one of members")
-    elif action == "stress":
+    elif action in ("stress", "dns", "http", "delete"):
         words = ("pod:web-0", "one of pods:app=web", "pods-on:worker-1")
     elif action == "api":
         words = ("apiserver-0", "kind:apiserver", "apiserver-of:kubelet-1")
@@ -109,6 +109,11 @@ def _args(draw: st.DrawFn, action: str) -> dict[str, Any]:
         args["oneWay"] = args["oneWay"] and shape not in OVERLAPPING
     if action == "delete":
         args |= {"name": "web-0", "labels": ""} if draw(st.booleans()) else {"name": "", "labels": "app=web"}
+        args["kind"] = args["kind"] or "Pod"
+        args |= {name: table[name].default for name in table if args["targets"] and name not in ("targets", "grace")}
+    if action == "http":
+        free = ("targets", "port", "probability", "by", "body", "mergeJson")
+        args |= {name: table[name].default for name in table if name not in free} | {"setHeaders": {"A": "b"}}
     if action == "stress":
         args["cpu"] = args["cpu"] or 1.0
         args["memory"] = args["memory"] and args["memory"] + 10**6
@@ -118,6 +123,8 @@ def _args(draw: st.DrawFn, action: str) -> dict[str, Any]:
     elif "containers" in table:
         args |= {name: table[name].default for name in ("containers", "volume", "calls", "errno") if name in table}
         args |= {"way": "full"} if args.get("way") == "error" else {}
+    if action == "disk":
+        args |= {"mode": "", "way": args["way"].replace("permissions", "full")}
     if action == "heal":
         args["name"] = ""
     args |= {name: max(args[name], spec.least) for name, spec in ACTIONS[action].fields.items() if spec.least}

@@ -12,7 +12,17 @@ from cluster.scenario.model import Scenario
 from cluster.scenario.yaml_source import FileError
 
 PODS = {"mode": "all", "selector": {"labelSelectors": {"app": "web"}}}
-STORE = {"mode": "one", "selector": {"labelSelectors": {"component": "etcd", "tier": "control-plane"}}}
+SYSTEM = {"namespaces": ["kube-system"]}
+STORE = {"mode": "one", "selector": {**SYSTEM, "labelSelectors": {"component": "etcd", "tier": "control-plane"}}}
+WEB, FIRST = "pods:default/app=web", {"containers": ["(first)"]}
+
+
+def every(**selector):
+    return {"mode": "all", "selector": selector}
+
+
+def expression(key, operator, *values):
+    return [{"key": key, "operator": operator, "values": list(values)}]
 
 
 def resource(kind: str, spec: dict[str, Any], **metadata: Any) -> str:
@@ -36,11 +46,37 @@ def timeline(kind: str, spec: dict[str, Any], **metadata: Any) -> list[Any]:
 
 SELECTED = [
     (STORE, "one of kind:store"),
-    ({"mode": "all", "selector": {"labelSelectors": {"k8s-app": "kube-proxy"}}}, "kind:proxy"),
+    (every(**SYSTEM, labelSelectors={"k8s-app": "kube-proxy"}), "kind:proxy"),
+    (
+        every(
+            **SYSTEM,
+            labelSelectors={"tier": "control-plane"},
+            expressionSelectors=expression("component", "NotIn", "etcd"),
+        ),
+        "kind:apiserver, kind:controller-manager, kind:scheduler",
+    ),
+    (every(**SYSTEM, labelSelectors={"k8s-app": "kube-dns"}), "pods:kube-system/k8s-app=kube-dns"),
+    # Outside of kube-system, no way of selecting means a component.
+    (every(labelSelectors={"component": "etcd"}), "pods:default/component=etcd"),
+    (every(namespaces=["shop"], labelSelectors={"component": "etcd"}), "pods:shop/component=etcd"),
+    (every(expressionSelectors=expression("k8s-app", "In", "kube-proxy")), "pods:default/k8s-app=kube-proxy"),
+    (every(labelSelectors={"component": "etcd"}, nodes=["worker-0"]), "pods:default/component=etcd on worker-0"),
+    (every(pods={"shop": ["etcd-master-1"]}), "pod:shop/etcd-master-1"),
+    (every(pods={"shop": ["a"]}, labelSelectors={"ignored": "there"}), "pod:shop/a"),
+    (every(expressionSelectors=expression("app", "NotIn", "a", "b")), "pods:default/app!=a+app!=b"),
+    (every(expressionSelectors=expression("a", "Exists") + expression("b", "DoesNotExist")), "pods:default/a=*+b!=*"),
+    (every(annotationSelectors={"a.b/c": "d"}), "pods:default/.metadata.annotations.a.b/c=d"),
+    (every(fieldSelectors={"metadata.name": "a"}), "pods:default/.metadata.name=a"),
+    (every(labelSelectors={"a": "b"}, podPhaseSelectors=["Running"]), "pods:default/a=b+.status.phase=Running"),
+    (every(nodes=["worker-1"], nodeSelectors={"disk": "ssd"}), "pods:default/ on worker-1, label:disk=ssd"),
     (
         {
             "mode": "all",
-            "selector": {"labelSelectors": {"component": "kube-apiserver"}, "nodes": ["master-0", "master-2"]},
+            "selector": {
+                **SYSTEM,
+                "labelSelectors": {"component": "kube-apiserver"},
+                "nodes": ["master-0", "master-2"],
+            },
         },
         "apiserver-0, apiserver-2",
     ),
@@ -61,11 +97,11 @@ SELECTED = [
     ({"mode": "all", "selector": {"pods": {"shop": ["web-0"]}}}, "pod:shop/web-0"),
     (
         {"mode": "fixed", "value": "2", "selector": {"nodes": ["worker-1", "worker-7", "worker-2"]}},
-        "2 of pods-on:default/worker-1, pods-on:default/worker-7, pods-on:default/worker-2",
+        "at most 2 of pods:default/ on worker-1, worker-7, worker-2",
     ),
     (
         {"mode": "fixed-percent", "value": "50", "selector": {"nodeSelectors": {"disk": "ssd"}}},
-        "50% rounded up of pods-on:default/disk=ssd",
+        "50% rounded up of pods:default/ on label:disk=ssd",
     ),
     (
         {"mode": "random-max-percent", "value": "40", **{"selector": PODS["selector"]}},
@@ -76,16 +112,17 @@ SELECTED = [
 
 @pytest.mark.parametrize(("whom", "target"), SELECTED, ids=[target for _, target in SELECTED])
 def test_which_targets_a_selector_means(whom: dict[str, Any], target: str) -> None:
-    assert timeline("TimeChaos", {**whom, "timeOffset": "-10m", "duration": "30s"}) == [
-        {"clockJump": {"targets": target, "by": "-10m"}, "for": "30s"}
-    ]
+    spec = {**whom, "action": "pod-failure", "duration": "30s"}
+    assert timeline("PodChaos", spec) == [{"kill": target, "for": "30s"}]
 
 
 def test_the_namespace_of_the_resource_is_the_selectors() -> None:
     spec = {**PODS, "timeOffset": "1s"}
     assert timeline("TimeChaos", spec, namespace="shop") == [
-        {"clockJump": {"targets": "pods:shop/app=web", "by": "1s"}}
+        {"clockJump": {"targets": "pods:shop/app=web", "by": "1s", **FIRST}}
     ]
+    spec = {**every(labelSelectors={"component": "etcd"}), "action": "pod-kill"}
+    assert timeline("PodChaos", spec, namespace="kube-system") == [{"restart": "kind:store"}]
 
 
 NETWORK: list[tuple[dict[str, Any], list[Any]]] = [
@@ -131,14 +168,16 @@ NETWORK: list[tuple[dict[str, Any], list[Any]]] = [
         [{"corrupt": {"from": "one of kind:store", "probability": "5%"}}],
     ),
     (
-        {"action": "bandwidth", "bandwidth": {"rate": "1mbps", "limit": 2097152, "buffer": 10000}},
-        [{"bandwidth": {"from": "one of kind:store", "rate": "1048576", "queue": "2s"}}],
+        {"action": "bandwidth", "bandwidth": {"rate": "1mbps", "limit": 2000000, "buffer": 10000, "peakrate": 9}},
+        [{"bandwidth": {"from": "one of kind:store", "rate": "1MB", "queue": "2s"}}],
     ),
+    ({"action": "netem", "rate": {"rate": "8mbit"}}, [{"bandwidth": {"from": "one of kind:store", "rate": "1MB"}}]),
+    ({"action": "partition", "target": STORE}, [{"loss": {"from": "one of kind:store", "to": "one of kind:store"}}]),
     (
         {"action": "netem", "loss": {"loss": "1"}, "delay": {"latency": "1s"}},
         [
             {"delay": {"from": "one of kind:store", "by": "1s"}},
-            {"loss": {"from": "one of kind:store", "probability": "1%"}},
+            {"loss": {"from": "one of kind:store", "probability": "1%"}, "sameTargets": True},
         ],
     ),
 ]
@@ -155,18 +194,15 @@ POD: list[tuple[dict[str, Any], list[Any]]] = [
     ({"action": "pod-failure", "duration": "30s", **STORE}, [{"kill": "one of kind:store", "for": "30s"}]),
     (
         {"action": "pod-kill", "gracePeriod": 0, **PODS},
-        [{"delete": {"kind": "Pod", "labels": "app=web", "grace": "0"}}],
+        [{"delete": {"targets": WEB, "grace": "0"}}],
     ),
     (
         {"action": "pod-kill", **PODS, "mode": "fixed", "value": "2"},
-        [{"delete": {"kind": "Pod", "labels": "app=web", "amount": "2", "grace": "0"}}],
+        [{"delete": {"targets": f"at most 2 of {WEB}", "grace": "0"}}],
     ),
     (
         {"action": "pod-kill", "mode": "all", "selector": {"pods": {"shop": ["web-0", "web-1"]}}},
-        [
-            {"delete": {"kind": "Pod", "name": "web-0", "namespace": "shop", "grace": "0"}},
-            {"delete": {"kind": "Pod", "name": "web-1", "namespace": "shop", "grace": "0"}},
-        ],
+        [{"delete": {"targets": "pod:shop/web-0, pod:shop/web-1", "grace": "0"}}],
     ),
 ]
 
@@ -176,7 +212,6 @@ def test_pod_chaos(spec: dict[str, Any], entries: list[Any]) -> None:
     assert timeline("PodChaos", spec) == entries
 
 
-WEB = "pods:default/app=web"
 ON_CONTAINERS: list[tuple[str, dict[str, Any], dict[str, Any]]] = [
     ("PodChaos", {"action": "pod-failure", "duration": "9s"}, {"kill": WEB, "for": "9s"}),
     (
@@ -200,6 +235,49 @@ ON_CONTAINERS: list[tuple[str, dict[str, Any], dict[str, Any]]] = [
                 "volume": "/data",
                 "calls": ["open", "sync"],
                 "errno": 2,
+                **FIRST,
+            }
+        },
+    ),
+    (
+        "StressChaos",
+        {"stressors": {"cpu": {"workers": 1, "load": 20, "options": ["--cpu 2", "--timeout 5"]}}, "duration": "9s"},
+        {"stress": {"targets": WEB, "cpu": 0.4}, "for": "5s"},
+    ),
+    (
+        "IOChaos",
+        {"action": "attrOverride", "attr": {"perm": 256}, "volumePath": "/data"},
+        {"disk": {"targets": WEB, "way": "permissions", "volume": "/data", "mode": "0400", **FIRST}},
+    ),
+    (
+        "BlockChaos",
+        {"action": "delay", "volumeName": "data", "delay": {"latency": "1s"}, "remoteCluster": "b"},
+        {"disk": {"targets": WEB, "way": "slow", "by": "1s", "volume": "data", "calls": ["sync"]}},
+    ),
+    (
+        "DNSChaos",
+        {"action": "random", "patterns": ["db.*"]},
+        {"dns": {"targets": WEB, "way": "random", "names": ["db.*"]}},
+    ),
+    (
+        "HTTPChaos",
+        {"target": "Response", "port": 80, "code": 200, "replace": {"code": 503, "body": "bm8="}, "delay": "1s"},
+        {"http": {"targets": WEB, "port": 80, "ifStatus": 200, "by": "1s", "status": 503, "body": "no"}},
+    ),
+    (
+        "HTTPChaos",
+        {
+            "target": "Request",
+            "port": 80,
+            "patch": {"queries": [["a", "1"], ["a", "2"]], "body": {"type": "JSON", "value": '{"b": null}'}},
+        },
+        {
+            "http": {
+                "targets": WEB,
+                "phase": "request",
+                "port": 80,
+                "mergeJson": {"b": None},
+                "addQuery": {"a": ["1", "2"]},
             }
         },
     ),
@@ -211,13 +289,9 @@ def test_chaos_in_containers(kind: str, spec: dict[str, Any], entry: dict[str, A
     assert timeline(kind, {**PODS, **spec}) == [entry]
 
 
-@pytest.mark.parametrize(
-    ("selector", "target"),
-    [({"nodes": ["worker-1"]}, "worker-1"), ({"nodeSelectors": {"a.b/c": "d"}}, "label:a.b/c=d")],
-)
-def test_network_chaos_on_nodes_is_on_the_machines(selector: dict[str, Any], target: str) -> None:
-    spec = {"action": "partition", "direction": "both", "mode": "all", "selector": selector}
-    assert timeline("NetworkChaos", spec) == [{"isolate": target}]
+def test_network_chaos_on_nodes_is_on_their_pods_and_not_on_the_machines() -> None:
+    spec = {"action": "partition", "direction": "both", **every(nodes=["worker-1"])}
+    assert timeline("NetworkChaos", spec) == [{"isolate": "pods:default/ on worker-1"}]
 
 
 DISK: list[tuple[dict[str, Any], dict[str, Any]]] = [
@@ -261,8 +335,14 @@ def test_schedules(when: str, every: str) -> None:
     assert timeline("Schedule", spec) == [{"restart": "one of kind:store", "after": every, "every": every, "repeat": 3}]
 
 
+def test_a_schedule_that_forbids_overlaps_skips_its_turns() -> None:
+    failure = {"action": "pod-failure", "duration": "12s", **PODS}
+    [entry] = timeline("Schedule", {"schedule": "@every 5s", "type": "PodChaos", "podChaos": failure})
+    assert (entry["after"], entry["every"]) == ("5s", "15s")
+
+
 CLOCK = {"templateType": "TimeChaos", "deadline": "20s", "timeChaos": {**PODS, "timeOffset": "5s"}}
-JUMP = {"clockJump": {"targets": "pods:default/app=web", "by": "5s"}, "for": "20s"}
+JUMP = {"clockJump": {"targets": "pods:default/app=web", "by": "5s", **FIRST}, "for": "20s"}
 
 
 def workflow(*templates: dict[str, Any]) -> dict[str, Any]:
@@ -310,8 +390,16 @@ def test_what_comes_with_it_is_checked_and_as_large_as_it_must_be() -> None:
     scenario = read(resource("TimeChaos", spec))
     assert (scenario.shape.masters, scenario.shape.workers) == (5, 8)
     assert [check.check for check in scenario.checks] == ["faults-hit", "steady-state"]
-    assert [c.text for c in scenario.steady.conditions] == ["all nodes are Ready", "store is writable"]
-    assert "every container of a pod" in scenario.teaches
+    steady = ["all nodes are Ready", "store is writable", "pods default/ are Ready"]
+    assert [c.text for c in scenario.steady.conditions] == steady
+
+
+def test_what_is_carried_over_only_partly_is_noted() -> None:
+    spec = {**PODS, "stressors": {"cpu": {"workers": 1, "options": ["--hdd 1"]}}, "remoteCluster": "b"}
+    remote, disk = files._conversion_notes(read(resource("StressChaos", spec)))
+    assert "remote cluster b" in remote
+    assert "`--hdd 1` is left out" in disk
+    assert "several clusters" in problems(f"{resource('StressChaos', spec)}---\n{resource('PodChaos', PODS)}")[0]
 
 
 def problems(text: str) -> list[str]:
@@ -323,18 +411,13 @@ def problems(text: str) -> list[str]:
 REFUSED: list[tuple[str, dict[str, Any], str]] = [
     (
         "NetworkChaos",
-        {**STORE, "action": "partition", "device": "eth0"},
-        "'device' is a network card; our links have none",
+        {**STORE, "action": "partition", "device": "eth1"},
+        "'device' is another network card",
     ),
     (
         "NetworkChaos",
         {**STORE, "action": "partition", "externalTargets": ["example.org"]},
-        "'externalTargets' are outside of the cluster; nothing of ours reaches them",
-    ),
-    (
-        "NetworkChaos",
-        {**STORE, "action": "partition", "remoteCluster": "b"},
-        "'remoteCluster' is another cluster; run it there",
+        "'externalTargets' are outside of the cluster, where no fault reaches",
     ),
     ("NetworkChaos", {**STORE, "action": "partition", "typo": 1}, "'typo' has no counterpart here; remove it"),
     (
@@ -349,8 +432,8 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ),
     (
         "NetworkChaos",
-        {**STORE, "action": "bandwidth", "bandwidth": {"rate": "1Mbit", "limit": 1}},
-        "'1Mbit' is not a rate; such as 1mbps: bytes a second, by powers of 1024",
+        {**STORE, "action": "bandwidth", "bandwidth": {"rate": "1Mb", "limit": 1}},
+        "'1Mb' is not a rate",
     ),
     (
         "NetworkChaos",
@@ -363,7 +446,20 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
         {**PODS, "action": "container-kill"},
         "container-kill needs containerNames",
     ),
-    ("PodChaos", {**STORE, "action": "pod-failure"}, "pod-failure needs a duration; duration: 30s"),
+    ("PodChaos", {**every(**SYSTEM), "action": "pod-kill"}, "components and pods in one selector"),
+    (
+        "PodChaos",
+        {**every(namespaces=["shop", "kube-system"], labelSelectors={"component": "etcd"}), "action": "pod-kill"},
+        "components and pods in one selector",
+    ),
+    ("HTTPChaos", {**PODS, "target": "Request", "port": 80}, "http: it does nothing"),
+    ("HTTPChaos", {**PODS, "target": "Request", "port": 80, "replace": {"code": 500}}, "`status` is for the response"),
+    ("HTTPChaos", {**PODS, "target": "Request", "port": 80, "replace": {"body": "{}"}}, "not a text in Base64"),
+    (
+        "StatusCheck",
+        {"http": {"url": "http://127.0.0.1/", "criteria": {"statusCode": "200"}}},
+        "does not name anything in the cluster",
+    ),
     (
         "TimeChaos",
         {**PODS, "timeOffset": "1s", "clockIds": ["CLOCK_MONOTONIC"]},
@@ -375,7 +471,7 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     (
         "IOChaos",
         {**STORE, "action": "attrOverride", "attr": {"perm": 72}},
-        "attrOverride cannot be done: files of ours have no attributes; latency, fault or mistake",
+        "attrOverride cannot be done: files of components have no attributes",
     ),
     ("IOChaos", {**STORE, "action": "fault", "errno": 2}, "errno '2' is not possible here; 5 (EIO) or 28 (ENOSPC)"),
     ("IOChaos", {**STORE, "action": "fault", "errno": 5, "methods": ["read"]}, "method 'read' cannot fail here"),
@@ -384,11 +480,7 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
         {"schedule": "15 9 * * 1", "type": "PodChaos", "podChaos": {**STORE, "action": "pod-kill"}},
         "'15 9 * * 1' is not a plain period: a scenario has no wall clock; such as @every 30s",
     ),
-    (
-        "Schedule",
-        {"schedule": "@every 5s", "type": "TimeChaos", "timeChaos": {**PODS, "timeOffset": "1s", "duration": "9s"}},
-        "lasts 9 s, and is forbidden to begin again every 5 s; a shorter duration",
-    ),
+    ("Schedule", {"schedule": "@hourly", "type": "KernelChaos"}, "type 'KernelChaos' cannot be done here: it makes"),
     (
         "Workflow",
         workflow({"name": "a", "templateType": "Task", "task": {}}),
@@ -405,17 +497,9 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
         workflow({"name": "a", **CLOCK, "deadline": None}),
         "a chaos in a Workflow needs a deadline; deadline: 30s",
     ),
-    ("DNSChaos", {**STORE}, "kind 'DNSChaos' cannot be done here; one of NetworkChaos"),
-    (
-        "TimeChaos",
-        {"mode": "all", "timeOffset": "1s", "selector": {"labelSelectors": {"a": "b"}, "nodes": ["worker-1"]}},
-        "pods by labels on certain nodes cannot be said here; labels alone, or nodes alone",
-    ),
-    (
-        "TimeChaos",
-        {"mode": "all", "timeOffset": "1s", "selector": {"annotationSelectors": {"a": "b"}}},
-        "'annotationSelectors' cannot be said here; use labelSelectors",
-    ),
+    ("JVMChaos", PODS, "kind 'JVMChaos' cannot be done here: it rewrites Java methods"),
+    ("PodChoas", PODS, "kind 'PodChoas' is not known; did you mean 'PodChaos'?"),
+    ("TimeChaos", {**every(annotationSelectors={"a": "b c"}), "timeOffset": "1s"}, "a=b c' cannot be said here"),
     (
         "TimeChaos",
         {"mode": "all", "timeOffset": "1s", "selector": {"nodes": ["gke-1"]}},

@@ -18,6 +18,7 @@ import traceback
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from random import Random
 
@@ -330,7 +331,10 @@ class _Tracer:
     def _apply_volume_faults(self, call: Call) -> bool:
         seconds, error = 0.0, 0
         for rule in self._faults:
-            if kind := self._volumes.match(rule, call):
+            if rule.mode is not None:
+                if call.number in volumes.MODES and self._volumes.match(rule, call):
+                    self._at_exit[call.thread] = partial(self._report_mode, rule, rule.mode, call)
+            elif kind := self._volumes.match(rule, call):
                 hit = self._rng.random() < rule.probability
                 outcome = "let through" if not hit else "fail" if rule.error else "delayed"
                 self._count(rule, f"had {'an' if kind == 'open' else 'a'} {kind} {outcome}", hit)
@@ -341,6 +345,13 @@ class _Tracer:
         if seconds:
             self._delayed[call.thread] = time.monotonic() + seconds
         return not seconds
+
+    def _report_mode(self, rule: VolumeFault, mode: int, call: Call) -> None:
+        with suppress(OSError):
+            if self._rng.random() >= rule.probability:
+                self._count(rule, "had a stat let through", False)
+            elif volumes.report_mode(call, mode):
+                self._count(rule, "saw wrong permissions", True)
 
     def _end_delays(self, now: float) -> None:
         for thread in [thread for thread, due in self._delayed.items() if due <= now]:

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 
 from cluster.world._container_rules import VolumeFault
+from cluster.world.proc._sandbox import ptrace
 from cluster.world.proc._syscalls import syscall
 from cluster.world.proc._tracing.calls import Call
 
@@ -41,6 +42,20 @@ CALLS: Mapping[int, tuple[_Operand, ...]] = {
     **_each((82,), ("rename", None, 0), ("rename", None, 1)),
     **_each((264, 316), ("rename", 0, 1), ("rename", 2, 3)),  # renameat, renameat2
 }
+MODES: Mapping[int, tuple[int, int]] = {**dict.fromkeys((4, 5, 6), (1, 0)), 262: (2, 0), 332: (4, 32)}
+"""For the calls that report a file's mode: the argument with the result's address, and the bit at which the mode begins
+in the result's fourth word."""
+
+
+def report_mode(call: Call, mode: int) -> bool:
+    """Changes the permissions in the result of a call that has just returned. Returns False if the call has failed."""
+    if ptrace.registers(call.thread)[ptrace.RESULT] != 0:
+        return False
+    argument, shift = MODES[call.number]
+    address = call.arguments[argument] + 24
+    [word] = call.read_numbers(address, 1)
+    call.write_numbers(address, word & ~(0o7777 << shift) | mode << shift)
+    return True
 
 
 class Volumes:
