@@ -24,12 +24,12 @@ from cluster.client.client import Client, Object
 from cluster.config import ClusterSpec
 from cluster.errors import StatusError, UsageError
 from cluster.experiments._injector import Entry, Injector, undo
-from cluster.experiments.cluster_setup import start_cluster_hosts, wait_nodes_ready
+from cluster.experiments.cluster_setup import wait_nodes_ready
 from cluster.experiments.context import RunContext
 from cluster.experiments.nemesis.action import ActionResult
 from cluster.experiments.observer import leader_of
 from cluster.scenario.actions import ACTIONS
-from cluster.topology import workers
+from cluster.topology import placements, workers
 from cluster.world.faults import to_data
 from cluster.world.proc._platform import require_linux
 
@@ -150,7 +150,8 @@ class AsyncCluster:
     @classmethod
     async def _simulated(cls, world: SimWorld, given: Mapping[str, Any]) -> Self:
         cluster = cls(SimulatedContext(world, options.simulated_spec(given), world.seed))
-        await start_cluster_hosts(world, cluster.spec)
+        for placed in map(cluster._context._for_this_run, placements(cluster.spec)):
+            await world.start(placed.name, placed.machine, placed.spec)
         client = await cluster._prepare_client()
         await wait_nodes_ready(client, workers(cluster.spec), TIMEOUT)
         await client.with_timeout(TIMEOUT).list("Node")  # without workers, only this shows that the store serves

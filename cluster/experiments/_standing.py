@@ -19,6 +19,10 @@ class StandingContext(RunContext):
         log = RunLog(lambda: world.time() - began)
         super().__init__(world, Scenario("", "", ""), spec, environment, seed, log, deadline=math.inf)
 
+    def _may_get_requests(self) -> bool:
+        """Any scenario may be run on it later."""
+        return True
+
     def store_options(self, base: Spec) -> Spec:
         """Leaves a member's options as they are: only the report of a run needs its trace."""
         return base

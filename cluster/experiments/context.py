@@ -126,10 +126,13 @@ class RunContext:
 
     def _for_this_run(self, placed: Placement) -> Placement:
         """Returns the host as this run needs it: simulated proxies tell their rules only if requests will use them."""
-        http = self.environment.name == "sim" and any(each.type == "http" for each in self.scenario.workloads)
+        http = self.environment.name == "sim" and self._may_get_requests()
         if not http or placed.spec.target != "nodes.proxy.component:run":
             return placed
         return replace(placed, spec=Spec(placed.spec.target, {**placed.spec.config, "simulated_path": True}))
+
+    def _may_get_requests(self) -> bool:
+        return any(each.type == "http" for each in self.scenario.workloads)
 
     def wrote(self, kind: str, answer: Mapping[str, Any]) -> None:
         self.written[kind] = max(self.written.get(kind, 0), revision_of(answer))
