@@ -43,20 +43,24 @@ def read_manifests(paths: Sequence[str]) -> tuple[Object, ...]:
     return tuple(sorted(found, key=lambda obj: obj["kind"] != "Namespace"))
 
 
-def with_objects(scenario: Scenario, objects: Sequence[Object], *, real_first: bool = False) -> Scenario:
-    """Returns the scenario with these objects, whose workloads and pods have to be ready in the steady state. With
-    `real_first`, a scenario that has an application runs on real processes unless another world is asked for."""
+def with_objects(
+    scenario: Scenario, objects: Sequence[Object], *, steady: Sequence[str] = (), real_first: bool = False
+) -> Scenario:
+    """Returns the scenario with these objects, whose workloads and pods have to be ready in the steady state.
+
+    `steady` are further conditions for that. With `real_first`, a scenario that has an application runs on real
+    processes unless another world is asked for."""
     asked = {"ingress" for each in scenario.workloads if each.options.get("host")}
     asked |= {"ingress" for obj in objects if gateway_kind(obj)}
     shape = scenario.shape
     shape = replace(shape, objects=(*shape.objects, *objects), addons=(*shape.addons, *(asked - set(shape.addons))))
-    ready = [condition(text) for text in _ready(objects)]
-    steady = replace(scenario.steady, conditions=tuple(dict.fromkeys([*ready, *scenario.steady.conditions])))
+    ready = [condition(text) for text in (*_ready(objects), *steady)]
+    state = replace(scenario.steady, conditions=tuple(dict.fromkeys([*ready, *scenario.steady.conditions])))
     checks = scenario.checks
     if ready and all(check.check != "steady-state" for check in checks):
         checks = (*checks, CheckSpec(scenario.place, "steady-state"))
     worlds = tuple(sorted(scenario.worlds, key=lambda w: w != "proc")) if objects and real_first else scenario.worlds
-    return replace(scenario, shape=shape, steady=steady, checks=checks, worlds=worlds)
+    return replace(scenario, shape=shape, steady=state, checks=checks, worlds=worlds)
 
 
 def _ready(objects: Sequence[Object]) -> Iterator[str]:
@@ -78,7 +82,12 @@ def with_clients(scenario: Scenario, url: str, at_least: float, *, complete: boo
     workload = Workload("--url", "http", URL_WORKLOAD, options=options)
     check = CheckSpec("--url", "availability", {"workload": URL_WORKLOAD, "atLeast": at_least})
     added = replace(scenario, workloads=(*scenario.workloads, workload), checks=(*scenario.checks, check))
-    return with_objects(added, ())
+    return with_objects(added, (), steady=has_endpoints(options))
+
+
+def has_endpoints(options: Mapping[str, Any]) -> list[str]:
+    """Returns the condition that the Service in these options of the workload `http` can answer, if they name one."""
+    return [f"endpoints {options['namespace']}/{options['service']} >= 1"] if "service" in options else []
 
 
 def url_options(url: str, namespace: str, objects: Sequence[Object], *, complete: bool = False) -> dict[str, Any]:

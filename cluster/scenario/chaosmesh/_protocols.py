@@ -8,7 +8,7 @@ import re
 from typing import Any
 
 from cluster.errors import UsageError
-from cluster.scenario._application import OutsideError, url_options
+from cluster.scenario._application import OutsideError, has_endpoints, url_options
 from cluster.scenario.chaosmesh.faults import MeshConverter, _number, _only_pods
 from cluster.scenario.chaosmesh.selectors import FieldReader, _pairs, _words
 from cluster.scenario.condition import parse as condition
@@ -121,6 +121,7 @@ def status_check(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     given.reject_unread()
     if http is None or (options := _request(FieldReader(http, mesh.reading), mesh)) is None:
         return []
+    mesh._steady += has_endpoints(options)
     name = f"status-check-{len(mesh._workloads) + 1}"
     mesh._workloads.append(Workload(spec.place, "http", name, 1, 1 / interval, timeout=timeout, options=options))
 
