@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Any
 
 from cluster.checkers.checker import Verdict
+from cluster.checkers.clients._requests import EXPIRED, interrupted, requests_of
 from cluster.checkers.registry import _grounds_of
 from cluster.documents import reader
 from cluster.documents.composer import Rules
@@ -83,7 +84,11 @@ def render_report(run: Run, verdict: Verdict, limits: Limits | None = None) -> s
         "moments": _grounds_of(run, verdict.results).run.moments,
         "text": run.scenario,
         "operations": run.operations,
-        "errors": Counter(page_data.explain_error(o) for o in run.operations if o.error).most_common(10),
+        "errors": Counter(
+            r.error if r.error == EXPIRED else page_data.explain_error(r.operation)
+            for r in requests_of(run.operations, interrupted(run))
+            if r.error
+        ).most_common(10),
         "bands": bands,
         "paths": paths.hit_paths(run),
         "plots": plots,
