@@ -21,6 +21,7 @@ from cluster.checkers import run_validity
 from cluster.checkers._observation import Observation, observation_of
 from cluster.checkers._stand_ins import StandIn, stand_ins, unenforced
 from cluster.checkers.checker import Check, Finding
+from cluster.checkers.clients._requests import workload_of
 from cluster.checkers.options import Options
 from cluster.history.run import Run, TimelineEvent, _Gap
 
@@ -58,6 +59,8 @@ AT_THE_END = ("replicas-reached", "volumes-settle", "garbage-collected", "schedu
 """Checks of the state at the end. A gap that has closed does not matter to them, but the run has to have its end."""
 OF_PODS = ("Pod", "Deployment", "ReplicaSet", "DaemonSet", "StatefulSet", "Job", "EndpointSlice", "Event")
 """Kinds whose state depends on what containers do."""
+IN_FLIGHT = 0.25
+"""Seconds before a fault in which a request may have left and still fail because of it."""
 COULD_NOT_START = "could not start"
 
 
@@ -102,7 +105,22 @@ class Grounds:
             return "the run did not reach its end"
         if self._missed is not None and name != "faults-hit" and (ok or expects_effect):
             return run_validity.missed_entry(self._recorded)
-        return self._not_the_application if of_pods else self._unenforced if name == "policies-follow" else ""
+        if not of_pods:
+            return self._unenforced if name == "policies-follow" else ""
+        measures = name in ("availability", "latency") and not ok and not expects_effect
+        return self._not_the_application or (self._never_answered(options["workload"]) if measures else "")
+
+    def _never_answered(self, only: str) -> str:
+        """Returns a sentence if a workload failed before the first fault and was never answered. `only` names one."""
+        run = self._recorded
+        first = min((fault.since for fault in run.strikes), default=-math.inf)
+        answered = {workload_of(o) for o in run.operations if o.outcome == "ok"}
+        for operation in run.operations:
+            name = workload_of(operation)
+            if operation.error and operation.start < first - IN_FLIGHT and name not in answered and only in ("", name):
+                text = f"the workload {name} was never answered, not even before the first fault ({operation.error})"
+                return f"{COULD_NOT_START}: {text}"
+        return ""
 
     def _condition(self, moment: TimelineEvent) -> TimelineEvent:
         if moment.outcome not in ("ok", "violated") or not (why := self._missing_of_condition(moment)):

@@ -157,6 +157,8 @@ def _add_up(run: Run, results: tuple[CheckResult, ...], false_start: str) -> Ver
         return Verdict("violated", f"{failed[0].place or 'timeline'}: {failed[0].text}", results)
     if false_start:
         return Verdict("unknown", f"{COULD_NOT_START}: {false_start}", results)
+    if unanswered := [r.finding.summary for r in results if r.finding.summary.startswith(COULD_NOT_START)]:
+        return Verdict("unknown", unanswered[0], results)
     missed = run_validity.missed_entry(run)
     if missed and run.meta.complete and all(r.finding.check != "faults-hit" for r in results):
         return Verdict("unknown", missed, results)

@@ -48,6 +48,9 @@ class RealNetwork:
                 raise
             raise failure(RESET if isinstance(error, ConnectionError) else error.strerror or RESET) from None
 
+    async def probe(self, site: str, address: tuple[str, int]) -> None:
+        (await connect(*address, machine_ip(self._subnet, site) if site else "", self._data_path)).close()
+
 
 class _Reader(ResponseHandler):
     """Remembers a reset, which aiohttp takes for the regular end of a body without a length."""

@@ -72,3 +72,6 @@ class Network(Protocol):
     async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
         """Sends a request from the machine `site` on a new connection. Raises a `failure` if no whole answer comes.
         The caller limits the time."""
+
+    async def probe(self, site: str, address: tuple[str, int]) -> None:
+        """Opens a connection and closes it without a request. Raises OSError if that fails."""

@@ -54,10 +54,9 @@ class SimulatedNetwork:
         self._guessed: set[str] = set()
 
     async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
-        source = (machine_ip(self._context.spec.subnet, site), site) if site else ("127.0.0.1", "")
         sizes = len(request.encode(address[0])), ANSWER_BYTES
         try:
-            uid, name, port = await self._path.exchange(source, address, sizes, self._listens)
+            uid, name, port = await self._path.exchange(self._source(site), address, sizes, self._listens)
         except ConnectionRefusedError:
             raise refused() from None
         except ConnectionResetError:
@@ -69,6 +68,12 @@ class SimulatedNetwork:
             return HttpAnswer(200)
         self._guess(uid, name, f"answers {request.method} {request.path} as the workload expects")
         return HttpAnswer(min(request.statuses))
+
+    async def probe(self, site: str, address: tuple[str, int]) -> None:
+        await self._path.exchange(self._source(site), address, (0, 0), lambda *_: True)
+
+    def _source(self, site: str) -> tuple[str, str]:
+        return (machine_ip(self._context.spec.subnet, site), site) if site else ("127.0.0.1", "")
 
     def _listens(self, uid: str, name: str, port: int) -> bool:
         model = self._model(uid, name)

@@ -224,4 +224,4 @@ class WorkloadType:
     asks_pods: bool = False
     """Whether pods answer its clients. Checks of its operations then rest on what ran in the containers."""
     prepare: Callable[[WorkloadClient], Awaitable[None]] | None = None
-    """Called with a workload's first client before any client runs. If it raises StatusError, the run cannot start."""
+    """Called with one client of each site before any client runs. If it raises StatusError, the run cannot start."""

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster.addresses import CLUSTER_DOMAIN, dns_ip, machine_ip
-from cluster.api.meta import name_of
+from cluster.api.meta import labels_of, name_of
 from cluster.errors import StatusError
 from cluster.experiments.workloads._http_backends import service_behind
 from cluster.experiments.workloads._http_request import HttpRequest, Network, failure
@@ -32,6 +32,8 @@ FAILURES = {502: "ServiceUnavailable", 503: "ServiceUnavailable", 504: "Timeout"
 """The reasons of the errors that `get` raises for these statuses."""
 LINE = 64 * 1024
 """Bytes that the status line or a header of an answer may have at most."""
+_ROUTE_TIMEOUT = 2.0
+"""Seconds for which the clients' start waits for the proxy of their node."""
 
 
 @dataclass(slots=True)
@@ -51,16 +53,33 @@ async def _prepare(client: WorkloadClient) -> None:
     """Raises StatusError if the Service or its port does not exist, unless the timeline may yet create it."""
     context, api = client.context, await client.context.client()
     target = await _target(client, api, str(client.option("service", "nginx")))
-    if any(step.action in ("apply", "patch") for step in walk_steps(context.scenario.timeline)):
-        return
     try:
-        _address(client, target)
+        address = _address(client, target)
     except StatusError as error:
+        if any(step.action in ("apply", "patch") for step in walk_steps(context.scenario.timeline)):
+            return
         text = f"{client.workload.place}: {error.message}"
         if target.service is None:
             names = [name_of(each) for each in (await api.list("Service", target.namespace))["items"]]
             text += f"; the namespace has {', '.join(names[:8]) or 'none'}"
         raise StatusError("NotFound", text) from None
+    if address[0].startswith("127."):
+        await _wait_for_route(client, target, address)
+
+
+async def _wait_for_route(client: WorkloadClient, target: _Target, address: tuple[str, int]) -> None:
+    """Waits while the Service refuses connections although it has ready endpoints. The steady state is judged on the
+    API, and the node's proxy learns of an endpoint a moment later; that is no outage of the application."""
+    slices = client._observer.objects("EndpointSlice", target.namespace) if client._observer else ()
+    own = (each for each in slices if labels_of(each).get("kubernetes.io/service-name") == target.name)
+    if not any((e.get("conditions") or {}).get("ready", True) for each in own for e in each.get("endpoints") or ()):
+        return
+    with suppress(OSError):  # a timeout too: the requests will show what is wrong
+        async with asyncio.timeout(_ROUTE_TIMEOUT):
+            while True:
+                with suppress(ConnectionRefusedError):
+                    return await target.network.probe(client.site, address)
+                await asyncio.sleep(0.02)
 
 
 async def _target(client: WorkloadClient, api: Any, service: str) -> _Target:

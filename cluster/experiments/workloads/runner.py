@@ -55,8 +55,9 @@ class WorkloadRunner:
                 client = WorkloadClient(self.context, workload, number, name, site, serial, rpc, rng, shared)
                 client._observer = self._observer
                 self._clients.append((client, type))
-        for client, type in self._clients:
-            if type.prepare is not None and client.number == 0:
+        one_for_each_site = {(id(client.workload), client.site): (client, type) for client, type in self._clients}
+        for client, type in one_for_each_site.values():
+            if type.prepare is not None:
                 await type.prepare(client)
         self.context._on_power.append(self._follow_power)
         self._follow_power()

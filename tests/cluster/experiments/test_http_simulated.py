@@ -168,3 +168,14 @@ def test_the_service_behind_a_host_is_named_if_it_is_certain(host, path, service
         for each, names in (("b", ["one"]), ("c", ["one", "two"]))
     ]
     assert service_behind(host, path, [named(rules=[{"host": "a", "http": {"paths": paths}}])], routes) == service
+
+
+def test_the_first_request_waits_for_the_proxy_of_its_node():
+    scenario = scenario_of("wait: 200ms", seconds=0.2, checks="availability: {atLeast: 100%}")
+    assert {evaluate(simulate(scenario, seed), scenario.checks).outcome for seed in range(6)} == {"holds"}
+
+
+def test_a_workload_that_fails_before_the_first_fault_and_ever_after_could_not_start():
+    _, verdict = play("wait: 500ms, {kill: kubelet-0, for: 200ms}", clients("port: wrong"))
+    assert verdict.status == 2
+    assert verdict.reason.startswith("could not start: the workload front was never answered, not even before")
