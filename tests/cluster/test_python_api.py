@@ -256,3 +256,11 @@ def test_only_the_injector_calls_actions():
     files = Path(capstan.__file__).parents[1].glob("cluster/**/*.py")
     callers = [file.name for file in files if "_legacy" not in file.parts and "ACTION_FUNCTIONS[" in file.read_text()]
     assert callers == ["_injector.py"]
+
+
+def test_a_simulated_cluster_runs_one_scenario_after_another(tmp_path):
+    (tmp_path / "s.yaml").write_text(
+        "capstan: 1\nworkload: register\nduration: 1s\nsettle: 0s\nchecks: [linearizable]\n"
+    )
+    with capstan.Cluster.simulated(masters=1, workers=0, profile="kubernetes") as cluster:
+        assert [cluster.run(tmp_path / "s.yaml").outcome for _ in range(2)] == ["holds", "holds"]

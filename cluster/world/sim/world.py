@@ -255,6 +255,7 @@ class SimWorld:
         host = self._host(name)
         if host.boot is not None:
             host.boot.dead = True
+        self._boots[name] = host.boots  # peers would take the messages of a host that joins again for old ones
         del self.network.hosts[name]
         for other in self.network.hosts.values():
             other.links.pop(name, None)
