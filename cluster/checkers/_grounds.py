@@ -89,13 +89,14 @@ class Grounds:
             return finding
         if gap is not None and not (finding.outcome == "violated" and _found_before(gap, finding, check, run, options)):
             return _unknown(finding, _describe(gap))
-        why = self._missing(name, check, options, finding)
+        why = self._missing(name, options, finding)
         return _unknown(finding, why) if why else finding
 
-    def _missing(self, name: str, check: Check, options: Options, finding: Finding) -> str:
+    def _missing(self, name: str, options: Options, finding: Finding) -> str:
         """Returns the missing ground. A broken promise of the cluster needs no fault, and no application."""
         meta, ok = self._recorded.meta, finding.outcome == "ok"
-        of_pods = (name == "failover" and options["workload"]) or (meta.asks_pods and "operations" in check.looks_at)
+        measures = name in ("availability", "latency") and self._asks_pods(options["workload"])
+        of_pods = measures or (name == "failover" and options["workload"])
         expects_effect = name == "failover" or (name == "availability" and options["atMost"] is not None)
         if ok and not finding.looked_at:
             return "there was nothing to look at"
@@ -107,8 +108,14 @@ class Grounds:
             return run_validity.missed_entry(self._recorded)
         if not of_pods:
             return self._unenforced if name == "policies-follow" else ""
-        measures = name in ("availability", "latency") and not ok and not expects_effect
-        return self._not_the_application or (self._never_answered(options["workload"]) if measures else "")
+        # Only a check that wants no answer at any time, as under a policy, needs no answer before the faults.
+        needs_answers = measures and not (expects_effect and options["during"] == "all")
+        return self._not_the_application or (self._never_answered(options["workload"]) if needs_answers else "")
+
+    def _asks_pods(self, only: str) -> bool:
+        """Returns whether pods answer one of the workloads, or the one that `only` names."""
+        others = {workload_of(o) for o in self._recorded.operations if not o._is_http} if only else ()
+        return self._recorded.meta.asks_pods and only not in others
 
     def _never_answered(self, only: str) -> str:
         """Returns a sentence if a workload failed before the first fault and was never answered. `only` names one."""
@@ -117,7 +124,8 @@ class Grounds:
         answered = {workload_of(o) for o in run.operations if o.outcome == "ok"}
         for operation in run.operations:
             name = workload_of(operation)
-            if operation.error and operation.start < first - IN_FLIGHT and name not in answered and only in ("", name):
+            early = operation._is_http and operation.error and operation.start < first - IN_FLIGHT
+            if early and name not in answered and only in ("", name):
                 text = f"the workload {name} was never answered, not even before the first fault ({operation.error})"
                 return f"{COULD_NOT_START}: {text}"
         return ""

@@ -17,7 +17,7 @@ from tests.cluster.checkers.test_every_check import OPTIONS, VIOLATIONS
 PLACEHOLDER = {"name": "c", "image": "shop:1", "imageID": "placeholder://shop", "state": {"running": {}}}
 WEB = obj("Pod", "web", 1, spec={"containers": [{"name": "c", "image": "shop:1"}]})
 OF_EVENTS = [n for n, c in CHECKS.items() if "events" in c.looks_at and n not in _grounds.WITHOUT_HISTORY]
-OF_APPLICATION = ["failover", *(name for name, check in CHECKS.items() if "operations" in check.looks_at)]
+OF_APPLICATION = ["failover", "availability", "latency"]
 OF_FAULTS = [name for name in CHECKS if name != "faults-hit"]
 
 
@@ -130,8 +130,9 @@ def test_a_gap_counts_only_where_a_check_rests_on_it(content):
     assert content("replicas-reached", gap("Pod", 2, 3)(run())).outcome == "holds"
 
 
-def test_a_broken_promise_of_the_cluster_needs_no_fault():
-    assert judge("linearizable", missed(VIOLATIONS["linearizable"][0])).outcome == "violated"
+def test_a_broken_promise_of_the_cluster_needs_no_fault_and_no_application():
+    case = with_meta(placeholder(missed(VIOLATIONS["linearizable"][0])), asks_pods=True)
+    assert judge("linearizable", case).outcome == "violated"
 
 
 def test_a_miss_that_the_scenario_expects_takes_no_ground_away(content):

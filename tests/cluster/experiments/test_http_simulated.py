@@ -175,7 +175,9 @@ def test_the_first_request_waits_for_the_proxy_of_its_node():
     assert {evaluate(simulate(scenario, seed), scenario.checks).outcome for seed in range(6)} == {"holds"}
 
 
-def test_a_workload_that_fails_before_the_first_fault_and_ever_after_could_not_start():
-    _, verdict = play("wait: 500ms, {kill: kubelet-0, for: 200ms}", clients("port: wrong"))
+@pytest.mark.parametrize("bound", ["atLeast: 95%", "atMost: 0%, during: fault"])
+def test_a_workload_that_fails_before_the_first_fault_and_ever_after_could_not_start(bound):
+    timeline = "wait: 500ms, {kill: kubelet-0, for: 200ms}"
+    _, verdict = play(timeline, clients("port: wrong"), checks=f"availability: {{{bound}}}")
     assert verdict.status == 2
     assert verdict.reason.startswith("could not start: the workload front was never answered, not even before")
