@@ -126,7 +126,7 @@ def _load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path,
     at_least, own = parse_share(share or "99%", place="--at-least"), not flags["on"] or flags["on"].startswith("dask:")
     scenario = files._load_with_application(file, CHECKS, manifests, url, at_least, own_cluster=own)
     for note in files._conversion_notes(scenario):
-        print(f"note: {note}", file=sys.stderr)
+        print(printable(f"note: {note}"), file=sys.stderr)
     given = [*(("-f", Path(each)) for each in manifests), ("--url", url), ("--at-least", share)]
     return scenario, tuple(word for option in given if option[1] for word in option)
 

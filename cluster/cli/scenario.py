@@ -13,6 +13,7 @@ from cluster.checkers.registry import CHECKS
 from cluster.cli import output as out
 from cluster.documents.reader import read_text
 from cluster.errors import UsageError
+from cluster.report._printable import printable
 from cluster.scenario import files
 from cluster.scenario.model import Scenario
 from cluster.scenario.notes import notes
@@ -95,7 +96,7 @@ def check_command(paths: tuple[str, ...]) -> int:
             entries, checks = _count(len(scenario.timeline), "entry", "entries"), _count(len(scenario.checks), "check")
             print(f"{path}: {scenario.title}: {entries}, {checks}")
             for place, note in (*((path, note) for note in files._conversion_notes(scenario)), *notes(scenario)):
-                print(f"{place}: note: {note}")
+                print(printable(f"{place}: note: {note}"))
     return 2 if wrong else 0
 
 

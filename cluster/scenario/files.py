@@ -38,6 +38,7 @@ def _load_with_application(
         scenario = _application.with_objects(parse(text, path, file.parent, known), objects)
     elif own_cluster and not scenario.shape.objects and (wanted := _selected_pods(scenario)):
         remedy = "bring the application along with -f MANIFEST, or name a running cluster with --on"
+        remedy += "; for Capstan's own components, select `namespaces: [kube-system]`"
         raise UsageError(f"it selects the pods {wanted}, and a new cluster has none", place=path, remedy=remedy)
     if not objects and not url:
         return scenario

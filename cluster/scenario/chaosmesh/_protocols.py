@@ -156,8 +156,11 @@ def _request(given: FieldReader, mesh: MeshConverter) -> dict[str, Any] | None:
         return None
     try:
         try:
-            return url_options(url.text or "", mesh.namespace, mesh._objects) | options
-        except OutsideError as error:
+            known = bool(mesh._url and mesh._objects)  # then whatever the manifests lack is outside
+            return url_options(url.text or "", mesh.namespace, mesh._objects, complete=known) | options
+        except UsageError as error:
+            if not known and not isinstance(error, OutsideError):
+                raise
             if not mesh._url:
                 raise UsageError(error.args[0], remedy=f"{error.remedy}, here or with `run --url`") from None
             mesh.notes.append(f"the StatusCheck asks {mesh._url} instead of {url.text}, which is not in the cluster")

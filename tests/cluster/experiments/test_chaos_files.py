@@ -109,3 +109,28 @@ def test_run_brings_the_application_and_its_clients_along(tmp_path, monkeypatch,
     assert f"-f {tmp_path}/app.yaml --url http://web/" in (tmp_path / "run" / "run.json").read_text()
     (tmp_path / "app.yaml").unlink()
     assert main(["replay", "run"]) == 0
+
+
+def run_with(tmp_path, chaos, *more, service=SERVICE):
+    (tmp_path / "app.yaml").write_text(yaml.safe_dump_all([dict(NGINX), service]))
+    (tmp_path / "chaos.yaml").write_text(chaos)
+    files = [str(tmp_path / "chaos.yaml"), "-f", str(tmp_path / "app.yaml"), "--out", str(tmp_path / "run")]
+    return main(["run", *files, "--world", "sim", "--no-report", *more])
+
+
+def test_a_url_that_never_answers_could_not_start(tmp_path, capsys):
+    wrong = {**SERVICE, "spec": {**SERVICE["spec"], "ports": [{"port": 80, "targetPort": 81}]}}
+    chaos = resource("PodChaos", {**ONE, "action": "pod-kill"})
+    assert run_with(tmp_path, chaos, "--url", "http://web/", service=wrong) == 2
+    assert "COULD NOT START" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("url", ["http://api.example.com/", "https://example.com/", "http://10.0.0.1/\x1b[2J"])
+def test_the_url_of_the_command_replaces_one_outside_of_the_application(url, tmp_path, capsys):
+    (tmp_path / "run").mkdir()
+    (tmp_path / "run/run.json").touch()  # so that the file is read, and not run
+    check = {"http": {"url": url, "criteria": {"statusCode": "200"}}}
+    run_with(tmp_path, resource("StatusCheck", check), "--url", "http://web/")
+    said = capsys.readouterr().err
+    assert "the StatusCheck asks http://web/ instead of" in said
+    assert "\x1b" not in said
