@@ -249,6 +249,7 @@ REAL_BY_NATURE = (
     "cluster/compiled/",
     "cluster/durable.py",
     "cluster/program.py",  # asks PATH how the program is called
+    "cluster/experiments/workloads/_clients/",
     "cluster/experiments/workloads/_http_real.py",
     "cluster/gym/_state.py",
     "cluster/maelstrom/",
