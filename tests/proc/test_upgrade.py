@@ -29,6 +29,10 @@ kind: Secret
 metadata: {name: password}
 stringData: {value: "correct horse"}
 ---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: robot}
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web}
