@@ -158,6 +158,8 @@ class _Computation:
         self.actions: list[Action] = []
         self.waiting: dict[str, Waiting] = {}
         self.wake_at = NEVER
+        self.ending = False
+        """Whether the pod has to end or has done its work, so that no container waits for a restart."""
         self.written = (pod.get("status") or {}).get("phase") or "Pending"
         self.lost: Mapping[str, int] = {}
         """The attempts that were lost with the pod's sandbox (`facts.before_boot`). It is empty unless the pod has work
@@ -319,6 +321,7 @@ class _Computation:
 
     def _end(self) -> None:
         """Stop the main and init containers together, then the sidecars one by one, the last one first."""
+        self.ending = True
         since = min(self.facts.ending_since, self.now.mono)
         by = since + min(grace_seconds(self.pod), LEAST_GRACE if self.facts.evicted else NEVER)
         plain = [c for c in self.init if not is_sidecar(c)] + self.mains + self.ephemeral
@@ -346,7 +349,11 @@ class _Computation:
         elif facts.attempt < 0 or (facts.phase == "starting" and facts.last is None):
             initializing = bool(self.init) and any(c["name"] == name for c in self.mains)
             self.waiting[name] = Waiting("PodInitializing" if initializing else "ContainerCreating")
-        elif facts.phase == "exited" and facts.ended is not None and not is_ending(self.pod, self.facts, self.now):
+        elif facts.phase == "starting":
+            # Without a reason to wait, the status would show the lost incarnation as if it had just completed.
+            if not initialized and self.lost.get(name) == facts.attempt - 1:
+                self.waiting[name] = Waiting("PodInitializing")
+        elif facts.phase == "exited" and facts.ended is not None and not self.ending:
             if self.facts.superseded.get(name) == facts.attempt and container not in self.ephemeral:
                 self.waiting[name] = Waiting(RESTARTING_REASON)
             elif self._has_finished(container):

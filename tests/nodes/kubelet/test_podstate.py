@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from nodes.kubelet.observed_state import Instant, PodFacts, PodFailure, recover_facts
@@ -343,6 +343,13 @@ EVENTS = ("run", "exit0", "exit1", "trouble", "sick", "wait", "delete", "remove"
 
 
 @settings(max_examples=examples(300))
+@example("Always", True, [("run", "init"), ("exit0", "init"), ("reboot", "init")])
+@example(
+    "Never",
+    True,
+    [("run", "init"), ("exit0", "init"), *[("run", "side"), ("exit1", "side")] * 2]
+    + [(event, name) for name in "ab" for event in ("run", "exit0")],
+)
 @given(
     st.sampled_from(["Always", "OnFailure", "Never"]),
     st.booleans(),
