@@ -10,8 +10,10 @@ once and then kept in the temporary folder, until this file or one of its progra
 | redis | redis-server and redis-cli; WORKDIR /data, which it chowns before it becomes redis (999) |
 | postgres | the server, psql, pg_isready, pg_basebackup; PGDATA, POSTGRES_PASSWORD, _USER, _DB, _HOST_AUTH_METHOD and |
 |          | /docker-entrypoint-initdb.d/*.{sh,sql}; it chowns its data before it becomes postgres (999) |
+| etcd | etcd and etcdctl in /usr/local/bin, and no shell, as in the official image; it is not among NAMES |
 
-The last three stand on the layer of busybox and on one with glibc, util-linux's setpriv and `gosu USER COMMAND...`.
+nginx, redis and postgres stand on the layer of busybox and on one with glibc, util-linux's setpriv and
+`gosu USER COMMAND...`.
 """
 
 import fcntl
@@ -31,6 +33,7 @@ import pytest
 
 from cluster.images._load import load
 from cluster.images._oci import this_platform
+from cluster.images.reference import Reference
 from cluster.images.registry import REGISTRY, Registry
 
 NAMES = {name: f"{name}:debian" for name in ("busybox", "nginx", "redis", "postgres")}
@@ -168,12 +171,14 @@ class Layer:
     def copy(self, source, path=None):
         return self.file(path or source, Path(source).read_bytes(), Path(source).stat().st_mode & 0o777)
 
-    def programs(self, paths, below=None):
-        """Copies programs of this machine, with the libraries that they need and that the layer `below` lacks."""
+    def programs(self, paths, below=None, into=None):
+        """Copies programs of this machine, with the libraries that they need and that the layer `below` lacks.
+
+        The programs keep their paths, unless `into` names a folder for them."""
         linked = subprocess.run(["ldd", *paths], capture_output=True, text=True, check=True).stdout
         for path in dict.fromkeys((*map(str, paths), *re.findall(r"(/\S+) \(0x", linked))):
             if below is None or path.lstrip("/") not in below.paths:
-                self.copy(path)
+                self.copy(path, f"{into}/{Path(path).name}" if into and Path(path) in paths else None)
         return self
 
     def bytes(self):
@@ -280,7 +285,15 @@ def _postgres(layer, glibc):
     }
 
 
+def _etcd():
+    layer = _accounts(Layer()).folder("tmp", 0o1777).file("etc/nsswitch.conf", "hosts: files dns\n")
+    layer.programs([program("etcd", "etcd-server"), program("etcdctl", "etcd-client")], into="usr/local/bin")
+    return docker_archive("etcd:debian", [layer], Cmd=["/usr/local/bin/etcd"], Env=[f"PATH={PATH}"])
+
+
 def _build(name):
+    if name == "etcd":
+        return _etcd()
     layers, config = [_busybox_layer()], {"Cmd": ["sh"], "Env": [f"PATH={PATH}"]}
     if name != "busybox":
         layers += [_glibc_layer(), Layer()]
@@ -312,3 +325,10 @@ def load_into(directory, *names):
     """Loads images for the clusters in `directory`/.capstan, as `capstan image load` does, and returns them."""
     registry = Registry(Path(directory) / ".capstan" / REGISTRY)
     return [image for name in names for image in load(registry, archive(name)).values()]
+
+
+def load_as(directory, *images):
+    """Loads the Debian-built image of each program under the name of its official one, such as `redis:7`."""
+    registry = Registry(Path(directory) / ".capstan" / REGISTRY)
+    for image in images:
+        load(registry, archive(Reference.parse(image).name), [image])

@@ -14,6 +14,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
+from cluster._admin._requirements import check_requirements
 from cluster._admin.results import Result
 from cluster._admin.runtime_choice import default_runtime
 from cluster._admin.session import STATE, load_spec
@@ -196,7 +197,7 @@ def run(
     loaded, file = _load(scenario)
     chosen, place = world_for(loaded, world, "world"), None if out is None else Path(out)
     check_supported(loaded, chosen)
-    seed, environment = _prepare(loaded, file, chosen, seed, place, repeatable=True)
+    seed, environment = _prepare(loaded, file, chosen, seed, place, None, repeatable=True)
 
     async def work() -> Run:
         if chosen == "sim":  # in a thread without a loop
@@ -217,9 +218,10 @@ async def in_cluster(
     loaded, file = _load(scenario)
     await context._shape()
     check_supported(loaded, context.environment.name, context.spec)
-    seed, environment = _prepare(loaded, file, context.environment.name, seed, place, repeatable=False)
-    if isinstance(context, LiveContext):
-        done = await on_cluster(context.session.folder, loaded, seed, environment, ignore_progress)
+    where = context.session.folder if isinstance(context, LiveContext) else None
+    seed, environment = _prepare(loaded, file, context.environment.name, seed, place, where, repeatable=False)
+    if where is not None:
+        done = await on_cluster(where, loaded, seed, environment, ignore_progress)
     else:
         done = await carry_out(Runner(context.world, loaded, seed, replace(environment, spec=context.spec)))
     return _result(done, loaded, place)
@@ -235,10 +237,18 @@ def _load(given: Scenario | str | os.PathLike[str]) -> tuple[Scenario, str]:
 
 
 def _prepare(
-    scenario: Scenario, file: str, world: str, seed: int | None, place: Path | None, *, repeatable: bool
+    scenario: Scenario,
+    file: str,
+    world: str,
+    seed: int | None,
+    place: Path | None,
+    cluster: Path | None,
+    *,
+    repeatable: bool,
 ) -> tuple[int, RunEnvironment]:
     if world == "proc":
         require_linux()
+        check_requirements(scenario, cluster)
     seed = scenario.seed if seed is None else seed
     environment = RunEnvironment(
         world, replay=replaying(file, world, seed) if file and repeatable else "", started_at=now()

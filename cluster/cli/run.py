@@ -17,6 +17,7 @@ from typing import Any
 import click
 
 from cluster._admin import runs
+from cluster._admin._requirements import check_requirements
 from cluster._admin.run_folders import new_folder
 from cluster._admin.runs import replaying
 from cluster._admin.session import STATE, load_spec
@@ -100,6 +101,7 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
         raise UsageError("is for the simulator only", place="--schedule", remedy="--world sim")
     if chosen == "proc":
         require_linux()
+        check_requirements(scenario, cluster_folder(flags["on"]) if flags["on"] else None)
     printer = RunPrinter(quiet=output == "json")
     place = Path(flags["directory"]) if flags["directory"] else _new_folder(scenario, chosen, seed)
     replay = replaying(file, chosen, seed, schedule=flags["schedule"], on=flags["on"], more=flags["more"])

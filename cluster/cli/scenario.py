@@ -30,11 +30,11 @@ def scenario_command() -> None:
 def list_command(output: str) -> int:
     """List the scenarios that come with the program; `run NAME` runs one."""
     rows = []
-    for file in files.shipped():
+    for name, file in files._listed().items():
         try:
-            rows.append(_row(files.load(file)))
+            rows.append({"name": name, **_row(files.load(file))})
         except UsageError as error:
-            rows.append({"name": file.stem, "title": f"cannot be read: {error}", "worlds": [], "teaches": ""})
+            rows.append({"name": name, "title": f"cannot be read: {error}", "worlds": [], "teaches": ""})
     if output == "json":
         print(out.to_json(rows))
     else:
@@ -47,12 +47,7 @@ def list_command(output: str) -> int:
 
 
 def _row(scenario: Scenario) -> dict[str, Any]:
-    return {
-        "name": scenario.name,
-        "title": scenario.title,
-        "worlds": list(scenario.worlds),
-        "teaches": scenario.teaches,
-    }
+    return {"title": scenario.title, "worlds": list(scenario.worlds), "teaches": scenario.teaches}
 
 
 @scenario_command.command("show")

@@ -47,6 +47,8 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
         raise UsageError(text, place=scenario.place, remedy=remedy)
     if world != "proc" and (addon := next((name for name in scenario.shape.addons if name in POD_ADDONS), "")):
         raise UsageError(f"the add-on {addon} needs real processes", place=scenario.place, remedy="--world proc")
+    if world != "proc" and scenario.real_images:
+        raise UsageError("the simulator runs no real images", place=scenario.place, remedy="--world proc")
     engine(scenario.shape.engine)
     if joined is not None:
         _check_fits(scenario, joined)

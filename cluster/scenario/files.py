@@ -103,12 +103,18 @@ def shipped() -> list[Path]:
     return sorted(SHIPPED.glob("*.yaml")) if SHIPPED.is_dir() else []
 
 
+def _listed() -> dict[str, Path]:
+    """Returns the files that `scenario list` shows, by the names that `run` takes. Those on real software come last."""
+    real = {f"real/{file.stem}": file for file in sorted(SHIPPED.glob("real/*.yaml"))}
+    return {file.stem: file for file in shipped()} | real
+
+
 def find(path: str | Path) -> Path:
     """A file, or the shipped scenario of that name."""
     file = Path(path)
     if file.is_file():
         return file
-    names = {file.stem: file for file in shipped()}
+    names = _listed()
     names |= {f"scale/{file.stem}": file for file in SHIPPED.glob("scale/*.yaml")}  # minutes each: by name only
     if str(path) in names:
         return names[str(path)]

@@ -182,3 +182,5 @@ class Scenario:
     """The file, as it was read."""
     stand_ins: tuple[str, ...] = ()
     """Patterns of the images for which a placeholder or a guess of the simulator is good enough."""
+    real_images: bool = False
+    """Whether it refuses to run unless every other image that it names has been loaded or pulled."""

@@ -73,7 +73,7 @@ def _format(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseContext
 
 def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseContext) -> Scenario:
     plain = {}
-    for name in ("name", "title", "teaches", "worlds", "seed", "duration", "settle", "standIns"):
+    for name in ("name", "title", "teaches", "worlds", "seed", "duration", "settle", "standIns", "realImages"):
         if name in given:
             found = fields.parse_field(TOP[name], given[name], reading)
             if found is not fields.INVALID:
@@ -99,6 +99,7 @@ def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseConte
         settle=plain.get("settle", TOP["settle"].default),
         checks=_checks(given["checks"], reading) if "checks" in given else (),
         stand_ins=tuple(plain.get("standIns", ())),
+        real_images=plain.get("realImages", False),
     )
 
 

@@ -36,6 +36,7 @@ TOP: Mapping[str, FieldSpec] = {
     "settle": FieldSpec("duration", "time for which the workload continues after healing", 2.0),
     "checks": FieldSpec("checks", "properties that the run must have", ()),
     "standIns": FieldSpec("words", "images for which a placeholder or a guess of the simulator is good enough", ()),
+    "realImages": FieldSpec("flag", "refuse to run unless the other images that it names are loaded or pulled", False),
 }
 
 CLUSTER: Mapping[str, FieldSpec] = {

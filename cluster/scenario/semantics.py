@@ -41,6 +41,8 @@ def validate_scenario(scenario: Scenario, part: YamlPart, reading: ParseContext)
             remedy = suggest(condition.name, names) if names else "a workload"
             reading.problems.add(where, f"there is no workload {condition.name!r}", remedy)
     _checks(scenario, given.get("checks", part), reading)
+    if scenario.real_images and "proc" not in scenario.worlds:
+        reading.problems.add(given["realImages"], "the simulator runs no real images", "worlds: [proc]")
     if scenario.shape.only == "store":
         for condition, where in reading.conditions:
             if condition.subject in CLUSTER_ONLY:
@@ -62,6 +64,7 @@ def possible_worlds(scenario: Scenario) -> tuple[WorldName, ...]:
     needs = [WORKLOADS[workload.type].worlds for workload in scenario.workloads]
     needs += [ACTIONS[step.action].worlds for step in walk_steps(scenario.timeline)]
     needs += [("proc",) for name in scenario.shape.addons if name in POD_ADDONS]
+    needs += [("proc",)] if scenario.real_images else []
     return tuple(world for world in scenario.worlds if all(world in worlds for worlds in needs))
 
 

@@ -61,6 +61,8 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
     result["checks"] = [_check(c) for c in scenario.checks]
     if scenario.stand_ins:
         result["standIns"] = list(scenario.stand_ins)
+    if scenario.real_images:
+        result["realImages"] = True
     return result
 
 

@@ -103,7 +103,8 @@ def test_nothing_comes_from_the_checkout(installed: Installed) -> None:
 
 def test_shipped_scenarios_are_listed(installed: Installed) -> None:
     stories = json.loads(installed.run("scenario", "list", "-o", "json"))
-    assert {story["name"] for story in stories} == {file.stem for file in (ROOT / "scenarios").glob("*.yaml")}
+    real = {f"real/{file.stem}" for file in (ROOT / "scenarios").glob("real/*.yaml")}
+    assert {story["name"] for story in stories} == {file.stem for file in (ROOT / "scenarios").glob("*.yaml")} | real
     (folder,) = installed.programs.parent.glob("lib/*/site-packages/cluster/scenarios")
     assert len(list(folder.rglob("*.yaml"))) == len(list((ROOT / "scenarios").rglob("*.yaml")))
     assert [story["title"] for story in stories if "cannot be read" in story["title"]] == []

@@ -23,6 +23,7 @@ from tests.examples import cases
 
 ROOT = Path(__file__).resolve().parents[2]
 FILES = {file.stem: file for file in sorted((ROOT / "scenarios").glob("*.yaml"))}
+REAL = {file.stem: file for file in sorted((ROOT / "scenarios" / "real").glob("*.yaml"))}
 LEAST = 25
 """Minimum number of shipped scenarios."""
 PATTERNS = {
@@ -39,7 +40,7 @@ PATTERNS = {
 
 @cache
 def load(name: str) -> Scenario:
-    file = FILES[name]
+    file = (FILES | REAL)[name]
     return read(file.read_text(), f"scenarios/{file.name}", file.parent, CHECKS)
 
 
@@ -77,21 +78,21 @@ def test_every_shipped_scenario_has_a_description() -> None:
     assert len(FILES) >= LEAST
     for names in PATTERNS.values():
         assert set(names.split()) <= set(FILES)
-    for name in FILES:
+    for name in FILES | REAL:
         scenario = load(name)
-        assert scenario.name == name
+        assert (scenario.name, scenario.real_images) == (name, name in REAL)
         assert len(scenario.teaches.split()) > 30, f"{name} teaches nothing"
         assert any(check.check == "faults-hit" for check in scenario.checks), f"{name} does not ask whether it struck"
         for check in scenario.checks:
             assert check.because or check.expect == "ok", f"{check.place}: why is it expected to be {check.expect}?"
-    titles = [load(name).title for name in FILES]
+    titles = [load(name).title for name in FILES | REAL]
     assert len(set(titles)) == len(titles)
 
 
 def test_the_index_of_shipped_scenarios_is_up_to_date(rewrite: bool) -> None:
     """`pytest tests/scenarios/test_shipped_scenarios.py --rewrite` updates it."""
     file = ROOT / "docs" / "shipped-scenarios.md"
-    wanted = page(load(name) for name in FILES)
+    wanted = page(load(name) for name in FILES | REAL)
     if rewrite:
         file.write_text(wanted)
     assert file.read_text() == wanted

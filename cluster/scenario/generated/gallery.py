@@ -25,6 +25,7 @@ GROUPS = (
     ("The store", "Members of the store alone, and clients that read and write."),
     ("Other engines", "Another store engine under the same faults ([engines.md](engines.md))."),
     ("The cluster", "Masters, workers, and objects on them."),
+    ("Real software", "Databases from their own images, which you pull first ([real-software.md](real-software.md))."),
 )
 
 
@@ -38,6 +39,8 @@ def page(scenarios: Iterable[Scenario]) -> str:
 
 
 def group_of(scenario: Scenario) -> str:
+    if scenario.real_images:
+        return "Real software"
     if scenario.shape.engine != "raft":
         return "Other engines"
     return "The store" if scenario.shape.only == "store" else "The cluster"
@@ -59,7 +62,8 @@ def faults_of(scenario: Scenario) -> list[str]:
 
 
 def _row(scenario: Scenario) -> str:
-    return f"| `{scenario.name}` | {scenario.title} | {_faults(scenario)} | {_worlds(scenario)} |"
+    name = f"real/{scenario.name}" if scenario.real_images else scenario.name
+    return f"| `{name}` | {scenario.title} | {_faults(scenario)} | {_worlds(scenario)} |"
 
 
 def _faults(scenario: Scenario) -> str:

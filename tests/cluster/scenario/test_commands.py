@@ -28,7 +28,8 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 def test_the_shipped_scenarios_are_listed(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["scenario", "list", "-o", "json"]) == 0
     rows = json.loads(capsys.readouterr().out)
-    assert [row["name"] for row in rows] == [file.stem for file in files.shipped()]
+    real = sorted(files.shipped()[0].parent.glob("real/*.yaml"))
+    assert [files.find(row["name"]) for row in rows] == [*files.shipped(), *real]
     assert all(row["title"] and row["teaches"] and row["worlds"] for row in rows)
     assert main(["scenario", "list"]) == 0
     assert len(capsys.readouterr().out.splitlines()) == len(rows) + 1

@@ -1,0 +1,59 @@
+"""Compares what a scenario needs with what this machine has, before anything of its run is started or written."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from cluster._admin.session import STATE, load_spec
+from cluster.errors import UsageError
+from cluster.experiments.context import RunEnvironment, cluster_spec
+from cluster.images.reference import Reference
+from cluster.images.registry import REGISTRY, Registry
+from cluster.program import _command_line
+from cluster.scenario._images import named_images, required_images
+from cluster.scenario.model import Scenario
+
+
+def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
+    """Raises UsageError, with the commands that mend it, if a run on real processes lacks a real image.
+
+    `cluster` is the folder of the running cluster in which it will run, if it gets none of its own."""
+    if not scenario.real_images:
+        return
+    if not named_images(scenario):
+        remedy = "name the manifests under cluster.objects or with -f, or leave it out"
+        raise UsageError("`realImages` is set, but the scenario names no image", place=scenario.place, remedy=remedy)
+    _check_runtime(scenario, cluster)
+    state = Path.cwd() / STATE if cluster is None else cluster.absolute().parent
+    downloads = cluster is not None and load_spec(cluster).pull
+    registry = Registry(state / REGISTRY)
+    images = [] if downloads else [each for each in required_images(scenario) if not _is_real(each, registry, scenario)]
+    if images:
+        folder = None if state.parent == Path.cwd() else state.parent
+        commands = [_command_line("image", "pull", image, folder=folder) for image in images]
+        text = f"this scenario needs the real image{'s' * (len(images) > 1)} {', '.join(images)}"
+        raise UsageError(text, place=scenario.place, remedy="\n    ".join(["run this first:", *commands]))
+
+
+def _check_runtime(scenario: Scenario, cluster: Path | None) -> None:
+    from cluster.world.proc._sandbox import support
+
+    text = "this scenario needs real images, which do not run"
+    if cluster is not None:
+        if (runtime := load_spec(cluster).runtime) != "container":
+            remedy = "use a cluster with the runtime container, or a new one (without --on)"
+            raise UsageError(f"{text} with the runtime {runtime}", place=scenario.place, remedy=remedy)
+    elif cluster_spec(scenario, RunEnvironment("proc")).pack:
+        raise UsageError(f"{text} on packed workers", place=scenario.place, remedy="cluster: {pack: 0}")
+    elif why := support.unavailable():
+        text = f"{text} where namespaces are forbidden ({why})"
+        raise UsageError(text, place=scenario.place, remedy=support.remedy())
+
+
+def _is_real(image: str, registry: Registry, scenario: Scenario) -> bool:
+    try:
+        reference = Reference.parse(image)
+    except UsageError as error:
+        raise UsageError(f"{image!r} is no name of an image", place=scenario.place, remedy=error.remedy) from None
+    found = registry.find(reference)
+    return found is not None and bool(found.config.layers)
