@@ -77,6 +77,7 @@ def objects(rng, cloud):
     yield workload("Deployment", "web", replicas=2)
     service = {"selector": {"app": "shared"}, "ports": [{"port": 80}], "type": "LoadBalancer" if cloud else "ClusterIP"}
     yield resource("Service", "shared", service, "v1")
+    yield resource("Service", "web", {"selector": {"app": "web"}, "ports": [{"port": 80}]}, "v1")
     tick = {"spec": {"template": template("tick", "sleep", "4", restartPolicy="Never")}}
     policy = rng.choice(["Allow", "Forbid", "Replace"])
     yield resource(
@@ -168,6 +169,7 @@ def scenario_text(seed):
         "name": f"mixed-{seed}",
         "seed": seed,
         "cluster": cluster,
+        "workload": {"type": "http", "clients": 1, "rate": 1, "at": "worker-0", "options": {"service": "web"}},
         "steadyState": {"conditions": ["all nodes are Ready", *rolled_out], "after": 120},
         "timeline": [
             {"apply": job(rng)},
@@ -175,6 +177,7 @@ def scenario_text(seed):
             {"wait": 26},
             "heal",
             {"await": "job sums is complete", "within": 120},
+            {"await": "operations answering >= 2", "within": 120},
         ],
         "settle": 9,
         "checks": [*SAFETY, *AFTER_HEALING, *({name: {option: round(patience)}} for name, option in IN_TIME.items())],
@@ -196,7 +199,7 @@ def play(seed):
 def _label(finding):
     if finding.outcome != "unknown":
         return finding.outcome
-    causes = {"nothing to check": "nothing to check", "the observer had a gap": "a gap"}
+    causes = {"nothing to check": "nothing to check", "the observer had a gap": "a gap", ".yaml:": "a fault missed"}
     return next((f"unknown: {cause}" for words, cause in causes.items() if words in finding.summary), "unknown: other")
 
 
