@@ -20,7 +20,7 @@ _OPTIONS = {
     "mysql": r"(?:--port=(?P<port>\S+))?",
     "postgres": "",
 }
-"""By program: the arguments with which it is known to start."""
+"""The arguments with which each program is known to start."""
 _PORT_VARIABLES = {"webapp": "WHOAMI_PORT_NUMBER", "mysql": "MYSQL_TCP_PORT", "postgres": "PGPORT"}
 _DOCUMENTS = {"nginx": "/usr/share/nginx/html", "httpd": "/usr/local/apache2/htdocs"}
 _DATA = {"redis": "/data", "mysql": "/var/lib/mysql", "postgres": "/var/lib/postgresql"}
@@ -32,7 +32,8 @@ _ACCOUNTS = {
         "USER|PASSWORD|DATABASE|TCP_PORT",
     ),
 }
-"""By database: the prefix of its variables, those of which a new database needs one, and the others that it takes."""
+"""The variables of each database: their prefix, those of which a new database needs one, and the others that it
+takes."""
 
 
 @dataclass(frozen=True, slots=True)

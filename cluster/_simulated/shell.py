@@ -93,7 +93,7 @@ class _ExitError(Exception):
 
 
 class _JumpError(Exception):
-    """`break` or `continue`, which is the text."""
+    """Leaves the body of a loop. Its text is `break` or `continue`."""
 
 
 @dataclass(slots=True)

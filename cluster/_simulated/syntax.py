@@ -31,7 +31,8 @@ Word = tuple[Part, ...]
 
 @dataclass(frozen=True, slots=True)
 class Redirection:
-    """`descriptor` is sent to the file `target`, or with `copies` to where the descriptor of that number goes."""
+    """A redirection of a command. `descriptor` is sent to the file `target`, or with `copies` to where the descriptor
+    of that number goes."""
 
     descriptor: int
     copies: bool

@@ -8,7 +8,8 @@ from typing import Any
 PLACEHOLDER_ID = "placeholder://"
 """The beginning of the imageID of a container whose image the node does not have."""
 GUESS_ID = "guessed://"
-"""The same for a simulated container whose behaviour is a guess. An Event can be lost or expire, and this stays."""
+"""The beginning of the imageID of a simulated container whose behaviour is a guess. An Event can be lost or expire, and
+this stays."""
 
 
 def placeholder_images(pod: Mapping[str, Any]) -> list[str]:

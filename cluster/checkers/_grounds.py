@@ -52,7 +52,7 @@ _BY_KINDS = {
 READS: Mapping[str, Sequence[str]] = {
     name: kinds.split() for kinds, names in _BY_KINDS.items() for name in names.split()
 }
-"""By check: the kinds whose history it rests on. An empty list, or no entry for a check of events, means all."""
+"""The kinds whose history each check rests on. An empty list, or no entry for a check of events, means all."""
 WITHOUT_HISTORY = ("observer-never-goes-back", "one-writer-per-volume")
 """Checks of events that rest on no history: one judges the observer itself, the other only explains with events."""
 AT_THE_END = ("replicas-reached", "volumes-settle", "garbage-collected", "scheduled-if-it-fits", "ready-again")

@@ -31,8 +31,8 @@ class _Write:
 
 @dataclass(frozen=True, slots=True)
 class Observation:
-    """`events`: the changes that the observer saw, in the order and at the times at which they were written.
-    `gaps`: the times in which it missed changes. `delays`: the times in which it had not seen a change yet."""
+    """The observer's view of a run. `events` are the changes that it saw, in the order and at the times at which they
+    were written. In `gaps` it missed changes, and in `delays` it had not seen a change yet."""
 
     events: Sequence[ObjectEvent]
     gaps: Sequence[_Gap]

@@ -41,7 +41,8 @@ def unmatched(condition: Condition, kind: str, events: Sequence[ObjectEvent]) ->
 
 
 def _absent(kind: str, name: str, default: str | None, events: Sequence[ObjectEvent]) -> str:
-    """`default` is the namespace of a name without one; None means any."""
+    """Returns a sentence if the run never saw the object. `default` is the namespace of a name without one; None means
+    any."""
     written, _, bare = name.rpartition("/")
     wanted = written or default
     seen = {(namespace_of(e.object), name_of(e.object)) for e in events if e.kind == kind}

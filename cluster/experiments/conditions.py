@@ -67,11 +67,11 @@ class ConditionEvaluator:
         self._before: dict[tuple[str, str], str] = {}
         """("role" or "lease", name) to the host that had it when the latest fault was injected."""
         self._values: dict[str, ConditionValue] = {}
-        """By the text of a condition: what was seen when it was last evaluated."""
+        """The value that each condition had when it was last evaluated, by its text."""
         self._unready: dict[str, list[str]] = {}
-        """By the text of a condition `pods ... are Ready`: what was missing then."""
+        """The pods that each condition `pods ... are Ready` last found missing, by its text."""
         self._ended_before: dict[int, int] = {}
-        """By the id of a condition: the number of operations that had ended when the wait for it began."""
+        """The number of operations that had ended when the wait for a condition began, by the condition's id."""
 
     async def holds(self, condition: Condition) -> bool | None:
         """Whether the condition holds now; None if that is unknown."""

@@ -53,7 +53,7 @@ class Timeline:
         self._repeating: set[asyncio.Task[None]] = set()
         self._began = 0.0
         self._drawn: dict[str, _Drawn] = {}
-        """By the path of an entry, what its targets meant when it last acted."""
+        """The targets that each entry drew when it last acted, by the entry's path."""
         self._changes = [
             c for c in _conditions(context.scenario.timeline) if c.predicate in ("changed", "changed hands")
         ]

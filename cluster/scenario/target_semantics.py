@@ -363,7 +363,7 @@ _FIELDS_OF_WAYS: dict[str, dict[str, tuple[str, ...]]] = {
         **dict.fromkeys(("probability", "verbs", "kinds", "users"), ("slow", "overloaded", "error", "missed")),
     },
 }
-"""By action, the fields that only some of its ways read, with those ways."""
+"""The fields of each action that only some of its ways read, with those ways."""
 
 
 def _ignored_fields(step: Step) -> Iterator[Problem]:

@@ -8,8 +8,8 @@ from typing import Any
 from cluster.ui.network import Side
 
 Members = Mapping[str, Mapping[str, Any]]
-"""By name: `role` and `term`, and `lags` or `cut` if it is behind or has no link to the leader. The role of a member
-that cannot say it is in ABSENT."""
+"""The members of the store by name. Each has `role` and `term`, and `lags` or `cut` if it is behind or has no link to
+the leader. The role of a member that cannot say it is in ABSENT."""
 ABSENT = ("down", "paused", "silent")
 
 

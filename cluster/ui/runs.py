@@ -41,7 +41,7 @@ _FAULTS = {
     "disk": "disks and clocks",
     "clock": "disks and clocks",
 }
-"""By the group of an action."""
+"""The words for each group of actions."""
 
 
 @cache

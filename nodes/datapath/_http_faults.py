@@ -39,7 +39,8 @@ class _Unreadable(Exception):
 
 @dataclass(slots=True)
 class _Head:
-    """`line`: the three words of the first line. `headers`: the other lines. Latin-1 keeps all their bytes."""
+    """The head of an HTTP message: the three words of its first line, and its other lines. Latin-1 keeps all their
+    bytes."""
 
     line: list[str]
     headers: list[str]

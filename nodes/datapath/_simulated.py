@@ -40,7 +40,8 @@ class _Container:
 
 
 class SimulatedDataPath:
-    """`journal` is the simulator's own list, which grows. `links` tells when the rules have changed."""
+    """Decides the connections of simulated pods. `journal` is the simulator's own list, which grows. `links` tells when
+    the rules have changed."""
 
     def __init__(self, rules: RuleSet, journal: Sequence[Record], rng: Random, links: Links) -> None:
         self._rules = rules

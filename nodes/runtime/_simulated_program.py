@@ -19,7 +19,8 @@ _LEAST_AHEAD, _TOLERANCE = 30.0, 0.001
 
 @dataclass(frozen=True, slots=True)
 class SimulatedProgram:
-    """`data` is what a record on the disk needs besides image and command line, which is often nothing."""
+    """The program of a simulated container. `data` is what a record on the disk needs besides image and command line,
+    which is often nothing."""
 
     manifest: Manifest
     model: Model

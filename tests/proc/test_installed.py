@@ -134,22 +134,22 @@ def test_labs_travel_in_the_wheel(installed: Installed) -> None:
 
 
 def test_a_campaign_has_workers(installed: Installed) -> None:
-    told = json.loads(installed.run("run", STORY, "--seeds", "2", "--jobs", "2", "-o", "json"))
-    assert told["outcomes"] == {"holds": 2}
+    printed = json.loads(installed.run("run", STORY, "--seeds", "2", "--jobs", "2", "-o", "json"))
+    assert printed["outcomes"] == {"holds": 2}
 
 
 def test_a_scenario_has_the_simulators_outcomes_on_real_processes(installed: Installed, tmp_path: Path) -> None:
-    told = json.loads(installed.run("run", STORY, "--world", "proc", "--out", "real", "-o", "json"))
-    assert (told["world"], told["outcome"]) == ("proc", "holds")
-    assert outcomes(told) == outcomes(Shell(tmp_path).data("run", STORY, "--world", "sim", "--no-report"))
+    printed = json.loads(installed.run("run", STORY, "--world", "proc", "--out", "real", "-o", "json"))
+    assert (printed["world"], printed["outcome"]) == ("proc", "holds")
+    assert outcomes(printed) == outcomes(Shell(tmp_path).data("run", STORY, "--world", "sim", "--no-report"))
     cluster = installed.folder / "real" / "cluster"
     assert (root_processes(cluster), cluster.exists()) == ([], False)
 
 
 def test_the_engines_are_compared(installed: Installed) -> None:
-    told = json.loads(installed.run("cap", "--engines", "raft,eventual", "--seconds", "2", "-o", "json"))
-    assert [engine["problems"] for engine in told["engines"]] == [[], []]
-    assert "capstan cap --engines raft,eventual" in Path(told["page"]).read_text()
+    printed = json.loads(installed.run("cap", "--engines", "raft,eventual", "--seconds", "2", "-o", "json"))
+    assert [engine["problems"] for engine in printed["engines"]] == [[], []]
+    assert "capstan cap --engines raft,eventual" in Path(printed["page"]).read_text()
 
 
 def test_the_tour_passes(installed: Installed) -> None:
@@ -168,7 +168,7 @@ def test_the_tour_passes(installed: Installed) -> None:
 
 
 @pytest.mark.parametrize(
-    ("words", "told"),
+    ("words", "printed"),
     [
         (("zoo", "--list"), "the planted bugs are part of the source tree's tests, and are not installed"),
         (("bench", "boot"), "the benchmarks are part of the source tree, and are not installed"),
@@ -176,8 +176,8 @@ def test_the_tour_passes(installed: Installed) -> None:
         (("run", "no-such"), "a name of `capstan scenario list`"),
     ],
 )
-def test_missing_parts_are_reported(words: tuple[str, ...], told: str, installed: Installed) -> None:
-    assert told in installed.run(*words, status=2)
+def test_missing_parts_are_reported(words: tuple[str, ...], printed: str, installed: Installed) -> None:
+    assert printed in installed.run(*words, status=2)
 
 
 def test_the_wheel_has_the_compiled_cores_of_its_checkout(installed):

@@ -22,7 +22,7 @@ _LOOKS = (0.15, 0.3, 0.6, 1.0)
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """`digest`: a hash of every message of the run; "" if it was ended early."""
+    """The result of a run. `digest` is a hash of all its messages, or "" if it was ended early."""
 
     run: Run
     verdict: Verdict

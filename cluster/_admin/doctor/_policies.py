@@ -10,7 +10,8 @@ from cluster.world.proc.network import seccomp
 
 
 def check_interception(reasons: Iterable[str] | None = None) -> list[Finding]:
-    """`reasons` are those of a running cluster. Without them, the findings are about one that would be started here."""
+    """Reports whether the connections of pods can be intercepted. `reasons` are those of a running cluster. Without
+    them, the findings are about one that would be started here."""
     if reasons is None:
         reasons = filter(None, [seccomp.unavailable()])
     lost = "faults miss these connections too"

@@ -89,7 +89,7 @@ class Side:
         self.now = now
         self.first_ack: float | None = None
         self._paces: dict[str, _Pace] = {}
-        """By read mode, or "" for the writer: the pace of each client that sends requests again and again."""
+        """The pace of each client that repeats its requests, by read mode. The writer has the key ""."""
 
     async def write(self, key: str, value: str) -> bool:
         """Returns whether the write was acknowledged."""

@@ -28,7 +28,8 @@ OUR_LIMITS = (errno.EMFILE, errno.ENFILE, errno.EADDRNOTAVAIL, errno.ENOBUFS)
 
 
 class RealNetwork:
-    """`data_path` is the socket at which connections to pods' own addresses are announced. Services need none."""
+    """Sends requests over real connections. `data_path` is the socket at which connections to pods' own addresses are
+    announced. Services need none."""
 
     def __init__(self, subnet: int, data_path: Path | None, longest_line: int) -> None:
         self._longest_line = longest_line

@@ -24,7 +24,7 @@ def refused() -> StatusError:
 
 @dataclass(frozen=True, slots=True)
 class HttpRequest:
-    """`statuses` and `text` are what an answer has to have."""
+    """The request of a workload. `statuses` and `text` are what an answer has to have."""
 
     method: str
     path: str

@@ -38,7 +38,8 @@ class DataPath(Protocol):
 
 
 class SimulatedNetwork:
-    """`host` is one of the run's own, in whose journal the guesses are noted."""
+    """Sends requests to simulated containers. `host` is one of the run's own, in whose journal the guesses are
+    noted."""
 
     def __init__(self, context: RunContext, host: Host) -> None:
         assert isinstance(context.world, SimWorld)

@@ -36,8 +36,8 @@ SAME_TIME = "At the same time,"
 
 @dataclass(frozen=True, slots=True)
 class Outage:
-    """`since` and `until` are when its first and last failed request were due. `requests` are all that went to this
-    target in the whole run."""
+    """A stretch of failed requests to one target. `since` and `until` are when its first and last failed request were
+    due. `requests` are all that went to this target in the whole run."""
 
     target: str
     failed: Sequence[Operation]
@@ -178,7 +178,8 @@ def _from_the_start(
 
 
 def _without_endpoints(outage: Outage, history: ServiceHistory, proven: bool) -> Iterator[str]:
-    """`proven`: the clients asked this Service, and the observer missed nothing."""
+    """Describes the times in which the Service had no ready endpoint. `proven` means that the clients asked this
+    Service, and that the observer missed nothing."""
     spans = [
         span for span in history.spans if not span.pods and span.since <= outage.until and outage.since < span.until
     ]

@@ -116,7 +116,8 @@ class CapReport:
         ]
 
     def _answered_except(self, few: int) -> list[tuple[Any, str]]:
-        """`few` counts operations that were sent. Each of them may stand for several requests of the ledger."""
+        """Returns the demand, for each row, that at most `few` of its operations failed. `few` counts operations that
+        were sent. Each of them may stand for several requests of the ledger."""
         rows = [self.row(side, kind) for side in SIDES for kind in KINDS]
         sent = by_side_and_kind(self.partition_operations())
 

@@ -15,7 +15,8 @@ ALREADY_SO = (("POST", 409), ("DELETE", 404))
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """`resource` includes the subresource. `name` is the object's name, or the beginning of one that is generated."""
+    """A write that the operator tried. `resource` includes the subresource. `name` is the object's name, or the
+    beginning of one that is generated."""
 
     method: str
     resource: str

@@ -14,7 +14,8 @@ FATES = {
 
 
 class Application(NamedTuple):
-    """`fate` is what happens on real processes. `guess` is a part of what the simulator says, if it has to guess."""
+    """A small application. `fate` is what happens on real processes. `guess` is a part of what the simulator says, if
+    it has to guess."""
 
     fate: str
     container: dict

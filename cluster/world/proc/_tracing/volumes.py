@@ -43,8 +43,8 @@ CALLS: Mapping[int, tuple[_Operand, ...]] = {
     **_each((264, 316), ("rename", 0, 1), ("rename", 2, 3)),  # renameat, renameat2
 }
 MODES: Mapping[int, tuple[int, int]] = {**dict.fromkeys((4, 5, 6), (1, 0)), 262: (2, 0), 332: (4, 32)}
-"""For the calls that report a file's mode: the argument with the result's address, and the bit at which the mode begins
-in the result's fourth word."""
+"""The calls that report a file's mode. Each has the argument with the result's address, and the bit at which the mode
+begins in the result's fourth word."""
 
 
 def report_mode(call: Call, mode: int) -> bool:
