@@ -88,6 +88,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._simulated",
         "cluster.documents",
         "cluster.errors",
+        "cluster.images._entry_point",
         "cluster.program",
         "cluster.config",
         "cluster.units",
@@ -107,6 +108,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster.checkers": (
         "cluster.quantiles",
         "cluster.history",
+        "cluster.images._entry_point",
         "cluster.api",
         "cluster.config",
         "cluster.errors",

@@ -2,16 +2,26 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 from cluster._admin.session import STATE, load_spec
 from cluster.errors import UsageError
 from cluster.experiments.context import RunEnvironment, cluster_spec
+from cluster.images.catalogue import CATALOGUE
 from cluster.images.reference import Reference
 from cluster.images.registry import REGISTRY, Registry
 from cluster.program import _command_line
 from cluster.scenario._images import named_images, required_images
 from cluster.scenario.model import Scenario
+
+
+def with_own_images(scenario: Scenario) -> Scenario:
+    """Returns the scenario with the built-in names that images of the current folder have.
+
+    The simulator reads no image, so the verdict has to say where it took one of these for the built-in one."""
+    names = {reference.name for reference in Registry(Path.cwd() / STATE / REGISTRY).references()}
+    return replace(scenario, _own_images=tuple(sorted(names & CATALOGUE.keys())))
 
 
 def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:

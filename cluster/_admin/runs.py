@@ -14,7 +14,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
-from cluster._admin._requirements import check_requirements
+from cluster._admin._requirements import check_requirements, with_own_images
 from cluster._admin.results import Result
 from cluster._admin.runtime_choice import default_runtime
 from cluster._admin.session import STATE, load_spec
@@ -230,10 +230,12 @@ async def in_cluster(
 def _load(given: Scenario | str | os.PathLike[str]) -> tuple[Scenario, str]:
     """Returns the scenario, and the absolute path of its file or ""."""
     if isinstance(given, Scenario):
-        return given, ""
-    if isinstance(given, str) and ("\n" in given or given.startswith("{")):
-        return files.parse(textwrap.dedent(given), "scenario", Path.cwd(), CHECKS), ""
-    return files.load(os.fspath(given), CHECKS), str(files.find(os.fspath(given)).absolute())
+        scenario, file = given, ""
+    elif isinstance(given, str) and ("\n" in given or given.startswith("{")):
+        scenario, file = files.parse(textwrap.dedent(given), "scenario", Path.cwd(), CHECKS), ""
+    else:
+        scenario, file = files.load(os.fspath(given), CHECKS), str(files.find(os.fspath(given)).absolute())
+    return with_own_images(scenario), file
 
 
 def _prepare(

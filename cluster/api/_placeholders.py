@@ -14,24 +14,26 @@ this stays."""
 
 def placeholder_images(pod: Mapping[str, Any]) -> list[str]:
     """Returns the images for which a placeholder runs in the pod."""
-    status = pod.get("status") or {}
     return [
         entry.get("image", "")
-        for part in ("initContainerStatuses", "containerStatuses")
-        for entry in status.get(part) or ()
+        for entry in _statuses(pod)
         if str(entry.get("imageID")).startswith(PLACEHOLDER_ID) and "running" in (entry.get("state") or {})
     ]
 
 
 def guessed_images(pod: Mapping[str, Any]) -> list[str]:
     """Returns the images of the pod's containers about which the simulator has guessed."""
+    return [entry.get("image", "") for entry in _statuses(pod) if str(entry.get("imageID")).startswith(GUESS_ID)]
+
+
+def started_images(pod: Mapping[str, Any]) -> list[str]:
+    """Returns the images of the pod's containers that have been started."""
+    return [entry.get("image", "") for entry in _statuses(pod) if entry.get("imageID")]
+
+
+def _statuses(pod: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     status = pod.get("status") or {}
-    return [
-        entry.get("image", "")
-        for part in ("initContainerStatuses", "containerStatuses")
-        for entry in status.get(part) or ()
-        if str(entry.get("imageID")).startswith(GUESS_ID)
-    ]
+    return [entry for part in ("initContainerStatuses", "containerStatuses") for entry in status.get(part) or ()]
 
 
 def marked_status(status: str, pod: Mapping[str, Any]) -> str:

@@ -56,7 +56,7 @@ def write_minimal(before: Scenario, shrunk: ShrinkResult, place: Path) -> list[s
     except OSError as error:
         raise UsageError(str(error.strerror), place=str(file), remedy="another --out") from None
     replay = files._run_command(str(file), "sim", failing.seed, failing.schedule)
-    scenario = files.parse(failing.scenario.text, str(file), place)
+    scenario = replace(files.parse(failing.scenario.text, str(file), place), _own_images=before._own_images)
     verdict = _write(scenario, failing.seed, failing.schedule, replay, place / "run")
     failed = [j.finding.check for j in verdict.results if not j.as_expected]
     same = shrunk.check in failed if shrunk.check else verdict.outcome == "violated"

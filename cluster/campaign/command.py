@@ -93,7 +93,7 @@ def processes(text: str) -> int:
 def run(scenario: Scenario, options: CampaignOptions) -> int:
     """The campaign, with its progress. Ctrl-C, whenever it comes, ends it with the summary of what there is."""
     folder = str(files.find(options.file).absolute().parent)
-    job = scenario_job.job(scenario.text, options.file, folder, options.schedule)
+    job = scenario_job.job(scenario.text, options.file, folder, options.schedule, _own_images=scenario._own_images)
     campaign = Campaign(options.seeds, sample(options.seeds, options.twice), options.jobs)
     tally = campaign.statistics
     teller = ProgressPrinter(tally, options.replay, quiet=options.as_json)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -21,15 +22,16 @@ from cluster.world.journal import Record
 TARGET = "cluster.campaign.scenario_job:prepare"
 
 
-def job(text: str, place: str, folder: str, schedule: str = "") -> Job:
+def job(text: str, place: str, folder: str, schedule: str = "", *, _own_images: Sequence[str] = ()) -> Job:
     """A scenario's text, the name of its file, and the folder where its manifests are, on every machine that runs
     it."""
-    arguments = {"text": text, "place": place, "folder": folder, "schedule": schedule}
+    arguments = {"text": text, "place": place, "folder": folder, "schedule": schedule, "own": list(_own_images)}
     return Job(TARGET, arguments)
 
 
 def prepare(arguments: Mapping[str, Any]) -> SeedFunction:
     scenario = files.parse(arguments["text"], arguments["place"], Path(arguments["folder"]))
+    scenario = replace(scenario, _own_images=tuple(arguments.get("own", ())))
     schedule = arguments["schedule"]
 
     def runs(seed: int, records: bool) -> tuple[Result, Sequence[Record]]:

@@ -7,9 +7,10 @@ from dataclasses import dataclass
 from fnmatch import fnmatchcase
 
 from cluster.api import meta, views
-from cluster.api._placeholders import guessed_images, placeholder_images
+from cluster.api._placeholders import guessed_images, placeholder_images, started_images
 from cluster.checkers.object_checks import Object, journal_events, observer_events
 from cluster.history.run import Run
+from cluster.images._entry_point import short_name
 
 EVENTS = ("ImageAbsent", "SimulatorGuess")
 """Reasons of the Events with which a kubelet says that a container does not run what its manifest asks for."""
@@ -36,12 +37,16 @@ def stand_ins(run: Run) -> list[StandIn]:
 def _seen(run: Run) -> Iterator[tuple[Sequence[str], str]]:
     pods: dict[str, Object] = {}
     guessed: dict[str, str] = {}
+    own: dict[str, str] = {}
     for event in observer_events(run, "Pod"):
         pods[meta.uid_of(event.object)] = event.object
         for image in placeholder_images(event.object):
             yield [image], f"a placeholder ran for the absent image {image} in pod {meta.key_of(event.object)}"
         for image in guessed_images(event.object):
             guessed.setdefault(image, meta.key_of(event.object))
+        for image in started_images(event.object) if run.meta.own_images else ():
+            if short_name(image) in run.meta.own_images:
+                own.setdefault(image, meta.key_of(event.object))
     for event in observer_events(run, "Event"):
         pod = pods.get((event.object.get("involvedObject") or {}).get("uid", ""))
         if pod is not None and event.object.get("reason") in EVENTS:
@@ -51,6 +56,8 @@ def _seen(run: Run) -> Iterator[tuple[Sequence[str], str]]:
             yield named[:1] or images, f"pod {meta.key_of(pod)}: {message}"
     for image, key in guessed.items():  # counts only if no Event has said more
         yield [image], f"the simulator guessed what a container with the image {image} does in pod {key}"
+    for image, key in own.items():
+        yield [image], f"the simulator took {image} in pod {key} for the built-in image, though you have your own"
     for _, _, guess, _ in journal_events(run, "guess"):  # of what a pod answers to a simulated request
         yield [guess["image"]], guess["text"]
 

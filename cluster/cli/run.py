@@ -17,7 +17,7 @@ from typing import Any
 import click
 
 from cluster._admin import runs
-from cluster._admin._requirements import check_requirements
+from cluster._admin._requirements import check_requirements, with_own_images
 from cluster._admin.run_folders import new_folder
 from cluster._admin.runs import replaying
 from cluster._admin.session import STATE, load_spec
@@ -130,7 +130,7 @@ def _load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path,
     for note in files._conversion_notes(scenario):
         print(printable(f"note: {note}"), file=sys.stderr)
     given = [*(("-f", Path(each)) for each in manifests), ("--url", url), ("--at-least", share)]
-    return scenario, tuple(word for option in given if option[1] for word in option)
+    return with_own_images(scenario), tuple(word for option in given if option[1] for word in option)
 
 
 def _new_folder(scenario: Scenario, world: str, seed: int) -> Path:

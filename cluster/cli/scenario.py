@@ -76,10 +76,12 @@ def show_command(name: str, output: str) -> int:
 @click.argument("paths", nargs=-1, required=True, metavar="FILE...")
 def check_command(paths: tuple[str, ...]) -> int:
     """Check files for mistakes, and print one a line. Exit status 2 if there is any."""
+    from cluster._admin._requirements import with_own_images
+
     wrong = 0
     for path in paths:
         try:
-            scenario = files.load(path, CHECKS)
+            scenario = with_own_images(files.load(path, CHECKS))
         except FileError as error:
             wrong += 1
             for problem in error.problems:

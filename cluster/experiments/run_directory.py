@@ -186,7 +186,7 @@ def _meta(data: dict[str, Any]) -> Meta:
     known = {field.name for field in fields(Meta)}
     values = {name: value for name, value in data.items() if name in known}
     values["phases"] = {name: tuple(span) for name, span in values.get("phases", {}).items()}
-    values["stand_ins"] = tuple(values.get("stand_ins", ()))
+    values |= {name: tuple(values.get(name, ())) for name in ("stand_ins", "own_images")}
     return Meta(**values)
 
 

@@ -213,6 +213,7 @@ class Runner:
             runtime="" if context.spec.runtime == "simulated" else context.spec.runtime,
             asks_pods=self.workloads.asks_pods,
             stand_ins=scenario.stand_ins,
+            own_images=scenario._own_images if context.environment.name == "sim" else (),
         )
 
 

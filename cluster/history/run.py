@@ -49,6 +49,8 @@ class Meta:
     """Whether clients sent their operations to pods, so that the answers are those of the user's application."""
     stand_ins: tuple[str, ...] = ()
     """Patterns of the images for which the scenario accepts a placeholder or a guess of the simulator."""
+    own_images: tuple[str, ...] = ()
+    """For a simulated run, the names of built-in images under which the user had an image of their own."""
 
 
 @dataclass(frozen=True, slots=True)

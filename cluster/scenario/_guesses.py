@@ -12,6 +12,7 @@ from cluster._simulated.manifest import manifest_of
 from cluster._simulated.model import about, guesses
 from cluster.api import kinds, meta, patch
 from cluster.errors import StatusError, UsageError
+from cluster.images._entry_point import short_name
 from cluster.scenario.model import Scenario, Step
 from cluster.scenario.semantics import walk_steps
 
@@ -77,6 +78,8 @@ def _sentences(obj: Object, scenario: Scenario) -> Iterator[str]:
     for container in (*(spec.get("initContainers") or ()), *(spec.get("containers") or ())):
         manifest = manifest_of(spec, container, obj["kind"] in ("Job", "CronJob"))
         guess, image = guesses(manifest), manifest.image
+        if not guess and short_name(image) in scenario._own_images:
+            guess = "the simulator takes it for the built-in image, though you have your own"
         if not guess or any(fnmatchcase(image, pattern) for pattern in scenario.stand_ins):
             continue
         if any(UNKNOWN in value for value in manifest.variables.values()) or "not known beforehand" in guess:

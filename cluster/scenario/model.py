@@ -184,3 +184,5 @@ class Scenario:
     """Patterns of the images for which a placeholder or a guess of the simulator is good enough."""
     real_images: bool = False
     """Whether it refuses to run unless every other image that it names has been loaded or pulled."""
+    _own_images: tuple[str, ...] = ()
+    """Names of built-in images, such as nginx, under which the user has an image of their own. No file states them."""

@@ -130,3 +130,32 @@ def test_a_running_cluster_needs_the_runtime_and_images_of_its_own_folder(spec, 
 
 def test_a_cluster_that_pulls_needs_no_image_beforehand():
     check_requirements(write(pod("redis:7")), running_cluster(runtime="container", pull=True))
+
+
+def simulated(**fields):
+    write(pod("nginx:1.25"), realImages=False, steadyState=["pod p is Running"], duration="1s", settle=0, **fields)
+
+
+def test_the_simulator_says_that_it_took_your_image_for_the_built_in_one(capsys):
+    simulated()
+    load("redis:7")
+    assert capstan.run("s.yaml", world="sim").outcome == "holds"
+    load("nginx:1.25")
+    why = "the simulator took nginx:1.25 in pod default/p for the built-in image, though you have your own"
+    result = capstan.run("s.yaml", world="sim")
+    assert (result.outcome, why in result.reason) == ("unknown", True)
+    for words in (["run", "s.yaml", "--world", "sim", "--out", "run", "--no-report"], ["check", "run"]):
+        assert main(words) == 2
+        assert why in capsys.readouterr().out
+    assert main(["replay", "run"]) == 0
+    assert main(["scenario", "check", "s.yaml"]) == 0
+    assert "takes it for the built-in image" in capsys.readouterr().out
+    simulated(standIns=["nginx:*"])
+    assert capstan.run("s.yaml", world="sim").outcome == "holds"
+
+
+def test_a_campaign_says_so_too(capsys):
+    simulated()
+    load("nginx:1.25")
+    assert main(["run", "s.yaml", "--seeds", "1", "--jobs", "1"]) == 2
+    assert "for the built-in image" in capsys.readouterr().out
