@@ -9,6 +9,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
+from cluster import errors
 from cluster.apiserver.call import Call
 from cluster.errors import StatusError
 from cluster.world.host import NO_API_FAULT, Host
@@ -32,4 +33,6 @@ async def inject_fault(host: Host, call: Call, kind: str, handler: Callable[[], 
         return await handler()
     if effect.done and call.verb not in STREAMS:
         await handler()
-    raise StatusError(REASONS[effect.code], f"a fault of {host.name}", {"injected": True})
+    # The answer names neither the fault nor this apiserver: a real error would not, and in the gym they are the task.
+    reason = errors.REASONS[REASONS[effect.code]]
+    raise StatusError(reason.name, reason.doc)

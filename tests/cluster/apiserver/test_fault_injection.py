@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import json
+import re
 from typing import Any
 
 import pytest
 
+from cluster.apiserver.fault_injection import REASONS
 from cluster.apiserver.rest.http_messages import HttpResponse, StreamingResponse
 from cluster.errors import StatusError
 from cluster.world.faults import ApiFault
@@ -49,6 +51,21 @@ def test_slow_and_overloaded_and_wrong() -> None:
             except StatusError:
                 continue
         assert 0 < len(made) < 20  # nobody can know
+
+    simulate(scenario)
+
+
+@pytest.mark.parametrize("code", REASONS)
+def test_an_error_names_neither_the_fault_nor_the_apiserver(code: int) -> None:
+    """Otherwise the first failed command, or an Event that quotes one, would solve a round of the gym."""
+
+    async def scenario(cluster: Cluster) -> None:
+        client = await cluster.client()
+        await cluster.world.fault(ApiFault(way="error", code=code, verbs=("create",)))
+        with pytest.raises(StatusError) as caught:
+            await client.create(settings("a"))
+        assert caught.value.code == code
+        assert not re.search("fault|inject|apiserver", json.dumps(caught.value.to_body()))
 
     simulate(scenario)
 
