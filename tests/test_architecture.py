@@ -296,8 +296,8 @@ SHELLS_BY_FOLDER = {
     "cluster/client": "client election events informer reflector",
     "cluster/controllers": "manager plan_executor",
     "cluster/controllers/cloud": "manager",
-    "cluster/experiments": "_container_logs _injector _membership cluster_setup conditions context final_state "
-    "observer register runner timeline",
+    "cluster/experiments": "_container_logs _injector _membership _pod_answers cluster_setup conditions context "
+    "final_state observer register runner timeline",
     "cluster/experiments/cap": "clients experiment pacelc",
     "cluster/experiments/nemesis": "clock disk machine process",
     "cluster/experiments/workloads": "client http lock objects runner watch",

@@ -60,6 +60,8 @@ async def _seen(conditions: ConditionEvaluator, condition: Condition) -> str:
     observer, value = conditions.observer, None
     if conditions._is_behind(condition):
         return "no apiserver has shown the current objects"
+    if printed := conditions._printed.get(condition.text):
+        return printed
     with suppress(StatusError, UsageError):
         value = await SUBJECT[condition.subject](conditions, condition)
     if value is None:

@@ -24,6 +24,7 @@ from cluster.errors import UsageError
 from cluster.experiments._injector import read, undo
 from cluster.experiments.evidence import _rule_links, describe_changes
 from cluster.experiments.targets import TargetResolver, select_amount
+from cluster.scenario._pod_query import split
 from cluster.scenario.actions import _VOLUME_CALLS, DISTRIBUTIONS
 from cluster.scenario.model import ClusterShape, Target
 from cluster.scenario.target import _names_pods, parse, parse_groups
@@ -47,12 +48,14 @@ leader:store                   a role: also leader:scheduler, follower:store, no
 pod:web-0, pods:app=web        pods: their containers, or in network faults their connections
 "one of workers"               a random choice: also "2 of members", "50% of workers"
 "members except leader:store"  a set without some of it
+'pods:app=redis where "redis-cli role" prints master'
+                               the pods in which a command prints this line
 """
 
 
 def _tidy(text: str) -> str:
     """Without the commas too many, and the repetitions, that a script may leave in a list: "a,,a," is "a"."""
-    groups = ([word.strip() for word in group.split(",")] for group in text.split("|"))
+    groups = ([word.strip() for word in split(group, ",")] for group in split(text, r"\|"))
     return " | ".join(", ".join(dict.fromkeys(filter(None, group))) for group in groups)
 
 

@@ -24,7 +24,7 @@ from cluster.experiments.workloads.register import PREFIX
 from cluster.rpc import Rpc
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import ClusterShape, Scenario, Step
-from cluster.scenario.semantics import POD_ADDONS, _misfits
+from cluster.scenario.semantics import _NO_COMMANDS, POD_ADDONS, _misfits, _queries
 from cluster.topology import ClusterPaths, Placement, apiservers, placements
 from cluster.world.interface import Spec, World
 from store.client.client import prefix_end
@@ -49,6 +49,9 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
         raise UsageError(f"the add-on {addon} needs real processes", place=scenario.place, remedy="--world proc")
     if world != "proc" and scenario.real_images:
         raise UsageError("the simulator runs no real images", place=scenario.place, remedy="--world proc")
+    if (world != "proc" or (joined and joined.runtime == "simulated")) and (places := _queries(scenario)):
+        remedy = "--world proc" if world != "proc" else "a cluster whose workers are neither packed nor simulated"
+        raise UsageError(_NO_COMMANDS, place=places[0], remedy=remedy)
     engine(scenario.shape.engine)
     if joined is not None:
         _check_fits(scenario, joined)

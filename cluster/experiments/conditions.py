@@ -17,15 +17,16 @@ from typing import Any
 from cluster.api._pod_selectors import parse_pods
 from cluster.api.kinds import lookup
 from cluster.api.meta import condition as condition_of
-from cluster.api.meta import deleting, generation_of, labels_of, name_of, parse_time, revision_of
+from cluster.api.meta import deleting, generation_of, key_of, labels_of, name_of, parse_time, revision_of
 from cluster.errors import StatusError, UsageError
+from cluster.experiments import _pod_answers
 from cluster.experiments._kinds import kind_named
 from cluster.experiments._readiness import unready
 from cluster.experiments._subjects import unmatched
 from cluster.experiments.observer import POLL_INTERVAL, PROBE_TIMEOUT, Observer, leader_of
 from cluster.experiments.targets import TargetResolver
 from cluster.history.run import ObjectEvent
-from cluster.scenario.model import Condition
+from cluster.scenario.model import Condition, _PodQuery
 from cluster.scenario.target import parse
 
 Object = Mapping[str, Any]
@@ -56,6 +57,8 @@ WATCHED_SUBJECTS = (
 """Subjects whose changes the observer is notified of. All others are polled."""
 _UNMATCHED_INTERVAL = 0.5
 """Seconds between two looks for the subject of a condition that holds only because there is none."""
+_QUERY_INTERVAL = 0.5
+"""Seconds between two rounds of a condition's command. Each round starts a process in every selected pod."""
 HASH_TIMEOUT = 1.0
 """Timeout, in seconds, of a request for a store member's hash."""
 
@@ -70,6 +73,8 @@ class ConditionEvaluator:
         """The value that each condition had when it was last evaluated, by its text."""
         self._unready: dict[str, list[str]] = {}
         """The pods that each condition `pods ... are Ready` last found missing, by its text."""
+        self._printed: dict[str, str] = {}
+        """The latest answers of the pods to each condition with `prints`, by its text."""
         self._ended_before: dict[int, int] = {}
         """The number of operations that had ended when the wait for a condition began, by the condition's id."""
 
@@ -100,6 +105,9 @@ class ConditionEvaluator:
                     continue
             if held or left <= 0:
                 return held
+            if condition._query:
+                await asyncio.sleep(min(_QUERY_INTERVAL, left))
+                continue
             notified = condition.subject in WATCHED_SUBJECTS and not self._is_behind(condition)
             await self.observer.wait_change(left if notified else min(POLL_INTERVAL, left))
 
@@ -147,6 +155,8 @@ class ConditionEvaluator:
             text += f"; the observer has not seen {f'revision {missing}' if missing else 'any objects'} yet"
         elif outcome != "ok" and (nothing := self._unmatched(condition)):
             text += f"; {nothing}"
+        elif outcome != "ok" and (printed := self._printed.get(condition.text)):
+            text += f"; {printed}"
         elif outcome != "ok" and (missing_pods := self._unready.get(condition.text)):
             text += f" ({'; '.join(missing_pods[:5])}{'; ...' if len(missing_pods) > 5 else ''})"
         elif outcome != "ok" and type(value) in (int, float):
@@ -207,7 +217,27 @@ class ConditionEvaluator:
             seen = [pod for pod in seen if node in ("", _spec(pod).get("nodeName")) and not deleting(pod)]
             self._unready[c.text] = unready(seen, self.observer.objects)
             return not self._unready[c.text] if seen else None
-        return float(POD_COUNTS[c.predicate](pods))
+        return await self._count_printing(c, c._query, pods) if c._query else float(POD_COUNTS[c.predicate](pods))
+
+    async def _count_printing(self, c: Condition, query: _PodQuery, pods: Sequence[Object]) -> float | None:
+        """Counts the pods that print the line. Returns None if those without an answer could change the comparison."""
+        if (answers := await self._ask(c, query, pods)) is None:
+            return None
+        count = POD_COUNTS[c.predicate]
+        least = count([each.pod for each in answers if each.prints])
+        most = count([each.pod for each in answers if each.prints is not False])
+        outcomes = {COMPARE[c.operator](possible, c.value) for possible in range(least, most + 1)}
+        return float(least) if len(outcomes) == 1 else None
+
+    async def _ask(self, c: Condition, query: _PodQuery, pods: Sequence[Object]) -> list[_pod_answers.Answer] | None:
+        context, ordered = self.observer.context, sorted(pods, key=key_of)
+        try:
+            answers = await _pod_answers.ask(context, ordered, query, _pod_answers.CONDITION_TIMEOUT)
+        except UsageError as error:
+            self._printed[c.text] = str(error)
+            return None
+        self._printed[c.text] = _pod_answers.describe(answers)
+        return answers
 
     async def pod(self, c: Condition) -> ConditionValue:
         pod = self.observer.object("Pod", c.name)
@@ -215,6 +245,9 @@ class ConditionEvaluator:
             return pod is not None
         if pod is None:
             return None
+        if c._query:
+            answers = await self._ask(c, c._query, [pod])
+            return answers[0].prints if answers else None
         match c.predicate:
             case "is Ready":
                 return _pod_ready(pod)

@@ -15,8 +15,9 @@ from typing import Any, Literal
 from cluster.api._pod_selectors import parse_pods, split_namespace
 from cluster.api.meta import labels_of, name_of, namespace_of
 from cluster.errors import UsageError
+from cluster.experiments import _pod_answers
 from cluster.experiments.observer import Observer, leader_of
-from cluster.scenario.model import Target, TargetTerm
+from cluster.scenario.model import Target, TargetTerm, _PodQuery
 from cluster.scenario.target import LEASES, _or_pod, describe, parse
 from cluster.world.faults import POD
 from cluster.world.host import Address
@@ -29,6 +30,8 @@ Lookup = Callable[["TargetResolver", str], Awaitable[Sequence[str]]]
 """Finds the hosts or machines that have a role. The text is what follows the colon, as in `zone:a`."""
 _Drawn = dict[tuple[str, bool], Sequence[str]]
 """What targets have meant, by their text and by whether they were the far end of a link."""
+_POD_ROLES = {"node-of": "pod", "zone-of": "pod", "nodes-of": "pods"}
+"""For each role that finds machines by pods, the role that finds those pods."""
 
 
 class TargetResolver:
@@ -141,10 +144,32 @@ class TargetResolver:
         if lookup is None:  # `rest`
             remedy = f"one of {', '.join(LOOKUPS)}"
             raise UsageError(f"{describe(term)} can be used in partitions only", remedy=remedy)
-        names = [name for name in await lookup(self, term.arg) if name]
+        found = await self._asked(term, term._query) if term._query else await lookup(self, term.arg)
+        names = [name for name in found if name]
         if not names:
             raise UsageError(_why_none(term), place=describe(term), status=1)
         return list(dict.fromkeys(self.machine(name) for name in names)) if term.machine else names
+
+    async def _asked(self, term: TargetTerm, query: _PodQuery) -> Sequence[str]:
+        """Returns what a term means if only the pods that print the query's line count, and logs those pods."""
+        role = _POD_ROLES.get(term.role, term.role)
+        names = sorted(filter(None, await LOOKUPS[role](self, term.arg)))
+        pods = [pod for name in names if (pod := self.observer.object("Pod", name.removeprefix(POD)))]
+        if not pods:
+            return []
+        answers = await _pod_answers.ask(self.context, pods, query, _pod_answers.TARGET_TIMEOUT)
+        chosen, seen = [self._pod_name(each.pod) for each in answers if each.prints], _pod_answers.describe(answers)
+        if not chosen:
+            raise UsageError(f"no pod prints that line: {seen}", place=describe(term), status=1)
+        if term._single and len(chosen) > 1:
+            remedy = f"write pods:{term.arg} for all of them, or `one of pods:{term.arg}`"
+            text = f"{len(chosen)} pods print that line: {seen}"
+            raise UsageError(text, place=describe(term), remedy=remedy, status=1)
+        places = ", ".join(f"{name} on {self.machine(name)}" for name in chosen)
+        self.context.log.add_timeline_event(f"{describe(term)}: found {places} ({seen})")
+        if term.role == "zone-of":
+            return await self._zone_of(term.arg)
+        return chosen if role == term.role else list(dict.fromkeys(map(self.machine, chosen)))
 
     def _reject_external_etcd(self, target: Target, names: Sequence[str]) -> None:
         """UsageError for members of a real etcd: this project did not start them and does not break them."""

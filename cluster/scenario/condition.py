@@ -6,6 +6,8 @@
 
     condition := ["not"] [subject] [name] ["on" where] predicate [operator number | word]
 
+The labels of `pods` may be followed by `where` and a query, which `_pod_query` reads.
+
 `is not`, `are not` and `has no` negate as well; `is gone` is `not exists`. The subject may be left out before a role
 (leader:store), a host (kubelet-2) or a machine (worker-2): the predicate tells what is meant. `cluster.experiments`
 evaluates conditions.
@@ -16,10 +18,11 @@ from __future__ import annotations
 import difflib
 import re
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 from cluster.api._pod_selectors import TERM
 from cluster.errors import UsageError
-from cluster.scenario import target
+from cluster.scenario import _pod_query, target
 from cluster.scenario.condition_subjects import SUBJECTS, Predicate
 from cluster.scenario.model import Condition
 
@@ -30,16 +33,30 @@ _COMPARED = re.compile(r"(?:([A-Za-z]+) ?)?(>=|<=|!=|==|=|<|>) ?(\S+)", re.ASCII
 _NUMBER = re.compile(r"\d+(\.\d+)?", re.ASCII)
 _LABELS = re.compile(rf"([-a-z0-9.]+/)?({TERM}([,+]{TERM})*)?", re.ASCII)
 _WORD = re.compile(r"[A-Za-z0-9][-A-Za-z0-9_./:=]*", re.ASCII)
+_POD_PRINTS = re.compile(rf"(?P<negated>not )?pod (?P<name>\S+) {_pod_query.PRINTS} for {_pod_query.COMMAND}")
 _OTHER_WORDS = {"is gone": ("exists", True), "has no leader": ("has a leader", True), "is free": ("is held", True)}
 """Other words for a predicate, and whether they say the opposite."""
 
 
 def parse(text: str) -> Condition:
     """The condition that `text` is. UsageError (without a place) with what would be right."""
-    written = " ".join(text.split())
+    written = _pod_query.tidy(text)
     if not written:
         raise UsageError("an empty condition", remedy="such as `store has a leader` or `pods app=nginx ready >= 3`")
-    words = _words(written)
+    if match := _POD_PRINTS.fullmatch(written):
+        name, asked = _checked_name("pod", match["name"], written), _pod_query.query_of(match, written)
+        return Condition(written, "pod", name, "prints", negated=bool(match["negated"]), _query=asked)
+    before, query, after = _pod_query.take(written, written)
+    words = _words(f"{before} {after}")
+    if query is None and "prints" not in words[2:]:
+        return _sentence(words, written)
+    if query and "pods" in words[:2] and (found := _sentence(words, written)).operator:
+        return replace(found, _query=query)
+    forms = f"`pods app=redis {_pod_query.EXAMPLE} = 1` or `{SUBJECTS['pod'].predicates['prints'].example}`"
+    raise UsageError(f"{written!r} neither counts pods nor says what one pod prints", remedy=f"such as {forms}")
+
+
+def _sentence(words: list[str], written: str) -> Condition:
     negated = words[0].lower() == "not"
     words = words[1:] if negated else words
     if words[:1] and words[0].lower() in ("all", "every") and len(words) > 1:

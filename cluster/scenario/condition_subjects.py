@@ -1,9 +1,9 @@
 """What may be observed: a table of subjects and what can be said of each, for the parser, the evaluator and the docs.
 
 A predicate's `takes` says what follows it: "" nothing; "number" an operator and a number (`ready >= 3`); "word" one
-word, the condition's `value` (`has taint KEY`). A metric (`takes` "number") gives a number that the evaluator compares;
-any other predicate gives yes, no, or unknown (the object does not exist, no member answers): an unknown condition holds
-neither as it stands nor negated.
+word, the condition's `value` (`has taint KEY`); "output" a line and the command that should print it. A metric (`takes`
+"number") gives a number that the evaluator compares; any other predicate gives yes, no, or unknown (the object does not
+exist, no member answers): an unknown condition holds neither as it stands nor negated.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ OPERATORS = ("=", "!=", "<", "<=", ">", ">=")
 @dataclass(frozen=True, slots=True)
 class Predicate:
     doc: str
-    takes: Literal["", "number", "word"] = ""
+    takes: Literal["", "number", "word", "output"] = ""
     example: str = ""
     """A whole condition."""
 
@@ -116,6 +116,9 @@ SUBJECTS: Mapping[str, Subject] = {
             "is Terminating": Predicate("it has a deletionTimestamp", "", "pod web-0 is Terminating"),
             "is bound": Predicate("it has a node", "", "pod web-0 is bound"),
             "is on": Predicate("that is its node", "word", "pod web-0 is on worker-1"),
+            "prints": Predicate(
+                "the command prints that line in it", "output", 'pod redis-1 prints master for "redis-cli role"'
+            ),
             "exists": Predicate("there is such an object", "", "pod web-0 exists"),
         },
         name="POD",

@@ -16,6 +16,15 @@ Expected = Literal["ok", "violated", "unknown"]
 
 
 @dataclass(frozen=True, slots=True)
+class _PodQuery:
+    """A command to run in pods, with the line that it should print. Without `container` it runs in the first one."""
+
+    command: str
+    line: str
+    container: str = ""
+
+
+@dataclass(frozen=True, slots=True)
 class TargetTerm:
     """One way of naming hosts or machines. `role` is a key of `target.ROLES`, `arg` what it is about: ("name",
     "store-1"), ("kind", "store"), ("zone", "a"), ("label", "disk=ssd"), ("leader", "store"), ("holder",
@@ -24,6 +33,10 @@ class TargetTerm:
     role: str
     arg: str = ""
     machine: bool = False
+    _query: _PodQuery | None = None
+    """Only the pods that print its line are meant."""
+    _single: bool = False
+    """It is an error if several pods print that line."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +72,8 @@ class Condition:
     negated: bool = False
     where: str = ""
     place: str = field(default="", compare=False)
+    _query: _PodQuery | None = None
+    """Only the pods that print its line count."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -22,6 +22,7 @@ OBJECTS = ("api", "apply", "delete", "scale", "patch", "setImage", "cordon", "dr
 """Actions that need apiservers or workers."""
 POD_ADDONS = ("dns", "ingress")
 """Programs in pods, which the simulator does not run."""
+_NO_COMMANDS = "`prints` needs real processes, because simulated containers run no commands"
 
 
 def validate_scenario(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
@@ -65,6 +66,7 @@ def possible_worlds(scenario: Scenario) -> tuple[WorldName, ...]:
     needs += [ACTIONS[step.action].worlds for step in walk_steps(scenario.timeline)]
     needs += [("proc",) for name in scenario.shape.addons if name in POD_ADDONS]
     needs += [("proc",)] if scenario.real_images else []
+    needs += [("proc",) for _ in _queries(scenario)]
     return tuple(world for world in scenario.worlds if all(world in worlds for worlds in needs))
 
 
@@ -106,11 +108,31 @@ def _targets(scenario: Scenario, reading: ParseContext) -> None:
     for condition, part in reading.conditions:
         for text, remedy in target_semantics.check_condition(condition, extent):
             reading.problems.add(part, text, remedy)
+    for named, part in (*reading.targets, *reading.conditions):
+        if _runs_a_command(named) and ("proc" not in scenario.worlds or scenario.shape.pack):
+            reading.problems.add(part, _NO_COMMANDS, "cluster.pack: 0" if scenario.shape.pack else "worlds: [proc]")
     for step, part in reading.steps:
         if id(step) in reading.invalid_steps:
             continue
         for text, remedy in target_semantics.check_step(step, extent):
             reading.problems.add(part, f"{step.action}: {text}", remedy)
+
+
+def _runs_a_command(value: object) -> bool:
+    """Returns whether the value is a target or condition with `prints`, or a tuple that holds one."""
+    if isinstance(value, Target):
+        return any(term._query for term in (*value.included, *value.excluded, *value.on))
+    if isinstance(value, Condition):
+        return value._query is not None
+    return isinstance(value, tuple) and any(map(_runs_a_command, value))
+
+
+def _queries(scenario: Scenario) -> list[str]:
+    """Returns the places at which a target or condition runs a command in pods."""
+    parts: list[tuple[str, object]] = [(each.place or scenario.place, each) for each in scenario.steady.conditions]
+    parts += [(workload.place, workload.at) for workload in scenario.workloads]
+    parts += [(step.place, (step.when, step.until, *step.args.values())) for step in walk_steps(scenario.timeline)]
+    return [place for place, value in parts if _runs_a_command(value)]
 
 
 def _misfits(scenario: Scenario) -> Iterator[tuple[str, str]]:

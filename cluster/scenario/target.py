@@ -3,7 +3,8 @@
     store-1   worker-2   kind:store   leader:store   one of members   50% of workers   minority of members
     members except leader:store   2 of zone:a   machine of leader:store   store-0, store-1   nodes-of:app=nginx
 
-    target := [amount "of"] ["machine of"] names ["on" names] ["except" names]        names := name ("," name)*
+    target := [amount "of"] ["machine of"] names ["on" names] ["except" names]        names := term ("," term)*
+    term   := name ["where" query] | "the pod" ["of" labels] "where" query        (`_pod_query` reads the query)
     amount := "all" | "one" | "some" | "minority" | "majority" | ["at most"] a number
             | ["up to"] a percentage ["rounded up"] | a percentage "rounded down"
 
@@ -21,6 +22,7 @@ from typing import Literal
 
 from cluster.api._pod_selectors import TERM, split_namespace
 from cluster.errors import UsageError
+from cluster.scenario import _pod_query
 from cluster.scenario.model import Target, TargetTerm
 
 Needs = Literal["shape", "store", "leases", "pods", "nodes", "links", "groups"]
@@ -126,12 +128,13 @@ _AMOUNT = re.compile(
     r"((?:up to )?\d+(?:\.\d+)?%(?: rounded (?:up|down))?|(?:at most )?\d+|[A-Za-z]+)\s+of\s+(.+)", re.ASCII | re.DOTALL
 )
 _MACHINE = re.compile(r"machines?\s+of\s+(.+)", re.ASCII | re.DOTALL)
+_THE_POD = re.compile(r"the pod(?: of (?:pods:)?(\S+))?")
 _REMEDY = "such as store-1, leader:store, one of members"
 
 
 def parse(text: str) -> Target:
     """The target that `text` is. UsageError (without a place) with what would be right."""
-    written = " ".join(text.split())
+    written = _pod_query.tidy(text)
     if not written:
         raise UsageError("an empty target", remedy=_REMEDY)
     rest, amount, number = written, "all", 0.0
@@ -143,11 +146,11 @@ def parse(text: str) -> Target:
         rest = match[2]
     if match := _MACHINE.fullmatch(rest):
         machine, rest = True, match[1]
-    kept, *taken = re.split(r"\s+except\s+", rest)
+    kept, *taken = _pod_query.split(rest, " except ")
     if len(taken) > 1:
         raise UsageError(f"{written!r} says `except` twice", remedy="one `except` with a comma: X except A, B")
-    kept, _, places = kept.partition(" on ")
-    of, on = _atoms(kept, written), _atoms(places, written) if places else ()
+    kept, *places = _pod_query.split(kept, " on ")
+    of, on = _atoms(kept, written), _atoms(" on ".join(places), written) if places else ()
     if pod := next(filter(_is_pod, on), None):
         raise UsageError(f"{describe(pod)} is no machine in {written!r}", remedy="such as `on worker-1` or `on zone:a`")
     if machine:
@@ -160,7 +163,7 @@ GROUPS_REMEDY = 'such as "master-0 | rest" or "master-0 | master-1, master-2"'
 
 def parse_groups(text: str) -> tuple[Target, ...]:
     """The sides of a partition in "master-0 | rest", a target each. UsageError for fewer than two."""
-    sides = text.split("|")
+    sides = _pod_query.split(text, r"\|")
     if not all(side.strip() for side in sides):
         raise UsageError(f"an empty group in {text!r}", remedy=GROUPS_REMEDY)
     if len(sides) < 2:
@@ -192,11 +195,28 @@ def parse_amount(word: str, written: str) -> tuple[str, float]:
 
 
 def _atoms(text: str, written: str) -> tuple[TargetTerm, ...]:
-    atoms = tuple(_atom(part.strip(), written) for part in text.split(","))
+    atoms = tuple(_term(part.strip(), written) for part in _pod_query.split(text, ","))
     for i, atom in enumerate(atoms):
         if atom in atoms[:i]:
             raise UsageError(f"{describe(atom)} stands twice in {written!r}", remedy="once is enough")
     return atoms
+
+
+def _term(text: str, written: str) -> TargetTerm:
+    word, query, rest = _pod_query.take(text, written)
+    single = _THE_POD.fullmatch(word)
+    if query is None:
+        if single:
+            raise UsageError(f"{word!r} does not say which in {written!r}", remedy=f"{word} {_pod_query.EXAMPLE}")
+        return _atom(word, written)
+    if rest:
+        remedy = "a text of several words stands in quotes"
+        raise UsageError(f"{rest!r} is left over after `prints` in {written!r}", remedy=remedy)
+    term = _atom(f"pods:{single[1] or 'default/'}" if single else word, written)
+    if ROLES[term.role].needs != "pods":
+        remedy = f"such as pods:app=redis {_pod_query.EXAMPLE}"
+        raise UsageError(f"a command runs in pods, and {word} names none in {written!r}", remedy=remedy)
+    return replace(term, _query=query, _single=bool(single))
 
 
 def _atom(word: str, written: str) -> TargetTerm:
@@ -282,6 +302,8 @@ def selector(text: str) -> tuple[str, dict[str, str]]:
 def describe(atom: TargetTerm) -> str:
     """The term as a user writes it."""
     word = atom.arg if atom.role == "name" else f"{atom.role}:{atom.arg}" if atom.arg else atom.role
+    if atom._query:
+        word = f"{f'the pod of {atom.arg}' if atom._single else word} {_pod_query.describe(atom._query)}"
     return f"machine of {word}" if atom.machine else word
 
 

@@ -130,7 +130,7 @@ def subjects() -> str:
     for name, subject in SUBJECTS.items():
         head = _head(name)
         for predicate, spec in subject.predicates.items():
-            takes = {"": "", "number": " OP NUMBER", "word": " WORD"}[spec.takes]
+            takes = {"": "", "number": " OP NUMBER", "word": " WORD", "output": ' TEXT for "COMMAND"'}[spec.takes]
             rows.append([_code(f"{head} {predicate}{takes}"), spec.doc, _code(spec.example)])
     return _table(["condition", "holds when", "example"], rows)
 
