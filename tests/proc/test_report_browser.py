@@ -477,6 +477,11 @@ def test_the_page_of_cap_explains_its_words_and_fits_a_phone(browser: Browser, t
     assert browser.ask(right) <= 390
     terms = browser.ask("[...document.querySelectorAll('dt')].map((n) => n.innerText.split(' ')[0])")
     assert terms == ["C:", "A:", "P:", "Linearizable", "Serializable", "Lease"]
+    parts = {"body": "backgroundColor", "circle": "fill", ".scroll rect": "fill", ".legend rect": "fill"}
+    colours = ", ".join(f"getComputedStyle(document.querySelector('{n}')).{style}" for n, style in parts.items())
+    light = browser.ask(f"[{colours}]")
+    browser.size(390, 800, phone=True, dark=True)
+    assert not set(light) & set(browser.ask(f"[{colours}]"))
 
 
 CROWDED = """
