@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 
 from cluster.api import meta, views
 from cluster.api.core.volume_views import claims_of, is_bound, reachable_from
+from cluster.api.selectors import from_label_selector
 from cluster.checkers.checker import Check, Finding, Violation, nothing_to_check, summarize
 from cluster.checkers.object_checks import (
     Object,
@@ -208,7 +209,7 @@ def check_node_ready(run: Run, options: Options) -> Finding:
 
 
 def check_pending_pods(run: Run, options: Options) -> Finding:
-    """Pods that are unscheduled at the end of the run, though a node has had room for them for some time."""
+    """Finds pods that are unscheduled at the end of the run, though a node has had room for them for some time."""
     violations, nodes = ViolationCollector("scheduled-if-it-fits"), SchedulerView()
     changed: dict[str, float] = {}
     for event in observer_events(run, "Node", "Pod", "PersistentVolumeClaim", "PersistentVolume"):
@@ -223,25 +224,34 @@ def check_pending_pods(run: Run, options: Options) -> Finding:
         if event.kind == "Pod" and event.type == "ADDED":
             changed[meta.uid_of(event.object)] = event.time
     latest = run.meta.seconds - options["within"]
+    undecided = []
     for pod in nodes.objects.by_kind("Pod").values():
         violations.looked_at += 1
         if not _is_pending(pod) or changed[meta.uid_of(pod)] > latest:
             continue
-        volumes = _volumes(pod, nodes.objects)
-        if volumes is None or any(changed[meta.uid_of(volume)] > latest for volume in volumes):
+        claims = _claims(pod, nodes.objects)
+        if claims is None:
+            continue
+        volumes = [volume for claim in claims if (volume := _volume(claim, nodes.objects))]
+        if any(changed[meta.uid_of(each)] > latest for each in (*claims, *volumes)):
             continue
         room = [
             n
             for n in nodes.objects.by_kind("Node").values()
             if changed[meta.name_of(n)] < latest and _fits(pod, n, nodes) and all(reachable_from(v, n) for v in volumes)
         ]
-        if room:
-            violations.add_violation(
-                f"{describe_object(pod)} has been unscheduled since {changed[meta.uid_of(pod)]:.3f} s, though "
-                f"{meta.name_of(room[0])} has had room for it since {changed[meta.name_of(room[0])]:.3f} s",
-                pod,
-                room[0],
-            )
+        if not room:
+            continue
+        sentence = (
+            f"{describe_object(pod)} has been unscheduled since {changed[meta.uid_of(pod)]:.3f} s, though "
+            f"{meta.name_of(room[0])} has had room for it since {changed[meta.name_of(room[0])]:.3f} s"
+        )
+        if rule := _rule_not_computed(pod, claims, nodes.objects):
+            undecided.append(f"{sentence}; this check does not work out whether {rule} keeps it from there")
+        else:
+            violations.add_violation(sentence, pod, room[0])
+    if undecided and not violations.violations:
+        return Finding(violations.check, "unknown", undecided[0], violations.looked_at, tuple(undecided[1:]))
     return violations.finding("pods at the end")
 
 
@@ -252,23 +262,45 @@ def _scheduling_state(node: Object | None) -> tuple[object, ...]:
 def _is_pending(pod: Object) -> bool:
     spec = pod["spec"]
     default = (spec.get("schedulerName") or "default-scheduler") == "default-scheduler"
-    # Whether a pod fits beside other pods is not computed here, so its waiting is never held against the scheduler.
-    near_others = {"podAffinity", "podAntiAffinity"} & {*(spec.get("affinity") or ())}
-    waits = spec.get("schedulingGates") or spec.get("topologySpreadConstraints") or near_others
-    return default and not views.pod_node(pod) and views.is_pod_active(pod) and not waits
+    return default and not views.pod_node(pod) and views.is_pod_active(pod) and not spec.get("schedulingGates")
 
 
-def _volumes(pod: Object, objects: ObjectCache) -> list[Object] | None:
-    """Returns the volumes of the pod's claims, or None if it may be waiting for a claim or a volume."""
-    found = []
-    for use in claims_of(pod):
-        claim = objects.by_kind("PersistentVolumeClaim").get(f"{meta.namespace_of(pod)}/{use.claim}")
-        usable = claim is not None and not meta.deleting(claim) and is_bound(claim)
-        volume = objects.by_kind("PersistentVolume").get(claim["spec"]["volumeName"]) if claim and usable else None
-        if volume is None:
-            return None
-        found.append(volume)
-    return found
+def _claims(pod: Object, objects: ObjectCache) -> list[Object] | None:
+    """Returns the pod's claims, or None if one is missing or being deleted, so that the pod has to wait."""
+    known = objects.by_kind("PersistentVolumeClaim")
+    found = [known.get(f"{meta.namespace_of(pod)}/{use.claim}") for use in claims_of(pod)]
+    usable = [claim for claim in found if claim is not None and not meta.deleting(claim)]
+    return usable if len(usable) == len(found) else None
+
+
+def _volume(claim: Object, objects: ObjectCache) -> Object | None:
+    return objects.by_kind("PersistentVolume").get(claim["spec"]["volumeName"]) if is_bound(claim) else None
+
+
+def _required_terms(pod: Object, kind: str) -> list[Object]:
+    affinity = (pod["spec"].get("affinity") or {}).get(kind) or {}
+    return list(affinity.get("requiredDuringSchedulingIgnoredDuringExecution") or ())
+
+
+def _rule_not_computed(pod: Object, claims: Iterable[Object], objects: ObjectCache) -> str:
+    """Returns the name of a rule that `_fits` leaves out and that may keep this pod waiting, or "" if none applies."""
+    if _required_terms(pod, "podAffinity") or _required_terms(pod, "podAntiAffinity"):
+        return "its required pod affinity or anti-affinity"
+    spread = pod["spec"].get("topologySpreadConstraints") or ()
+    if any(each.get("whenUnsatisfiable") != "ScheduleAnyway" for each in spread):
+        return "its topology spread constraint"
+    placed = [each for each in objects.by_kind("Pod").values() if views.pod_node(each) and not views.pod_terminal(each)]
+    for other in placed:
+        terms = _required_terms(other, "podAntiAffinity")
+        if any(from_label_selector(term.get("labelSelector")).matches(meta.labels_of(pod)) for term in terms):
+            return f"the anti-affinity of {describe_object(other)}"
+    in_use = {f"{meta.namespace_of(other)}/{use.claim}" for other in placed for use in claims_of(other)}
+    for claim in claims:
+        if _volume(claim, objects) is None:
+            return f"its unbound claim {meta.name_of(claim)}"
+        if "ReadWriteOncePod" in (claim["spec"].get("accessModes") or ()) and meta.key_of(claim) in in_use:
+            return f"the other user of its claim {meta.name_of(claim)}"
+    return ""
 
 
 def _fits(pod: Object, node: Object, nodes: SchedulerView) -> bool:

@@ -512,3 +512,30 @@ def test_nodes_that_were_never_ready_do_not_count_for_evictions() -> None:
     assert run_check("evicted-by-the-rules", run(events=coming)).outcome == "unknown"
     lost = seen(5, "MODIFIED", node("worker-1", 3, ready=False))
     assert run_check("evicted-by-the-rules", run(events=[*coming, lost])).outcome == "ok"
+
+
+REQUIRED = {"requiredDuringSchedulingIgnoredDuringExecution": [{"labelSelector": {}, "topologyKey": "zone"}]}
+CLAIMED = {"volumes": [{"name": "d", "persistentVolumeClaim": {"claimName": "d"}}]}
+UNBOUND = obj("PersistentVolumeClaim", "d", 3, spec={})
+
+
+@pytest.mark.parametrize(
+    ("spec", "others", "outcome", "words"),
+    [
+        ({"affinity": {"podAffinity": REQUIRED}}, [], "unknown", "its required pod affinity"),
+        ({"topologySpreadConstraints": [{"whenUnsatisfiable": "DoNotSchedule"}]}, [], "unknown", "spread constraint"),
+        ({}, [running("q", 3, affinity={"podAntiAffinity": REQUIRED})], "unknown", "anti-affinity of Pod default/q"),
+        (CLAIMED, [UNBOUND], "unknown", "its unbound claim d"),
+        (CLAIMED, [], "ok", ""),
+        ({"affinity": {"podAffinity": REQUIRED}, "nodeSelector": {"no": "node"}}, [], "ok", ""),
+        ({"topologySpreadConstraints": [{"whenUnsatisfiable": "ScheduleAnyway"}]}, [], "violated", "has had room"),
+        ({"affinity": {"podAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [{}]}}}, [], "violated", ""),
+    ],
+)
+def test_a_waiting_pod_is_not_passed_over_for_a_rule_that_the_check_does_not_compute(spec, others, outcome, words):
+    worker, waiting = node("worker-1", 1), pod("p", 2)
+    worker["status"]["allocatable"] = {"pods": "9"}
+    waiting["spec"].update(spec)
+    events = [seen(1, "ADDED", each) for each in (worker, waiting, *others)]
+    finding = run_check("scheduled-if-it-fits", run(events=events))
+    assert (finding.outcome, words in finding.summary) == (outcome, True), finding.summary
