@@ -33,7 +33,11 @@ _OWN_VARIABLES = (
     *("PROXY_PORT", "SET_HELPER_DATA", "INSTANCE_ID", "STATUS_CHECK_DELAY", "STATUS_CHECK_TIMEOUT"),
     *("DEFAULT_HEALTH_CHECK", "TERMINATION_GRACE_PERIOD_SECONDS"),
 )
-"""These two only say how the pods of Litmus itself run."""
+_OWN_COMPONENTS = (
+    *("configMaps", "secrets", "experimentAnnotations", "experimentImage", "experimentImagePullSecrets"),
+    *("nodeSelector", "resources", "statusCheckTimeouts", "tolerations"),
+)
+"""These three only say how the pods of Litmus itself run."""
 _ONLY_VALUES = {"SEQUENCE": "parallel", "NETWORK_INTERFACE": "eth0", "SIGNAL": "sigkill", "RANDOMNESS": "false"}
 
 
@@ -49,6 +53,13 @@ class _Experiment:
     def text(self, name: str, default: str = "") -> str:
         found = self.variables.pop(name, None)
         return (found.text or "").strip() if found is not None else default
+
+    def choice(self, name: str, default: str, other: str) -> str:
+        """Returns which of its two possible values a variable has."""
+        where = self.variables.get(name, self.part)
+        if (given := self.text(name, default)).lower() not in (default, other):
+            self.mesh.problem(where, f"{name} cannot be {given!r}", f"{default} or {other}")
+        return given.lower()
 
     def number(self, name: str, default: int, most: int = 86400, least: int = 0) -> int:
         found = self.variables.pop(name, None)
@@ -99,7 +110,7 @@ class _Experiment:
 
 
 def _pod_delete(e: _Experiment) -> list[Step]:
-    return e.repeated("delete", {"grace": 0.0 if e.text("FORCE").lower() == "true" else -1.0}, 30)
+    return e.repeated("delete", {"grace": 0.0 if e.choice("FORCE", "false", "true") == "true" else -1.0}, 30)
 
 
 def _cpu_hog(e: _Experiment) -> list[Step]:
@@ -147,15 +158,15 @@ def _partition(e: _Experiment) -> list[Step]:
 
 def _dns_error(e: _Experiment) -> list[Step]:
     e.text("TARGET_CONTAINER")
-    names, exact = e.json("TARGET_HOSTNAMES", list), e.text("MATCH_SCHEME", "exact") == "exact"
+    names, exact = e.json("TARGET_HOSTNAMES", list), e.choice("MATCH_SCHEME", "exact", "substring") == "exact"
     return e.lasting("dns", {"targets": e.targets, "names": tuple(n if exact else f"*{n}*" for n in names)})
 
 
 def _http_status(e: _Experiment) -> list[Step]:
     if "STATUS_CODE" not in e.variables:
         e.mesh.problem(e.part, "STATUS_CODE is missing", "one code, such as 503")
-    status, modifies = e.number("STATUS_CODE", 500, 599, 200), e.text("MODIFY_RESPONSE_BODY", "true").lower() == "true"
-    body = _http_body(e)
+    status, body = e.number("STATUS_CODE", 500, 599, 200), _http_body(e)
+    modifies = e.choice("MODIFY_RESPONSE_BODY", "true", "false") == "true"
     return e.on_http({"status": status, **(body if modifies else {})})
 
 
@@ -164,7 +175,7 @@ def _http_body(e: _Experiment) -> dict[str, Any]:
 
 
 def _http_headers(e: _Experiment) -> list[Step]:
-    phase = "request" if e.text("HEADER_MODE") == "request" else "response"
+    phase = e.choice("HEADER_MODE", "response", "request")
     return e.on_http({"phase": phase, "setHeaders": e.json("HEADERS_MAP", dict)})
 
 
@@ -225,8 +236,14 @@ def _engine(part: YamlPart, mesh: MeshConverter) -> list[Step]:
         return []
     if _word(app, "appkind"):
         mesh.notes.append("pods are selected by applabel alone, whatever the kind of their workload")
-    items = experiments.items() if experiments is not None else []
+    items = _items(experiments, mesh)
     return [step for item in items for step in _experiment(item, namespace, labels.replace(",", "+"), mesh)]
+
+
+def _items(part: YamlPart | None, mesh: MeshConverter) -> list[YamlPart]:
+    if part is not None and not part.is_list:
+        mesh.problem(part, f"{part.describe_type()} where a list is meant", "begin each item with `- name:`")
+    return part.items() if part is not None else []
 
 
 def _note_own(names: Sequence[str], mesh: MeshConverter) -> None:
@@ -240,9 +257,10 @@ def _experiment(part: YamlPart, namespace: str, labels: str, mesh: MeshConverter
         mesh.problem(part, text, f"one of {', '.join(_EXPERIMENTS)}")
         return []
     e = _Experiment(part, mesh, _variables(part, mesh))
-    names = [] if name == "pod-network-partition" else [n.strip() for n in e.text("TARGET_PODS").split(",") if n]
+    names = [] if name == "pod-network-partition" else e.text("TARGET_PODS").replace(",", " ").split()
     percent = 100 if name == "pod-network-partition" or names else e.number("PODS_AFFECTED_PERC", 0, 100)
-    e.text("PODS_AFFECTED_PERC")  # it is of no account beside named pods
+    if e.text("PODS_AFFECTED_PERC"):
+        mesh.notes.append(f"as in Litmus, PODS_AFFECTED_PERC does not narrow {'TARGET_PODS' if names else name}")
     if not names and not labels:
         mesh.problem(part, "it names no pods", "appinfo.applabel, or TARGET_PODS")
         return []
@@ -274,12 +292,16 @@ def _variables(part: YamlPart, mesh: MeshConverter) -> dict[str, YamlPart]:
     components = spec.optional("components") or yaml_source.null_part(part)
     given.reject_unread()
     spec.reject_unread({"probe": "is not read; remove it, and let `run --url` ask the application"})
-    _note_own([name for name in components.fields() if name != "env"], mesh)
+    own = FieldReader(components, mesh.reading, {"env"})
+    _note_own([name for name in _OWN_COMPONENTS if own.optional(name) is not None], mesh)
+    own.reject_unread()
     found = {}
-    for item in components.fields().get("env", yaml_source.null_part(part)).items():
+    for item in _items(FieldReader(components, mesh.reading).optional("env"), mesh):
         variable = FieldReader(item, mesh.reading)
         name, value = variable.text("name"), variable.optional("value")
-        if value is not None and variable.text("value"):
+        if not name:
+            mesh.problem(item, "a variable needs a name", "{name: TOTAL_CHAOS_DURATION, value: '30'}")
+        elif value is not None and variable.text("value"):
             found[name] = value
         variable.reject_unread()
     return found

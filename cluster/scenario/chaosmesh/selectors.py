@@ -75,6 +75,8 @@ class FieldReader:
         return found.text
 
     def reject_unread(self, why: Mapping[str, str] | None = None) -> None:
+        if not self.part.is_mapping and not self.part.is_null:
+            self.reading.problems.add(self.part, f"{self.part.describe_type()} where a mapping is meant")
         for name, part in self.part.fields().items():
             if name not in self.read_names and not part.is_null:
                 text, _, remedy = (why or {}).get(name, _NO).partition("; ")

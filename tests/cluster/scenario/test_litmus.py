@@ -90,8 +90,15 @@ def test_an_experiment_becomes_entries(text, timeline):
         (engine("pod-delete", CHAOS_INTERVAL="5-10"), "'5-10' is not possible"),
         (engine("pod-network-loss", DESTINATION_PORTS=80), "DESTINATION_PORTS has no counterpart"),
         ("{apiVersion: argoproj.io/v1alpha1, kind: Workflow, spec: {image: litmuschaos/k8s}}", "workflow of Litmus"),
+        (engine("pod-delete", FORCE="yes"), "FORCE cannot be 'yes'"),
+        (engine("pod-dns-error", MATCH_SCHEME="exakt"), "MATCH_SCHEME cannot be 'exakt'"),
+        (engine("pod-http-modify-header", HEADER_MODE="req", HEADERS_MAP='{"a": "b"}'), "HEADER_MODE cannot be"),
+        (engine("pod-delete", {"components": {"env": {"FORCE": "true"}}}), "a mapping where a list is meant"),
+        (engine("pod-delete", {"components": {"envs": [{"name": "FORCE", "value": "true"}]}}), "'envs'"),
+        (engine("pod-delete", {"components": [{"env": []}]}), "a list where a mapping is meant"),
+        (engine("pod-delete", {"components": {"env": ["FORCE=true"]}}), "a variable needs a name"),
     ],
-    ids=range(7),
+    ids=range(14),
 )
 def test_what_has_no_counterpart_is_refused(text, said):
     with pytest.raises(FileError, match=said):
