@@ -233,11 +233,14 @@ class _Shell:
         trial, run = self._fork(), self._run
         changed = {name: value for name, value in self._variables.items() if before.get(name) != value}
         for name, value in changed.items():
-            trial._variables[name] = UNKNOWN + ("1" if _is_number(value) else "?")
+            trial._variables[name] = UNKNOWN + "1" if _is_number(value) else _any_text(name)
         start, seconds, lines = trial._state(), run.seconds, len(run.output)
         trial._sinks = {number: None if isinstance(sink, list) else sink for number, sink in self._sinks.items()}
         try:
-            return trial._admits(loop) and trial._round(loop.body) and trial._widened(changed) == start
+            goes_on = trial._admits(loop) and trial._round(loop.body)
+            # A text that is appended to itself grows until the container is killed for its memory.
+            grows = any(_any_text(n) in trial._variables[n] != _any_text(n) for n in changed)
+            return goes_on and not grows and trial._widened(changed) == start
         except (NotFollowedError, _ExitError):
             return False
         finally:
@@ -250,7 +253,7 @@ class _Shell:
     def _widened(self, names: Mapping[str, str]) -> tuple[object, ...]:
         for name, value in names.items():
             is_number = _is_number(value) and _is_number(self._variables[name])
-            self._variables[name] = UNKNOWN + ("1" if is_number else "?")
+            self._variables[name] = UNKNOWN + "1" if is_number else _any_text(name)
         return self._state()
 
     # ── words ────────────────────────────────────────────────────────────────────────────────────────────────
@@ -439,6 +442,11 @@ class _Shell:
             sink.append(text)
         elif sink is not None:
             run.output.append((run.seconds, sink, text.replace(UNKNOWN, "")))
+
+
+def _any_text(name: str) -> str:
+    """Returns what stands for the value of a variable that changes from round to round."""
+    return f"{UNKNOWN}?{name}?"
 
 
 def _is_number(value: str) -> bool:

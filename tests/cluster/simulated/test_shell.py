@@ -45,6 +45,8 @@ NOT_FOLLOWED = {
     "sh run.sh": "what `sh` runs here",
     "i=0; while [ $i -ge 0 ]; do i=$((i + 1)); done": "more than 5,000 commands",
     "x=a; while true; do x=$x$x; [ $x ]; done": "characters",
+    "x=a; while true; do x=$x$x; sleep 1; done": "characters",
+    'while :; do x="$x more"; done': "more than 5,000 commands",
     'export s=\'sh -c "$s"\'; sh -c "$s"': "what `sh` runs here",
     "( " * 99 + "true" + " )" * 99: "nested",
     "true; " * 9999: "characters",
