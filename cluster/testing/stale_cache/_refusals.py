@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections import Counter
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from cluster.checkers.numbers import counted
 
@@ -29,11 +29,11 @@ class Refusals:
 
     _counts: Counter[tuple[Attempt, int]] = field(default_factory=Counter)
     _messages: dict[tuple[Attempt, int], str] = field(default_factory=dict)
-    _written: set[tuple[str, str]] = field(default_factory=set)
+    _written: set[Attempt] = field(default_factory=set)
 
     def note(self, attempt: Attempt, status: int, answer: bytes) -> None:
         if status < 300:
-            self._written.add((attempt.resource, attempt.name))
+            self._written.add(attempt)
         else:
             self._counts[attempt, status] += 1
             self._messages[attempt, status] = _message(answer)
@@ -42,12 +42,19 @@ class Refusals:
         return [self._sentence(*key) for key, _ in self._counts.most_common(5)]
 
     def never_succeeded(self) -> dict[tuple[str, str], str]:
-        """Returns, by method and resource, a sentence about a refused write to an object that no write reached."""
+        """Returns, by method and resource, a sentence about a refused write for which no other one made up."""
         return {
             (attempt.method, attempt.resource): self._sentence(attempt, status)
             for attempt, status in self._counts
-            if (attempt.resource, attempt.name) not in self._written and (attempt.method, status) not in ALREADY_SO
+            if (attempt.method, status) not in ALREADY_SO and not self._is_made_up_for(attempt, status)
         }
+
+    def _is_made_up_for(self, attempt: Attempt, status: int) -> bool:
+        """Returns whether the same write succeeded, or the object was created because it was missing, or replaced.
+
+        That an object was once created does not make up for an update of it that always fails."""
+        methods = {each.method for each in self._written if replace(each, method=attempt.method) == attempt}
+        return attempt.method in methods or ("POST" in methods and (status == 404 or "DELETE" in methods))
 
     def _sentence(self, attempt: Attempt, status: int) -> str:
         what = f"{attempt.method} {attempt.resource} {attempt.name}".strip()

@@ -126,7 +126,7 @@ class Proxy:
             if revision := self.rewound.pop(selection, 0):
                 url = url.update_query(resourceVersion=revision, resourceVersionMatch="Exact")
             return await self._forward(request, url)
-        except aiohttp.ClientError as error:
+        except (aiohttp.ClientError, web.HTTPException, ValueError, LookupError) as error:
             self._failure = self._failure or f"{request.method} {request.path}: {str(error) or type(error).__name__}"
             return web.json_response(_status(503, "ServiceUnavailable", str(error)), status=503)
 

@@ -30,6 +30,8 @@ def read_steps(file: Path) -> list[Step]:
         place = f"{file}:{node.start_mark.line + 1}"
         match value := reader.value_of(node, str(file)):
             case {"expect": dict(fields), **rest} if not rest and steps and not steps[-1].delete:
+                if steps[-1].expect is not None:
+                    raise UsageError("a second `expect` for one object", place=place, remedy="put all fields into one")
                 steps[-1] = replace(steps[-1], expect=fields)
             case {"delete": {"apiVersion": str(), "kind": str(), "metadata": {"name": str()}}, **rest} if not rest:
                 steps.append(Step(place, value["delete"], delete=True))

@@ -87,7 +87,7 @@ class Trial:
     def _require_proxy(self) -> None:
         """Raises Stopped if the operator has met a failure that was not among the faults."""
         if self.proxy._failure:
-            raise Stopped(f"the check's own proxy did not reach the API: {self.proxy._failure}") from None
+            raise Stopped(f"the check's own proxy failed a request of the operator: {self.proxy._failure}") from None
 
     def kill(self) -> None:
         """The next wait starts it again."""
@@ -114,6 +114,7 @@ class Trial:
         self.after_write()
 
     def _supervise(self) -> None:
+        self._require_proxy()
         writes = self.trace.writes
         if self.reference and self.step and len(writes) > self._judged:
             self._judged = len(writes)
@@ -214,8 +215,9 @@ class Trial:
             self.trace.states.append(await self._state())
 
     async def _lacking(self, step: Step) -> list[str]:
-        if self.reference:
-            return self.reference.differences(self.step, await self._state())
+        # The comparison leaves fields out, so what the step expects is demanded under a fault as well.
+        if self.reference and (differences := self.reference.differences(self.step, await self._state())):
+            return differences
         found = await objects.unless_missing(self.client.get(*await self._place(step)))
         if step.delete and found:
             return [f"the object of {step.place} is still there"]

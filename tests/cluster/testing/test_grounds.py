@@ -5,9 +5,11 @@ from types import SimpleNamespace
 
 import pytest
 
+from cluster.errors import UsageError
 from cluster.testing.stale_cache import trial as trials
 from cluster.testing.stale_cache._refusals import Attempt, Refusals, name_in
 from cluster.testing.stale_cache.proxy import Watch
+from cluster.testing.stale_cache.steps import Step, read_steps
 from cluster.testing.stale_cache.trial import Options, Stopped, Trial
 from cluster.world.sim import SimWorld
 
@@ -20,6 +22,8 @@ from cluster.world.sim import SimWorld
         ([("PUT", "a", 409), ("PUT", "a", 409)], ["PUT"]),
         ([("PUT", "a", 409), ("PUT", "a", 200)], []),
         ([("PATCH", "a", 404), ("POST", "a", 201)], []),
+        ([("POST", "a", 201), ("PATCH", "a", 415)], ["PATCH"]),
+        ([("POST", "a", 201), ("PUT", "a", 422), ("DELETE", "a", 200), ("POST", "a", 201)], []),
         ([("POST", "a", 409), ("DELETE", "b", 404)], []),
     ],
 )
@@ -34,6 +38,31 @@ def test_a_refusal_counts_if_nothing_made_up_for_it(answers, never):
 @pytest.mark.parametrize("body", [b"", b"k8s\x00\xff", b"[]", b'{"metadata": 3}', b'{"metadata": {}}'])
 def test_a_body_without_a_name(body):
     assert name_in(body) == ""
+
+
+def test_a_second_expect_does_not_replace_the_first(tmp_path):
+    step = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"
+    (tmp_path / "steps.yaml").write_text(f"{step}\n---\nexpect: {{a: 1}}\n---\nexpect: {{b: 1}}")
+    with pytest.raises(UsageError, match="a second `expect`"):
+        read_steps(tmp_path / "steps.yaml")
+
+
+def test_what_a_step_expects_is_demanded_under_a_fault_too(tmp_path):
+    async def get(*_):
+        return {"status": {"phase": "Pending"}}
+
+    async def nothing(*_):
+        return ()
+
+    same = SimpleNamespace(differences=lambda step, state: [])
+    trial = Trial(
+        SimpleNamespace(client=SimpleNamespace(get=get), folder=tmp_path), [], tmp_path / "log", Options(), same
+    )
+    trial._state = trial._place = nothing
+    (tmp_path / "log").touch()
+    with SimWorld(0) as world:
+        assert "lacks" in world.run(trial._lacking(Step("here", {}, expect={"status": {"phase": "Running"}})))[0]
+        assert world.run(trial._lacking(Step("here", {}, expect={"status": {"phase": "Pending"}}))) == []
 
 
 def slow_trial(monkeypatch, tmp_path, start_seconds):

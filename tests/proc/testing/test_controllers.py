@@ -8,6 +8,7 @@ from dataclasses import replace
 from importlib.util import find_spec
 from pathlib import Path
 
+import aiohttp
 import pytest
 
 from cluster.errors import UsageError
@@ -16,6 +17,7 @@ from cluster.testing.cluster import Cluster
 from cluster.testing.stale_cache.check import check_operator
 from cluster.testing.stale_cache.compare import Reference
 from cluster.testing.stale_cache.faults import FAULTS, reordered
+from cluster.testing.stale_cache.proxy import Proxy
 from cluster.testing.stale_cache.steps import read_steps
 from cluster.testing.stale_cache.trial import Options, Trial, Violated
 from tests.clients.place import config_map, definition, deployment, needed, pond
@@ -203,6 +205,23 @@ def test_an_operator_whose_create_never_succeeds_does_not_hold(cluster, tmp_path
     assert [result.finding.outcome for result in verdict.results] == ["unknown", "ok"]
     assert verdict.status == 2
     assert re.search("never succeeded, .*: POST configmaps blue- was refused .* with 422: .*not a key", verdict.reason)
+
+
+def test_a_request_that_the_proxy_itself_breaks_leaves_the_check_unknown(cluster, tmp_path, monkeypatch):
+    forward, broken = Proxy._forward, []
+
+    async def break_the_first_create(proxy, request, url):
+        if request.method == "POST" and not broken:
+            broken.append(request.path)
+            raise aiohttp.ServerDisconnectedError
+        return await forward(proxy, request, url)
+
+    monkeypatch.setattr(Proxy, "_forward", break_the_first_create)
+    verdict = check_operator(cluster, small("none"), EXAMPLES / "steps.yaml", tmp_path, ["lagging"], QUICK)
+    assert verdict.status == 2
+    assert verdict.reason.startswith(
+        f"no-fault: the check's own proxy failed a request of the operator: POST {broken[0]}"
+    )
 
 
 def kopf(sample):
