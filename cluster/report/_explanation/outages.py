@@ -212,7 +212,7 @@ def _fault(
         yield f"  It struck the clients' own machine: {some_of(sites)}."
     for history in histories:
         ready, known = history.ready_at(fault.since), objects.by_kind("Pod")
-        hit = [key for key in sorted(ready) if key in known and _names_of(known[key]) & struck]
+        hit = [key for key in sorted(ready) if key in known and _names_of(known[key], fault) & struck]
         share = "the only ready endpoint" if len(ready) == 1 else f"one of {len(ready)} ready endpoints"
         for key in hit[:MAX_NAMED]:
             left = history.left_at(key, fault.since)
@@ -233,9 +233,11 @@ def _struck(fault: InjectedFault) -> set[str]:
     return {name for group in fault.groups if len(group) != spared for name in group}
 
 
-def _names_of(pod: Object) -> set[str]:
-    """Returns the names by which the targets of faults mean this pod."""
-    return {f"pod/{meta.key_of(pod)}", f"pod/{meta.name_of(pod)}", (pod.get("spec") or {}).get("nodeName", "")}
+def _names_of(pod: Object, fault: InjectedFault) -> set[str]:
+    """Returns the names by which the fault's targets may mean this pod. `delete` has the namespace as an argument."""
+    names = {f"pod/{meta.key_of(pod)}", (pod.get("spec") or {}).get("nodeName", "")}
+    in_namespace = fault.args.get("namespace", "default") == meta.namespace_of(pod)
+    return names | {f"pod/{meta.name_of(pod)}"} if in_namespace else names
 
 
 def _connections(fault: InjectedFault) -> Iterator[str]:

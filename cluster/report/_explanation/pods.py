@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import groupby
 
 from cluster.api import meta, views
 from cluster.api._pod_health import container_statuses, is_well
@@ -122,13 +123,16 @@ def _before_the_run(event: Object, run: Run) -> bool:
 
 
 def excerpts(run: Run, groups: Sequence[Replicas], since: float = -math.inf, until: float = math.inf) -> list[Excerpt]:
-    """Returns the last lines that these pods wrote in that time, without a previous attempt that wrote the same."""
+    """Returns the last lines that these pods wrote in that time, without a previous attempt that wrote the same.
+
+    Equal lines in a row become one, so that an access log does not push an error out of sight."""
     found = []
     for group in groups[:MAX_GROUPS]:
         shown = set()
         for log in (log for log in run.logs if log.pod == meta.key_of(group.pod)):
-            lines = [line for line in log.lines if since <= line[0] <= until][-MAX_LINES:]
-            texts = tuple(text for _, text in lines)
+            lines = [line for line in log.lines if since <= line[0] <= until]
+            repeats = [(text, len(list(same))) for text, same in groupby(text for _, text in lines)][-MAX_LINES:]
+            texts = tuple(f"{text} [{times} times]" if times > 1 else text for text, times in repeats)
             if lines and (log.container, texts) not in shown:
                 shown.add((log.container, texts))
                 attempt = ", previous attempt" if log.previous else ""

@@ -263,3 +263,21 @@ def test_the_reason_is_more_than_the_name_of_the_check():
     sentence = verdict.results[0].finding.summary
     assert summary(run, verdict).startswith(f"VIOLATED  s: availability: {sentence}")
     assert f"Violated availability: {sentence}" in read_page(render_report(run, verdict)).text
+
+
+def test_a_deleted_pod_is_not_taken_for_one_of_its_name_in_another_namespace():
+    (fault,) = shop().strikes
+    run = asked("api", "HTTP 500", fault.since, fault.until)
+    db = next(
+        e.object["metadata"]["name"] for e in run.events if e.kind == "Pod" and "db" in e.object["metadata"]["name"]
+    )
+    for namespace, struck in (("default", True), ("other", False)):
+        deletion = replace(fault, action="delete", targets=(f"pod/{db}",), args={"namespace": namespace})
+        assert (f"It struck pod default/{db}" in said(replace(run, strikes=(deletion,)))) is struck
+
+
+def test_equal_lines_of_a_log_do_not_hide_an_error():
+    run = broken()[1]
+    lines = ((0.0, "no database"), *((0.0, "GET / 500"),) * 50)
+    text = said(replace(run, logs=tuple(replace(log, lines=lines) for log in run.logs)))
+    assert "| no database\n    | GET / 500 [50 times]" in text
