@@ -3,6 +3,7 @@
 A plus may stand for the comma, because a comma separates targets. `NAMESPACE/` alone means all pods there. A prefix
 with a dot belongs to the label's key, as in `example.com/app=web`. `!=` negates a term, and the value `*` stands for
 any. A key that begins with a dot is a field of the pod, as in `.status.phase=Running` or `.metadata.annotations.KEY=V`.
+A semicolon joins such texts to one that selects the pods of all of them, as in `shop/app=web;bank/app=web`.
 """
 
 from __future__ import annotations
@@ -27,12 +28,19 @@ class PodSelector:
     namespace: str
     labels: Selector
     fields: Selector = Selector()
+    alternatives: tuple[PodSelector, ...] = ()
+    """If there are any, a pod must also match one of these."""
 
     def selects(self, namespace: str, labels: Mapping[str, str]) -> bool:
+        """Returns whether a pod there with these labels could match, whatever its fields are."""
+        if self.alternatives and not any(each.selects(namespace, labels) for each in self.alternatives):
+            return False
         return self.namespace in ("", namespace) and self.labels.matches(labels)
 
     def matches(self, obj: Mapping[str, Any]) -> bool:
         if not self.selects(namespace_of(obj), labels_of(obj)):
+            return False
+        if self.alternatives and not any(each.matches(obj) for each in self.alternatives):
             return False
         values = ((each.key, _field(obj, each.key)) for each in self.fields.requirements)
         return self.fields.matches({key: value for key, value in values if value is not None})
@@ -44,6 +52,12 @@ def _field(obj: Mapping[str, Any], key: str) -> str | None:
     return field_text(obj, key[1:])
 
 
+def union_of(selector: str) -> str:
+    """Returns a regular expression for one or more matches of `selector` with semicolons between them."""
+    one = rf"(?>(?:{selector})(?![^;]))"  # atomic, or a mistake at the end would try every reading of each before it
+    return f"{one}(?:;{one})*"
+
+
 def split_namespace(text: str) -> tuple[str, str]:
     """Returns the namespace that the text begins with ("" if none), and the rest."""
     namespace, slash, rest = text.partition("/")
@@ -52,6 +66,10 @@ def split_namespace(text: str) -> tuple[str, str]:
 
 def parse_pods(text: str, default_namespace: str = "") -> PodSelector:
     """Raises StatusError if the labels are no label selector."""
+    if ";" in text:
+        return PodSelector(
+            "", Selector(), alternatives=tuple(parse_pods(t, default_namespace) for t in text.split(";"))
+        )
     namespace, rest = split_namespace(text)
     terms = re.split("[+,]", rest)
     labels = ",".join(_label_term(term) for term in terms if not term.startswith("."))

@@ -55,6 +55,9 @@ def _absent(kind: str, name: str, default: str | None, events: Sequence[ObjectEv
 
 def _no_pods(text: str, events: Sequence[ObjectEvent]) -> str:
     pods = parse_pods(text, "default" if text else "")
+    if pods.alternatives:
+        reasons = [_no_pods(each, events) for each in text.split(";")]
+        return "; ".join(reasons[:3]) + "; ..." * (len(reasons) > 3) if all(reasons) else ""
     if pods.fields.requirements:  # a template has no name, node or phase
         found = any(pods.matches(event.object) for event in events if event.kind == "Pod")
         return "" if found else f"the run has seen no pod that {text} selects"

@@ -274,7 +274,8 @@ def _experiment(part: YamlPart, namespace: str, labels: str, mesh: MeshConverter
     if (target := _as_target(chosen, amount, part, mesh.reading)) is None:
         return []
     e.targets, ramp = (target,), e.number("RAMP_TIME", 0)
-    mesh._expect_ready(chosen)
+    for each in pods:  # unlike a selector of Chaos Mesh, the target needs every pod that it names
+        mesh._expect_ready(replace(chosen, pods=(each,)))
     steps = _EXPERIMENTS[name](e)
     _note_own([own for own in _OWN_VARIABLES if e.text(own)], mesh)
     for variable, value in e.variables.items():

@@ -20,7 +20,7 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from cluster.api._pod_selectors import TERM
+from cluster.api._pod_selectors import TERM, union_of
 from cluster.errors import UsageError
 from cluster.scenario import _pod_query, target
 from cluster.scenario.condition_subjects import SUBJECTS, Predicate
@@ -31,7 +31,8 @@ _MACHINE = re.compile(r"(master|worker)-(\d+)", re.ASCII)
 _OPERATOR = re.compile(r"\s*(>=|<=|!=|==|<|>)\s*")
 _COMPARED = re.compile(r"(?:([A-Za-z]+) ?)?(>=|<=|!=|==|=|<|>) ?(\S+)", re.ASCII)
 _NUMBER = re.compile(r"\d+(\.\d+)?", re.ASCII)
-_LABELS = re.compile(rf"([-a-z0-9.]+/)?({TERM}([,+]{TERM})*)?", re.ASCII)
+_SELECTOR = rf"([-a-z0-9.]+/|([-a-z0-9.]+/)?{TERM}([,+]{TERM})*)"
+_LABELS = re.compile(f"({union_of(_SELECTOR)})?", re.ASCII)
 _WORD = re.compile(r"[A-Za-z0-9][-A-Za-z0-9_./:=]*", re.ASCII)
 _POD_PRINTS = re.compile(rf"(?P<negated>not )?pod (?P<name>\S+) {_pod_query.PRINTS} for {_pod_query.COMMAND}")
 _OTHER_WORDS = {"is gone": ("exists", True), "has no leader": ("has a leader", True), "is free": ("is held", True)}

@@ -20,7 +20,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Literal
 
-from cluster.api._pod_selectors import TERM, split_namespace
+from cluster.api._pod_selectors import TERM, split_namespace, union_of
 from cluster.errors import UsageError
 from cluster.scenario import _pod_query
 from cluster.scenario.model import Target, TargetTerm
@@ -124,6 +124,7 @@ _POD = re.compile(r"([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[a-z0-9]([-a-z0-9.]*[a-z0-
 _ONE = r"[-a-zA-Z0-9_./]+=[-a-zA-Z0-9_.]*"
 _LABEL = re.compile(rf"{_ONE}([+]{_ONE})*", re.ASCII)
 _PODS = re.compile(rf"[-a-z0-9]+/|([-a-z0-9]+/)?{TERM}([+]{TERM})*", re.ASCII)
+_UNION = re.compile(union_of(_PODS.pattern), re.ASCII)
 _AMOUNT = re.compile(
     r"((?:up to )?\d+(?:\.\d+)?%(?: rounded (?:up|down))?|(?:at most )?\d+|[A-Za-z]+)\s+of\s+(.+)", re.ASCII | re.DOTALL
 )
@@ -279,7 +280,7 @@ def _argument(role: str, spec: Role, arg: str) -> str:
         return arg
     if spec.argument == "HOST" and arg.partition(":")[0] in ("leader", "holder"):
         return describe(_atom(arg, arg))
-    fits = {"nodes-of": _PODS, "pods": _PODS, "label": _LABEL}.get(role, _NAME)
+    fits = {"nodes-of": _UNION, "pods": _UNION, "label": _LABEL}.get(role, _NAME)
     if spec.argument in ("POD", "LEASE"):
         fits = _POD
     if role == "pods-on":

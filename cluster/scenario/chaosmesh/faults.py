@@ -14,7 +14,14 @@ from dataclasses import replace
 from typing import Any
 
 from cluster.scenario.actions import _FIRST, _VOLUME_CALLS, ACTIONS
-from cluster.scenario.chaosmesh.selectors import FieldReader, SelectedTargets, _lasting, _words, parse_target
+from cluster.scenario.chaosmesh.selectors import (
+    FieldReader,
+    SelectedTargets,
+    _lasting,
+    _selector_text,
+    _words,
+    parse_target,
+)
 from cluster.scenario.fields import INVALID, parse_field, with_defaults
 from cluster.scenario.model import Step, Target, Workload
 from cluster.scenario.parse_context import ParseContext
@@ -67,10 +74,9 @@ class MeshConverter:
     def _expect_ready(self, chosen: SelectedTargets) -> None:
         """Makes the selected pods part of the steady state, unless they are selected for not running."""
         self.notes += chosen.notes
-        for namespace, name, terms in chosen.pods:
-            lasting = f".metadata.name={name}" if name else _lasting(terms)
-            if ".status.phase=" not in lasting:
-                self._steady.append(f"pods {namespace}/{lasting} are Ready")
+        lasting = (_selector_text(namespace, name, _lasting(terms)) for namespace, name, terms in chosen.pods)
+        if running := dict.fromkeys(each for each in lasting if ".status.phase=" not in each):
+            self._steady.append(f"pods {';'.join(running)} are Ready")
 
     def _changed(self, step: Step, **changes: Any) -> Step:
         """Returns the entry with other values, which takes its place among those that are validated."""

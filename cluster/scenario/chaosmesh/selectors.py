@@ -202,15 +202,24 @@ def _chosen(
         return _components([kind for each in kinds for kind in each], nodes)
     if wrong := next((node for node in nodes if not _MACHINE.fullmatch(node)), ""):
         return f"there is no node {wrong!r}; machines are called master-0, worker-0, ..."
-    said = list(product(namespaces, alternatives))
+    pods = tuple((namespace, "", terms) for namespace, terms in product(namespaces, alternatives))
     note = f"these labels mean pods in {', '.join(namespaces)}, and the cluster's own components only in {_SYSTEM}"
     return SelectedTargets(
-        tuple(f"pods:{namespace}/{terms}" for namespace, terms in said),
+        (_union(pods),),
         False,
-        tuple((namespace, "", terms) for namespace, terms in said),
+        pods,
         (*dict.fromkeys(nodes), *([f"label:{node_labels}"] if node_labels else ())),
         (note,) if only_components else (),
     )
+
+
+def _union(pods: Sequence[tuple[str, str, str]]) -> str:
+    """Returns one term for all of them. In a list of terms each must have pods, which Chaos Mesh does not demand."""
+    return "pods:" + ";".join(_selector_text(*each) for each in pods)
+
+
+def _selector_text(namespace: str, name: str, terms: str) -> str:
+    return f"{namespace}/.metadata.name={name}" if name else f"{namespace}/{terms}"
 
 
 def _lasting(terms: str) -> str:
@@ -257,7 +266,7 @@ def _named(part: YamlPart, notes: tuple[str, ...], reading: ParseContext) -> Sel
         return "no pod is named; pods: {default: [web-0]}"
     if hosts and pods:
         return _MIXED
-    words = hosts or [f"pod:{namespace}/{name}" for namespace, name, _ in pods]
+    words = hosts or [_union(pods) if len(pods) > 1 else f"pod:{pods[0][0]}/{pods[0][1]}"]
     return SelectedTargets(tuple(words), bool(hosts), tuple(pods), notes=notes)
 
 

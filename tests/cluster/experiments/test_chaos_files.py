@@ -9,7 +9,7 @@ from capstan import Cluster
 from cluster.cli.main import main
 from cluster.errors import UsageError
 from tests.cluster.experiments.scenarios import NGINX
-from tests.cluster.scenario.test_chaosmesh import every, resource
+from tests.cluster.scenario.test_chaosmesh import every, expression, resource
 
 ONE = {"mode": "one", "selector": {"labelSelectors": {"app": "nginx"}}}
 SERVICE = {
@@ -43,6 +43,35 @@ def test_the_users_own_etcd_is_struck_and_missed_afterwards(cluster):
     assert [fault.targets for fault in result.run.strikes] == [("pod/shop/etcd-0",)]
     assert result.outcome == "violated"
     assert "pod shop/etcd-0 is gone, and nothing replaces it" in result.reason
+
+
+def test_a_selector_passes_over_namespaces_values_and_names_without_pods(cluster):
+    cluster.apply(pod("a", tier="x"))
+    failure = {"action": "pod-failure", "duration": "1s"}
+    for selector in (
+        every(namespaces=["empty", "default"], labelSelectors={"tier": "x"}),
+        every(expressionSelectors=expression("tier", "In", "absent", "x")),
+        every(pods={"default": ["absent", "a"]}),
+    ):
+        result = cluster.run(resource("PodChaos", failure | selector))
+        assert (result.outcome, result.run.strikes[0].targets) == ("holds", ("pod/default/a",)), result.reason
+    result = cluster.run(resource("PodChaos", failure | every(namespaces=["a", "b"], labelSelectors={"tier": "x"})))
+    assert (result.outcome, result.run.strikes) == ("unknown", ())
+    assert "could not start" in result.reason
+    assert "that b/tier=x selects (there are default/tier=x)" in result.reason
+
+
+def test_a_union_of_selectors_needs_one_match_and_a_list_all(cluster):
+    cluster.apply(pod("a", tier="x"))
+    cluster.wait("pods tier=x;app=nginx;shop/;tier=z ready = 3")
+    assert len(cluster.strike({"pause": "pods:tier=z;tier=x;default/tier=*"}, "1ms")[0].targets) == 1
+    with pytest.raises(UsageError, match="no pod with these labels"):
+        cluster.pause("pods:tier=z, pods:tier=x")
+    for wrong in ("tier=x;", ";tier=x", "a/b=c;" * 100 + "?"):
+        with pytest.raises(UsageError):
+            cluster.pause(f"pods:{wrong}")
+        with pytest.raises(UsageError):
+            cluster.wait(f"pods {wrong} ready >= 1")
 
 
 def test_all_parts_of_a_netem_meet_the_same_pods_in_each_turn(cluster):

@@ -84,14 +84,14 @@ SELECTED = [
     (PODS, "pods:default/app=web"),
     (
         {"mode": "all", "selector": {"namespaces": ["a", "b"], "labelSelectors": {"app": "web", "tier": "x"}}},
-        "pods:a/app=web+tier=x, pods:b/app=web+tier=x",
+        "pods:a/app=web+tier=x;b/app=web+tier=x",
     ),
     (
         {
             "mode": "all",
             "selector": {"expressionSelectors": [{"key": "app", "operator": "In", "values": ["web", "api"]}]},
         },
-        "pods:default/app=web, pods:default/app=api",
+        "pods:default/app=web;default/app=api",
     ),
     ({"mode": "all", "selector": {"namespaces": ["shop"]}}, "pods:shop/"),
     ({"mode": "all", "selector": {"pods": {"shop": ["web-0"]}}}, "pod:shop/web-0"),
@@ -202,7 +202,7 @@ POD: list[tuple[dict[str, Any], list[Any]]] = [
     ),
     (
         {"action": "pod-kill", "mode": "all", "selector": {"pods": {"shop": ["web-0", "web-1"]}}},
-        [{"delete": {"targets": "pod:shop/web-0, pod:shop/web-1", "grace": "0"}}],
+        [{"delete": {"targets": "pods:shop/.metadata.name=web-0;shop/.metadata.name=web-1", "grace": "0"}}],
     ),
 ]
 
