@@ -116,9 +116,14 @@ def _explain(run: Run, outage: Outage, seen: Observation, histories: Sequence[Se
         sentences += _changes(run, outage, histories if not faults else ())
     if blind:
         sentences.append("The observer missed changes of endpoints in that time, so there may have been more.")
-    sentences += [*pods.describe(unwell, objects), *pods.warnings(run, since - AFTERMATH, until, unwell)]
-    speaking = [*unwell, *(group for group in _servers(outage, asked or histories, objects) if group not in unwell)]
-    logs = pods.excerpts(run, speaking, since, until)
+    # Probes often fail while an application starts. That explains nothing about one that has answered since.
+    began = -math.inf if never else run.meta.phases.get("timeline", (-math.inf,))[0]
+    sentences += [*pods.describe(unwell, objects), *pods.warnings(run, max(began, since - AFTERMATH), until, unwell)]
+    # The terminal has room for few logs, and a pod on a lost node has the least to say.
+    broken = [group.pod for group in unwell if not pods.is_on_lost_node(group.pod, objects)]
+    servers = _servers(run, outage, _tiers(asked, histories, faults), objects)
+    speaking = {meta.key_of(pod): pod for pod in (*broken, *servers, *(group.pod for group in unwell))}
+    logs = pods.excerpts(run, [pods.Replicas(pod, 1) for pod in speaking.values()], since, until)
     return section(f"Outage of {outage.target} from {since:.1f} s to {until:.1f} s", since, until, sentences, logs)
 
 
@@ -170,6 +175,8 @@ def _from_the_start(
         first = outage.failed[0]
         if first.workload and not first.service and first.error == "HTTP 404":  # earlier releases recorded neither
             yield f"No rule of an Ingress or an HTTPRoute led the host {outage.target} and its path to one Service."
+        if any(request.error.endswith("without the expected text") for request in outage.failed):
+            yield "Some answers had the expected status. Compare the option `text` with what the application writes."
     elif run.strikes and outage.failed[0].end < min(fault.since for fault in run.strikes):
         yield "The outage began before the first fault."
 
@@ -260,9 +267,26 @@ def _changes(run: Run, outage: Outage, histories: Sequence[ServiceHistory]) -> I
             yield f"{SAME_TIME} Service {history.key} lost ready endpoints: {some_of(gone)}."
 
 
-def _servers(outage: Outage, histories: Sequence[ServiceHistory], objects: ObjectCache) -> list[pods.Replicas]:
-    """Returns the pods that may have given the bad answers, since their logs may say why."""
+def _tiers(
+    asked: Sequence[ServiceHistory], histories: Sequence[ServiceHistory], faults: Sequence[InjectedFault]
+) -> list[ServiceHistory]:
+    """Returns the Services that the clients asked, and then the others of their namespace, which these may depend on.
+    Of the others, those come first whose pods had connections that a fault hit."""
+    hit = {link.src.removeprefix("pod/") for fault in faults for link in fault.links if link.hit}
+    namespaces = {history.key.partition("/")[0] for history in asked}
+    others = [each for each in histories if each not in asked and (not asked or each.key.split("/")[0] in namespaces)]
+    return [*asked, *sorted(others, key=lambda each: not any(span.pods & hit for span in each.spans))]
+
+
+def _servers(run: Run, outage: Outage, tiers: Sequence[ServiceHistory], objects: ObjectCache) -> list[Object]:
+    """Returns the pod of each Service that wrote the most during the outage. If there were bad answers, its log may say
+    why."""
     if not any(request.error.startswith("HTTP") for request in outage.failed):
         return []
-    keys = {key for history in histories for key in history.ready_at((outage.since + outage.until) / 2)}
-    return pods.replicas(pod for key, pod in objects.by_kind("Pod").items() if key in keys)
+    written = Counter(log.pod for log in run.logs for time, _ in log.lines if outage.since <= time <= outage.until)
+    known, chosen = objects.by_kind("Pod"), list[str]()
+    for history in tiers:
+        spans = [span for span in history.spans if span.since <= outage.until and outage.since < span.until]
+        keys = sorted({key for span in spans for key in span.pods if key in known and written[key]})
+        chosen += [max(keys, key=written.__getitem__)] if keys else []
+    return [known[key] for key in chosen]

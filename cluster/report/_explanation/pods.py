@@ -67,14 +67,18 @@ def placed(pod: Object, objects: ObjectCache) -> str:
     return meta.key_of(pod) + (f" on {name}" if name else "") + (f" in zone {zone}" if zone else "")
 
 
+def is_on_lost_node(pod: Object, objects: ObjectCache) -> bool:
+    node = objects.by_kind("Node").get(views.pod_node(pod))
+    return node is not None and not views.node_ready(node)
+
+
 def _details(pod: Object, objects: ObjectCache) -> Iterator[str]:
     if message := (pod.get("status") or {}).get("message"):
         yield message
     scheduled = meta.condition(pod, "PodScheduled") or {}
     if scheduled.get("status") == "False" and scheduled.get("message"):
         yield scheduled["message"]
-    node = objects.by_kind("Node").get(views.pod_node(pod))
-    if node is not None and not views.node_ready(node):
+    if is_on_lost_node(pod, objects):
         yield "its node is not Ready"
     for status in container_statuses(pod):
         state, restarts = status.get("state") or {}, status.get("restartCount", 0)

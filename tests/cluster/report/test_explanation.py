@@ -202,6 +202,28 @@ def test_an_outage_names_its_time_the_clients_the_fault_and_the_pod():
     assert f"struck pod {api}" not in text
 
 
+def test_an_outage_shows_the_log_of_each_tier_and_a_repeated_line_once():
+    (fault,) = shop().strikes
+    run = asked("db", "HTTP 502", fault.since, fault.until)
+    pods = {e.object["metadata"]["labels"]["app"]: e.object["metadata"]["name"] for e in run.events if e.kind == "Pod"}
+    texts = {"db": ["asked"], "api": ["the first sign", *["behind it"] * 50]}
+    logs = [
+        _ContainerLog(f"default/{pods[app]}", "c", False, tuple((fault.since + 0.5, text) for text in texts[app]))
+        for app in texts
+    ]
+    shown = [line.strip() for line in said(replace(run, logs=tuple(logs))).splitlines() if "|" in line]
+    assert shown == ["| asked", "| the first sign", "| behind it [50 times]"]
+
+
+@pytest.mark.parametrize(("before", "shown"), [(0.1, True), (1.5, False)])
+def test_an_outage_leaves_out_the_warnings_of_the_start(before, shown):
+    (fault,) = shop().strikes
+    run = asked("api", "HTTP 500", fault.since, fault.until)
+    event = {"metadata": {"name": "e"}, "type": "Warning", "reason": "Odd", "involvedObject": {"kind": "Node"}}
+    seen = replace(run.events[0], kind="Event", type="ADDED", time=fault.since - before, object=event)
+    assert ("Warning Odd" in said(replace(run, events=(*run.events, seen)))) == shown
+
+
 def test_the_outage_of_simulated_clients_counts_what_availability_counts():
     (outage,) = explain(shop(), Verdict("holds", ""))
     errors = Counter(operation.error for operation in shop().operations if operation.error)
@@ -239,6 +261,11 @@ def test_requests_that_never_worked_are_not_blamed_on_the_fault():
     assert "Workload front got no good answer in the whole run, with or without faults." in text
     assert "Service default/typo sends port 80 to port 8080 of its pods, but they declare only 80." in text
     assert "isolate" not in text
+
+
+def test_answers_that_never_had_the_text_point_to_that_option():
+    assert "Compare the option `text`" in said(asked("api", "HTTP 200 without the expected text", -1, 999))
+    assert "Compare the option `text`" not in said(asked("api", "HTTP 500", -1, 999))
 
 
 def test_a_host_without_a_rule_is_named():
