@@ -166,7 +166,7 @@ class TargetResolver:
             text = f"{len(chosen)} pods print that line: {seen}"
             raise UsageError(text, place=describe(term), remedy=remedy, status=1)
         places = ", ".join(f"{name} on {self.machine(name)}" for name in chosen)
-        self.context.log.add_timeline_event(f"{describe(term)}: found {places} ({seen})")
+        self.context.log.add_timeline_event(f"{describe(term)}: found {places}")
         if term.role == "zone-of":
             return await self._zone_of(term.arg)
         return chosen if role == term.role else list(dict.fromkeys(map(self.machine, chosen)))
