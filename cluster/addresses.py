@@ -22,6 +22,11 @@ from ipaddress import IPv4Address
 from cluster.errors import UsageError
 
 CLUSTER_DOMAIN = "cluster.local"
+_SEARCH_LIKE_A_POD = {
+    "LOCALDOMAIN": f"default.svc.{CLUSTER_DOMAIN} svc.{CLUSTER_DOMAIN} {CLUSTER_DOMAIN}",
+    "RES_OPTIONS": "ndots:5",
+}
+"""The variables with which glibc completes a name as in a pod of the namespace default."""
 DNS_PORT = 53
 PORT_SHIFT = 20_000
 MASTERS = 249

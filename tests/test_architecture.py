@@ -253,6 +253,7 @@ REAL_BY_NATURE = (
     "cluster/program.py",  # asks PATH how the program is called
     "cluster/experiments/workloads/_clients/",
     "cluster/experiments/workloads/_http_real.py",
+    "cluster/experiments/workloads/_own_process.py",
     "cluster/gym/_state.py",
     "cluster/maelstrom/",
     "cluster/testing/",
@@ -300,7 +301,7 @@ SHELLS_BY_FOLDER = {
     "final_state observer register runner timeline",
     "cluster/experiments/cap": "clients experiment pacelc",
     "cluster/experiments/nemesis": "clock disk machine process",
-    "cluster/experiments/workloads": "client http lock objects runner watch",
+    "cluster/experiments/workloads": "_own client http lock objects runner watch",
     "cluster/failures": "trial",
     "cluster/gym": "health",
     "cluster/scheduler": "binding component volume_binding",

@@ -26,10 +26,12 @@ _CONFIGURING = ("command", "args", "env", "envFrom", "volumeMounts")
 
 
 def with_names(environment: RunEnvironment, scenario: Scenario, registry: Path) -> RunEnvironment:
-    """Returns the environment with kube-dns set up as by `up`, if the scenario's pods could look up a name."""
+    """Returns the environment with kube-dns set up as by `up`, if a pod or a client could look up a name."""
     shape, spec = scenario.shape, cluster_spec(scenario, environment)
     manifests = (shape.objects, [step.args for step in walk_steps(scenario.timeline)])
-    wanted = _may_look_up_names(manifests, Registry(registry)) if shape.dns is None else shape.dns
+    wanted = shape.dns
+    if wanted is None:
+        wanted = any(each.client for each in scenario.workloads) or _may_look_up_names(manifests, Registry(registry))
     if spec.dns or not wanted or spec.pack or not spec.workers:
         return environment
     chosen = with_runtime({"runtime": environment.runtime, "workers": spec.workers, "dns": True}, {"runtime"})

@@ -5,6 +5,7 @@
     fault         Every entry of the timeline hit something.
     history       The observer missed no change of the kinds that the check reads.
     application   No placeholder or guess ran in place of a container, and policies were enforced.
+    client        A workload's own client kept to the protocol, and got answers.
 
 `Grounds.judge` is the only caller of a check's function, and gives it only the kinds of objects that READS names. So
 a check cannot rest on more than is said here.
@@ -13,16 +14,17 @@ a check cannot rest on more than is said here.
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 
-from cluster.checkers import run_validity
+from cluster.checkers import _own_clients, run_validity
 from cluster.checkers._observation import Observation, observation_of
 from cluster.checkers._stand_ins import StandIn, stand_ins, unenforced
 from cluster.checkers.checker import Check, Finding
 from cluster.checkers.clients._requests import workload_of
 from cluster.checkers.options import Options
+from cluster.history.record import Operation
 from cluster.history.run import Run, TimelineEvent, _Gap
 
 _BY_KINDS = {
@@ -86,17 +88,26 @@ class Grounds:
             gap = next((gap for gap in gaps if name not in AT_THE_END or gap.until == math.inf), None)
         finding = check.judge(run, options)
         if finding.outcome == "unknown":
-            return finding
+            return self._explained(finding, _own_clients.judged_by(name, options, run))
         if gap is not None and not (finding.outcome == "violated" and _found_before(gap, finding, check, run, options)):
             return _unknown(finding, _describe(gap))
         why = self._missing(name, options, finding)
         return _unknown(finding, why) if why else finding
 
+    def _explained(self, finding: Finding, own: Sequence[str]) -> Finding:
+        """Returns an unknown finding, which names the fault of an own client if that is why it had nothing to judge."""
+        if not own or finding.looked_at:
+            return finding
+        why = self.false_start and f"the run {COULD_NOT_START}"
+        why = why or self._broken_client(own) or self._idle_client(own, each_kind=True)
+        return replace(finding, summary=why or finding.summary)
+
     def _missing(self, name: str, options: Options, finding: Finding) -> str:
         """Returns the missing ground. A broken promise of the cluster needs no fault, and no application."""
         meta, ok = self._recorded.meta, finding.outcome == "ok"
-        measures = name in ("availability", "latency") and self._asks_pods(options["workload"])
-        of_pods = measures or (name == "failover" and options["workload"])
+        measures = name in _own_clients.MEASURES and self._asks_pods(options["workload"])
+        own = _own_clients.judged_by(name, options, self._recorded)
+        of_pods = measures or own or (name == "failover" and options["workload"])
         expects_effect = name == "failover" or (name == "availability" and options["atMost"] is not None)
         if ok and not finding.looked_at:
             return "there was nothing to look at"
@@ -110,12 +121,28 @@ class Grounds:
             return self._unenforced if name == "policies-follow" else ""
         # Only a check that wants no answer at any time, as under a policy, needs no answer before the faults.
         needs_answers = measures and not (expects_effect and options["during"] == "all")
-        return self._not_the_application or (self._never_answered(options["workload"]) if needs_answers else "")
+        return (
+            self._not_the_application
+            or self._broken_client(own)
+            or (self._never_answered(options["workload"]) if needs_answers else "")
+            or (self._idle_client(own, each_kind=not measures) if ok else "")
+        )
+
+    def _broken_client(self, workloads: Iterable[str]) -> str:
+        problems = (_own_clients.report_of(self._recorded, each).get("problem") for each in workloads)
+        return next(filter(None, problems), "")
+
+    def _idle_client(self, workloads: Iterable[str], *, each_kind: bool) -> str:
+        sentences = (_own_clients.never_done(self._recorded, each, each_kind=each_kind) for each in workloads)
+        return next(filter(None, sentences), "")
 
     def _asks_pods(self, only: str) -> bool:
         """Returns whether pods answer one of the workloads, or the one that `only` names."""
-        others = {workload_of(o) for o in self._recorded.operations if not o._is_http} if only else ()
+        others = {workload_of(o) for o in self._recorded.operations if not self._of_pods(o)} if only else ()
         return self._recorded.meta.asks_pods and only not in others
+
+    def _of_pods(self, operation: Operation) -> bool:
+        return operation._is_http or operation.workload in self._recorded.meta.own_clients
 
     def _never_answered(self, only: str) -> str:
         """Returns a sentence if a workload failed before the first fault and was never answered. `only` names one."""
@@ -124,7 +151,7 @@ class Grounds:
         answered = {workload_of(o) for o in run.operations if o.outcome == "ok"}
         for operation in run.operations:
             name = workload_of(operation)
-            early = operation._is_http and operation.error and operation.start < first - IN_FLIGHT
+            early = self._of_pods(operation) and operation.error and operation.start < first - IN_FLIGHT
             if early and name not in answered and only in ("", name):
                 text = f"the workload {name} was never answered, not even before the first fault ({operation.error})"
                 return f"{COULD_NOT_START}: {text}"
@@ -148,6 +175,8 @@ class Grounds:
             for gap in (*self._observation.gaps, *self._observation.delays):
                 if gap.kind == moment.about and gap.since < moment.time and since < gap.until:
                     return _describe(gap)
+        if moment.about == "operations" and (why := self._broken_client(self._recorded.meta.own_clients)):
+            return why
         of_pods = moment.about in OF_PODS or (moment.about == "operations" and self._recorded.meta.asks_pods)
         return self._not_the_application if of_pods else ""
 

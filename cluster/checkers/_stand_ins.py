@@ -58,6 +58,10 @@ def _seen(run: Run) -> Iterator[tuple[Sequence[str], str]]:
         yield [image], f"the simulator guessed what a container with the image {image} does in pod {key}"
     for image, key in own.items():
         yield [image], f"the simulator took {image} in pod {key} for the built-in image, though you have your own"
+    for report in (run.finals.get("clients") or {}).values():
+        for image, key in (report.get("lookAlikes") or {}).items():
+            text = f"a small built-in program, and not the real database, ran for the image {image} in pod {key}"
+            yield [image], f"{text} (`capstan image pull {image}` gets the real one)"
     for _, _, guess, _ in journal_events(run, "guess"):  # of what a pod answers to a simulated request
         yield [guess["image"]], guess["text"]
 

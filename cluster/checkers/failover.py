@@ -97,10 +97,8 @@ def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) 
         took = after[0] - fault.since
         report.record_max("seconds", took)
         sentence = f"{head}; {after[1]} was elected {took:.3f} s later"
-        write = min(
-            (o.end for o in run.operations if o.kind == "write" and o.outcome == "ok" and o.start > fault.since),
-            default=None,
-        )
+        writes = (o for o in run.operations if o.kind == "write" and o.workload not in run.meta.own_clients)
+        write = min((o.end for o in writes if o.outcome == "ok" and o.start > fault.since), default=None)
         if role == "store" and write is not None:
             report.record_max("firstWrite", write - fault.since)
             sentence += f", and the first write was acknowledged after {write - fault.since:.3f} s"

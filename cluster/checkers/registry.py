@@ -12,6 +12,7 @@ from cluster.checkers import failover, raft, run_validity
 from cluster.checkers._grounds import COULD_NOT_START, Grounds
 from cluster.checkers.checker import Check, CheckOutcome, CheckResult, Verdict
 from cluster.checkers.clients import availability, latency, locks, lost_writes, sessions, staleness, watches
+from cluster.checkers.clients._one_workload import for_one_workload
 from cluster.checkers.fault_windows import add_causes
 from cluster.checkers.kubernetes import (
     api_watches,
@@ -98,7 +99,12 @@ _MODULES = (
     proxies,
     api_watches,
 )
-CHECKS: Mapping[str, Check] = {name: check for module in _MODULES for name, check in module.CHECKS.items()}
+_OF_DATA = (linearizability_check, transactions_check, sessions, lost_writes, staleness)
+CHECKS: Mapping[str, Check] = {
+    name: for_one_workload(check) if module in _OF_DATA else check
+    for module in _MODULES
+    for name, check in module.CHECKS.items()
+}
 
 
 def find_check(name: str, place: str = "check") -> Check:

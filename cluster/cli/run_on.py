@@ -14,7 +14,7 @@ from contextlib import suppress
 import click
 
 from cluster._admin.session import folder, load_spec, suggest
-from cluster.addresses import CLUSTER_DOMAIN, dns_ip
+from cluster.addresses import _SEARCH_LIKE_A_POD, dns_ip
 from cluster.errors import UsageError
 from cluster.world.proc._syscalls import pidfd_open
 from cluster.world.proc.layout import Layout
@@ -24,10 +24,7 @@ from cluster.world.proc.supervisor.control_protocol import call_blocking
 from cluster.world.proc.supervisor.os_process import adopt_orphans, descendants, die_with
 
 POWER_CHECK_SECONDS = 0.25
-RESOLVER = {
-    "LOCALDOMAIN": f"default.svc.{CLUSTER_DOMAIN} svc.{CLUSTER_DOMAIN} {CLUSTER_DOMAIN}",
-    "RES_OPTIONS": "ndots:5",
-}
+RESOLVER = _SEARCH_LIKE_A_POD
 
 
 @click.command("run-on", context_settings={"ignore_unknown_options": True})

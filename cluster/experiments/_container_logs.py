@@ -74,13 +74,21 @@ async def _read(context: RunContext, pod: Object, container: str, previous: bool
 
 def last_lines(stamped: Iterable[bytes], began: float) -> tuple[tuple[float, str], ...]:
     """Returns the last lines that fit into MAX_BYTES, each with its time in the run. `began` is the wall time."""
-    lines: deque[tuple[float, str]] = deque()
-    time, size = 0.0, 0
+    lines, time = [], 0.0
     for line in stamped:
         text = line.decode(errors="replace")
         with suppress(ValueError):  # a simulated line may hold a line feed, after which no time follows
             stamp, _, rest = text.partition(" ")
             time, text = round(meta.parse_time(stamp) - began, 3), rest
+        lines.append((time, text))
+    return clipped(lines)
+
+
+def clipped(timed: Iterable[tuple[float, str]]) -> tuple[tuple[float, str], ...]:
+    """Returns the last lines that fit into MAX_BYTES."""
+    lines: deque[tuple[float, str]] = deque()
+    size = 0
+    for time, text in timed:
         lines.append((time, text))
         size += len(text.encode()) + TIME_BYTES
         while size > MAX_BYTES:

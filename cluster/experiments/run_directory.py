@@ -7,6 +7,7 @@
     events.msgpack       changes that the observers saw
     verdict.json         results of the checks
     log/pods/            NAMESPACE/POD/CONTAINER.log and CONTAINER.previous.log; a line begins with its time in the run
+    log/clients/         CLIENT.log, the standard error of each own client, in the same form
     junit.xml, chaostoolkit.json, report.html
 
 `run.json` is written first, with `complete` false, so that a run that was interrupted or still goes on can be loaded. A
@@ -46,7 +47,7 @@ FORMAT = 1
 CHUNK = 1 << 20
 SUMMARY, SCENARIO, VERDICT = "run.json", "scenario.yaml", "verdict.json"
 HISTORY, JOURNAL, EVENTS = "history.msgpack", "journal.msgpack", "events.msgpack"
-_POD_LOGS, _PREVIOUS = "log/pods", ".previous"
+_POD_LOGS, _CLIENT_LOGS, _PREVIOUS = "log/pods", "log/clients", ".previous"
 _this_source = cache(source)
 
 
@@ -87,7 +88,7 @@ def write(run: Run, verdict: Verdict | None, directory: Path) -> None:
     objects = (("object", e.time, e.kind, e.type, e.object, e.observer) for e in run.events)
     watches = (("store", w.time, w.watcher, w.revision, w.key, w.type, w.value, w.mode) for w in run.watches)
     _write_rows(directory / EVENTS, (*objects, *watches))
-    _write_logs(directory / _POD_LOGS, run.logs)
+    _write_logs(directory, run.logs)
     if verdict is not None:
         _replace_text(directory / VERDICT, json.dumps(to_data(verdict), indent=1))
     _write_summary(directory, run, place)
@@ -120,7 +121,7 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
         watches,
         data.get("finals") or {},
         gaps,
-        _read_logs(directory / _POD_LOGS),
+        _read_logs(directory),
     )
     return run, _verdict(directory / VERDICT)
 
@@ -257,18 +258,20 @@ def _verdict(path: Path) -> Verdict | None:
 # ── logs of containers ───────────────────────────────────────────────────────────────────────────────────────
 
 
-def _write_logs(folder: Path, logs: Iterable[_ContainerLog]) -> None:
+def _write_logs(directory: Path, logs: Iterable[_ContainerLog]) -> None:
     for log in logs:
-        path = folder / log.pod / f"{log.container}{_PREVIOUS * log.previous}.log"
+        folder = directory / _POD_LOGS / log.pod if log.pod else directory / _CLIENT_LOGS
+        path = folder / f"{log.container}{_PREVIOUS * log.previous}.log"
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes("".join(f"{time:.3f} {text}\n" for time, text in log.lines).encode())
 
 
-def _read_logs(folder: Path) -> tuple[_ContainerLog, ...]:
-    logs = []
-    for path in folder.glob("*/*/*.log"):
+def _read_logs(directory: Path) -> tuple[_ContainerLog, ...]:
+    logs, pods = [], directory / _POD_LOGS
+    for path in (*pods.glob("*/*/*.log"), *(directory / _CLIENT_LOGS).glob("*.log")):
         lines = re.findall(r"^(-?\d+\.\d+) (.*)", path.read_bytes().decode(errors="replace"), re.MULTILINE)
-        pod, container = path.parent.relative_to(folder).as_posix(), path.stem.removesuffix(_PREVIOUS)
+        pod = path.parent.relative_to(pods).as_posix() if path.is_relative_to(pods) else ""
+        container = path.stem.removesuffix(_PREVIOUS)
         timed = tuple((float(time), text) for time, text in lines)
         logs.append(_ContainerLog(pod, container, container != path.stem, timed))
     return tuple(sorted(logs, key=lambda log: (log.pod, log.container, log.previous)))

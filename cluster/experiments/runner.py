@@ -134,6 +134,7 @@ class Runner:
         self.log.start_phase("settle")
         await asyncio.sleep(self.scenario.settle)
         await self.workloads.stop()
+        await self.workloads._read_finally()
         self.log.finals.update(await final_state.collect(self.context))
 
     async def _end(self) -> None:
@@ -188,7 +189,7 @@ class Runner:
             watches=tuple(log.watches),
             finals=dict(log.finals),
             gaps=tuple(log.gaps),
-            logs=tuple(self._container_logs),
+            logs=(*self.workloads._logs(), *self._container_logs),
         )
 
     def _meta(self, digest: str) -> Meta:
@@ -214,6 +215,7 @@ class Runner:
             asks_pods=self.workloads.asks_pods,
             stand_ins=scenario.stand_ins,
             own_images=scenario._own_images if context.environment.name == "sim" else (),
+            own_clients={each.name or each.type: each.type for each in scenario.workloads if each.client},
         )
 
 

@@ -25,6 +25,8 @@ NEVER = math.inf
 """`end` of an operation of unknown outcome: it may take effect at any time after its start."""
 _CLIENT_OFF = "the client's machine was switched off"
 """The error of an operation that was open at that moment. It says nothing about the service."""
+_FINAL = "final"
+"""The mode of the reads with which a run finds out what is left after healing."""
 _MOST_TURNS = 10**7
 
 

@@ -51,6 +51,8 @@ class Meta:
     """Patterns of the images for which the scenario accepts a placeholder or a guess of the simulator."""
     own_images: tuple[str, ...] = ()
     """For a simulated run, the names of built-in images under which the user had an image of their own."""
+    own_clients: Mapping[str, str] = field(default_factory=dict)
+    """The type of each workload whose operations a program of the user performed, by the workload's name."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,7 +125,9 @@ class _Gap:
 
 @dataclass(frozen=True, slots=True)
 class _ContainerLog:
-    """The last lines that a container wrote, each with its time. `pod` is NAMESPACE/NAME."""
+    """The last lines that a container wrote, each with its time. `pod` is NAMESPACE/NAME.
+
+    Without a pod it is the standard error of a workload's own client, whose name is `container`."""
 
     pod: str
     container: str
@@ -181,7 +185,8 @@ class Run:
     watches: tuple[StoreWatchEvent, ...] = ()
     finals: Mapping[str, Any] = field(default_factory=dict)
     """The state after healing: "store": {member: {"revision", "hash"}}, "unanswered": {member: error}, "conflicts":
-    writes that an eventual store reports as dropped, "keys": {key: value} as finally read."""
+    writes that an eventual store reports as dropped, "keys": {key: value} as finally read. "clients" has for each
+    workload with an own client: "restarts" of its processes, the seconds of "starting" them, and its "problem"."""
     gaps: tuple[_Gap, ...] = ()
     """The gaps that the observer has noticed itself."""
     logs: tuple[_ContainerLog, ...] = ()

@@ -13,6 +13,7 @@ MAX_ACTIONS, MAX_MEMBERS, MAX_WORKERS, MAX_CLIENTS = 100_000, 100, 2000, 2000
 STORE_INTERVALS = ("heartbeat", "keepalive")
 """Options of the store that set a timer which fires again and again."""
 MIN_STORE_INTERVAL, MAX_STORE_OPTION = 0.001, 10**12
+MAX_OWN_CLIENTS = 64
 
 ROWS = (
     ("a duration, unless its field names a limit", format_duration(_LONGEST)),
@@ -21,6 +22,7 @@ ROWS = (
     ("members that `grow` and `replaceMember` add", f"{MAX_MEMBERS:,}"),
     ("workers that `join` adds", f"{MAX_WORKERS:,}"),
     ("clients of all workloads", f"{MAX_CLIENTS:,}"),
+    ("clients of a workload with `client`, each of which is a process", f"{MAX_OWN_CLIENTS}"),
     (
         "an option of the store",
         f"{MAX_STORE_OPTION:,}; `heartbeat` and `keepalive` at least {format_duration(MIN_STORE_INTERVAL)}",

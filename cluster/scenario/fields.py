@@ -14,8 +14,9 @@ from cluster import units
 from cluster.errors import UsageError
 from cluster.scenario import condition, target
 from cluster.scenario.actions import _LONGEST, FieldSpec
-from cluster.scenario.model import Condition, Target
+from cluster.scenario.model import Condition, Target, _OwnClient
 from cluster.scenario.parse_context import ParseContext
+from cluster.scenario.sections import _CLIENT
 from cluster.scenario.yaml_source import YamlPart, suggest
 
 INVALID = object()
@@ -218,6 +219,48 @@ def _mapping(_: FieldSpec, part: YamlPart, __: ParseContext) -> dict[str, Any]:
     return found
 
 
+def _argument(part: YamlPart) -> str:
+    """Returns a text that can be passed to a program."""
+    if part.text is None:
+        raise UsageError(f"{part.describe_type()} where a text is meant", remedy="put it in quotes")
+    if "\0" in part.text:
+        raise UsageError(f"{part.text!r} has a zero byte", remedy="remove it")
+    return part.text
+
+
+def _command(_: FieldSpec, part: YamlPart, __: ParseContext) -> tuple[str, ...]:
+    words = tuple(map(_argument, part.items())) if part.is_list else ()
+    if not words or not words[0]:
+        raise UsageError("a command is a list that begins with a program", remedy="such as [python3, client.py]")
+    return words
+
+
+def _variables(_: FieldSpec, part: YamlPart, __: ParseContext) -> dict[str, str]:
+    if not part.is_mapping:
+        raise UsageError(f"{part.describe_type()} where a mapping is meant", remedy="such as {HOST: db}")
+    for name in part.fields():
+        if not re.fullmatch(r"[^=\0]+", name) or name.startswith("CAPSTAN_"):
+            remedy = "a name without `=`; those that begin with CAPSTAN_ are set by Capstan"
+            raise UsageError(f"{name!r} cannot be set", remedy=remedy)
+    return {name: _argument(item) for name, item in part.fields().items()}
+
+
+def _client(_: FieldSpec, part: YamlPart, reading: ParseContext) -> _OwnClient:
+    if not part.is_mapping:
+        remedy = "such as {use: redis} or {command: [python3, client.py]}"
+        raise UsageError(f"{part.describe_type()} where a mapping is meant", remedy=remedy)
+    found, given = parse_mapping(_CLIENT, part, reading), part.fields()
+    if ("command" in given) == ("use" in given):
+        raise UsageError("a client needs either `command` or `use`", remedy="write exactly one of the two")
+    if "use" in given and "pod" in given:
+        raise UsageError("a ready client cannot run in a pod", remedy="leave out `pod`, and name machines with `at`")
+    if "container" in given and "pod" not in given:
+        raise UsageError("`container` needs `pod`", remedy="such as pod: pods:app=client")
+    if "pod" in found and not all(map(target._is_pod, found["pod"].included)):
+        raise UsageError(f"{found['pod'].text!r} names no pods", remedy="such as pod:NAME or pods:app=client")
+    return _OwnClient(**found, folder=str(reading.folder.absolute()) if reading.folder else "")
+
+
 _READERS: Mapping[str, Callable[[FieldSpec, YamlPart, ParseContext], Any]] = {
     "target": _target,
     "targets": _targets,
@@ -237,4 +280,7 @@ _READERS: Mapping[str, Callable[[FieldSpec, YamlPart, ParseContext], Any]] = {
     "objects": _objects,
     "mapping": _mapping,
     "bytes": _bytes,
+    "command": _command,
+    "variables": _variables,
+    "client": _client,
 }

@@ -134,13 +134,28 @@ class ClusterShape:
 
 
 @dataclass(frozen=True, slots=True)
+class _OwnClient:
+    """A program that performs a workload's operations on the user's system: `command`, or the ready client `use`.
+
+    It runs in `container` of a `pod`, or else on a machine, in `folder`. `within` limits the wait for its start."""
+
+    command: tuple[str, ...] = ()
+    use: str = ""
+    env: Mapping[str, str] = field(default_factory=dict)
+    pod: Target | None = None
+    container: str = ""
+    within: float = 20.0
+    folder: str = field(default="", compare=False)
+
+
+@dataclass(frozen=True, slots=True)
 class Workload:
     """Clients that go on asking from the steady state to the end. `type` is a key of `cluster.experiments`' workloads:
     register, append, lock, lease, watch, keyspace, objects (API objects come and go), http (requests to a Service).
 
     `clients` of them, each `rate` operations a second; `keys`: over so many keys; `reads`: read mode of the store;
     `at`: machines on which they sit (one after the other; empty: a machine of their own that no fault names);
-    `options`: of that type."""
+    `options`: of that type. With `client`, a program performs the operations, and Capstan's store is not used."""
 
     place: str
     type: str
@@ -152,6 +167,7 @@ class Workload:
     at: tuple[Target, ...] = ()
     timeout: float = 1.0
     options: Mapping[str, Any] = field(default_factory=dict)
+    client: _OwnClient | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from cluster.config import ADDONS, ENGINES, PROFILES
 from cluster.scenario._http_options import DEFAULT_STATUS
 from cluster.scenario.actions import FieldSpec
-from cluster.scenario.model import WORLDS, ClusterShape, SteadyState, Workload, WorldName
+from cluster.scenario.model import WORLDS, ClusterShape, SteadyState, Workload, WorldName, _OwnClient
 
 FORMAT = 1
 """The value of `capstan` in a file."""
@@ -77,6 +77,24 @@ WORKLOAD: Mapping[str, FieldSpec] = {
     ),
     "timeout": FieldSpec("duration", "how long a client waits for an answer", Workload("", "").timeout),
     "options": FieldSpec("mapping", "options of the type", {}),
+    "client": FieldSpec("client", "a program that performs the operations on your system; for register and append"),
+}
+
+_READY_CLIENTS: Mapping[str, tuple[str, str]] = {
+    "redis": ("redis", "redis"),
+    "postgres": ("psycopg", "postgres"),
+    "etcd": ("etcd3gw", "etcd-client"),
+}
+"""For each ready client, the library that it imports and the extra that installs it."""
+_CLIENT: Mapping[str, FieldSpec] = {
+    "command": FieldSpec("command", "the program and its arguments, as a list", ()),
+    "use": FieldSpec("word", "a ready client, instead of `command`", "", choices=tuple(_READY_CLIENTS)),
+    "env": FieldSpec("variables", "environment variables of the program", {}),
+    "pod": FieldSpec("target", "pods in which the clients run, in turn; default: they run on the machines of `at`"),
+    "container": FieldSpec("word", "container of these pods; default: the first", ""),
+    "within": FieldSpec(
+        "duration", "time limit of the program's start, of `open`, and of a final read", _OwnClient().within, least=0.1
+    ),
 }
 
 STEADY: Mapping[str, FieldSpec] = {

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from cluster.program import program
-from cluster.scenario import _http_options, _limits, target_semantics
+from cluster.scenario import _http_options, _limits, _own_client, target_semantics
 from cluster.scenario.actions import _LONGEST, ACTIONS
 from cluster.scenario.condition_subjects import CLUSTER_ONLY
 from cluster.scenario.model import Condition, Scenario, Step, Target, WorldName
@@ -63,6 +63,7 @@ def validate_timeline(scenario: Scenario, reading: ParseContext) -> None:
 def possible_worlds(scenario: Scenario) -> tuple[WorldName, ...]:
     """Those of its worlds in which all its workloads and actions can run."""
     needs = [WORKLOADS[workload.type].worlds for workload in scenario.workloads]
+    needs += [("proc",) for workload in scenario.workloads if workload.client]
     needs += [ACTIONS[step.action].worlds for step in walk_steps(scenario.timeline)]
     needs += [("proc",) for name in scenario.shape.addons if name in POD_ADDONS]
     needs += [("proc",)] if scenario.real_images else []
@@ -152,7 +153,8 @@ def _misfits(scenario: Scenario) -> Iterator[tuple[str, str]]:
 
     yield from ((scenario.place, text) for text, _ in problems(scenario.steady.conditions))
     for workload in scenario.workloads:
-        yield from ((workload.place, text) for text, _ in problems((workload.at, *workload.options.values())))
+        pod = workload.client and workload.client.pod
+        yield from ((workload.place, text) for text, _ in problems((workload.at, pod, *workload.options.values())))
     for step in steps:
         named = problems((step.when, step.until, *step.args.values()))
         yield from ((step.place, text) for text, _ in (*named, *target_semantics.check_step(step, extent)))
@@ -222,6 +224,8 @@ def _workloads(scenario: Scenario, reading: ParseContext) -> None:
                 reading.problems.add(part, f"the option {option} needs an add-on", f"cluster.addons: [{addon}]")
         for text, remedy in _http_options.problems(workload.options) if workload.type == "http" else ():
             reading.problems.add(part, text, remedy)
+        for text, remedy in _own_client.problems(workload, scenario) if workload.client else ():
+            reading.problems.add(part, text, remedy)
         worlds = WORKLOADS[workload.type].worlds
         if not set(scenario.worlds) & set(worlds):
             text = f"workload {workload.type} cannot be played in {', '.join(scenario.worlds)}"
@@ -237,7 +241,7 @@ def _checks(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
     types = {workload.type for workload, _ in reading.workloads}
     names = [workload.name or workload.type for workload, _ in reading.workloads]
     for check, where in reading.checks:
-        name = check.options.get("workload") if check.check in ("availability", "latency") else None
+        name = check.options.get("workload") if check.check != "failover" else None
         if name and names and str(name) not in names:
             reading.problems.add(where, f"there is no workload {name!r}", suggest(str(name), names))
         wanted = CHECK_WORKLOADS.get(check.check, ())

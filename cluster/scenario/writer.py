@@ -12,7 +12,7 @@ import yaml
 
 from cluster.scenario.actions import ACTIONS, FieldSpec
 from cluster.scenario.model import WORLDS, CheckSpec, Scenario, Step, Target, Workload
-from cluster.scenario.sections import CLUSTER, FORMAT, STEADY, STEP, TOP, WORKLOAD, WORKLOADS
+from cluster.scenario.sections import _CLIENT, CLUSTER, FORMAT, STEADY, STEP, TOP, WORKLOAD, WORKLOADS
 from cluster.units import format_duration, format_number, format_share, format_size
 
 STEP_NAMES = {"for": "lasting", "sameTargets": "same_targets"}
@@ -135,6 +135,7 @@ _WRITERS: Mapping[str, Callable[[Any], Any]] = {
     "bytes": lambda size: format_size(size) if size == int(size) else format_number(size),
     "number": _number,
     "cores": _number,
+    "client": lambda client: _fields(_CLIENT, {name: getattr(client, name) for name in _CLIENT}),
     "condition": lambda condition: condition.text,
     "conditions": lambda conditions: [c.text for c in conditions],
 }

@@ -57,7 +57,7 @@ def _group(scenario: Scenario) -> str:
     """Returns the heading under which a scenario is listed: what it is about, and the kind of its first fault."""
     groups = (ACTIONS[step.action].group for step in walk_steps(scenario.timeline))
     faults = next((_FAULTS[group] for group in groups if group in _FAULTS), "other faults")
-    if any(workload.type in WORKLOADS and WORKLOADS[workload.type].asks_pods for workload in scenario.workloads):
+    if any(w.client or (w.type in WORKLOADS and WORKLOADS[w.type].asks_pods) for w in scenario.workloads):
         return "Applications and their traffic"
     return f"{'The store' if scenario.shape.only == 'store' else 'Kubernetes'}: {faults}"
 

@@ -31,6 +31,7 @@ from cluster.world._container_rules import KEPT_DOWN
 from cluster.world.proc.layout import NETWORK_SOCKET
 from cluster.world.proc.network import seccomp
 from cluster.world.proc.network.interceptor import Origin
+from cluster.world.proc.supervisor._command import Command, CommandError
 from cluster.world.proc.supervisor.strays import MARK
 from nodes.kubelet.runtime import (
     EXEC_LIMIT,
@@ -47,7 +48,6 @@ from nodes.kubelet.runtime import (
 )
 from nodes.runtime import accounting
 from nodes.runtime._absent_image import why_not_found
-from nodes.runtime._command import Command
 from nodes.runtime._exits import keep_exit, kept_exits
 from nodes.runtime._mount_guard import refuse_machine_paths
 from nodes.runtime.attachment import Attachment
@@ -281,9 +281,9 @@ class ProcessRuntime:
         request = {"id": key.id, "argv": list(argv), "env": {"TERM": "xterm", **env} if terminal >= 0 else env}
         try:
             return await Command.start(self._socket, {**request, "cwd": str(cwd)}, stdin=stdin, terminal=terminal)
-        except RuntimeFailure as failure:
+        except CommandError as failure:
             if failure.reason == "Unreachable":
-                raise
+                raise RuntimeFailure(failure.reason, failure.message) from None
             if failure.reason == "ESRCH":
                 raise RuntimeFailure("NotRunning", f"container {key.name} does not run") from None
             text = failure.message.removesuffix(f": {argv[0]}") if argv else failure.message

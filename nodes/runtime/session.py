@@ -11,8 +11,8 @@ import termios
 from collections.abc import AsyncIterator
 from contextlib import suppress
 
+from cluster.world.proc.supervisor._command import Command
 from nodes.kubelet.runtime import STDERR, STDOUT
-from nodes.runtime._command import Command
 from nodes.runtime.dns_hint import DnsHint
 
 CHUNK = 64 * 1024

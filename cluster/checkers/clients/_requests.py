@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from cluster.checkers.fault_windows import Window
-from cluster.history.record import _CLIENT_OFF, NEVER, Operation, Outcome
+from cluster.history.record import _CLIENT_OFF, _FINAL, NEVER, Operation, Outcome
 from cluster.history.run import Run
 
 EXPIRED = "timed out while its client waited for an earlier answer"
@@ -43,9 +43,9 @@ class Request(NamedTuple):
 
 
 def requests_of(operations: Iterable[Operation], left_out: Collection[int] = ()) -> Iterator[Request]:
-    """Yields the requests of all operations but those whose numbers are `left_out`."""
+    """Yields the requests of all operations but a workload's final reads, and those whose numbers are `left_out`."""
     for number, o in enumerate(operations):
-        if number in left_out:
+        if number in left_out or (o.mode == _FINAL and o.workload):
             continue
         due, count, interval, expired = o.turns or (o.start, 1, 0.0, 0)
         for turn in range(count):

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 
+from cluster.checkers._own_clients import report_of
 from cluster.checkers.checker import Check, Finding, nothing_to_check
 from cluster.checkers.clients._requests import (
     Request,
@@ -128,6 +129,10 @@ def _describe(run: Run, requests: Sequence[Request], left_out: int) -> list[str]
     sentences += map(_describe_counts, _count_requests(run, (r for r in requests if not r.operation._is_http)))
     if waited := len(requests) - len({r.number for r in requests}):
         sentences.append(f"{waited} of them fell due while their client waited, and count with its next operation")
+    for name in dict.fromkeys(workload_of(found[0].operation) for found in groups.values()):
+        if (report := report_of(run, name)).get("restarts"):
+            text = f"{name}: {counted(report['restarts'], 'time')} a client's program had to be started again"
+            sentences.append(f"{text}; no request was due in the {report['starting']:.1f} s that this took")
     if left_out:
         sentences.append(f"left out: {counted(left_out, 'operation')} still open at the end of the run or the client")
     return sentences

@@ -6,13 +6,14 @@ A refused write must never be seen; one of unknown outcome may be.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
-from cluster.checkers.checker import Check, Finding, summarize
+from cluster.checkers.checker import Check, CheckOutcome, Finding, summarize
 from cluster.checkers.clients.sessions import written_value
-from cluster.checkers.options import Options
-from cluster.history.record import NEVER, Operation, freeze
+from cluster.checkers.numbers import counted
+from cluster.checkers.options import Option, Options
+from cluster.history.record import _FINAL, NEVER, Operation, freeze
 from cluster.history.run import Run
 
 WriteViolation = tuple[str, tuple[int, ...]]
@@ -55,24 +56,89 @@ def _finding(check: str, violations: list[WriteViolation], looked_at: int, what:
 # ── lost ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def _check_lost_writes(run: Run, _: Options) -> Finding:
+@dataclass(slots=True)
+class _Losses:
+    """What became of acknowledged writes. `lost` has the operation of each lost one, and `dropped` counts those of
+    which the store says so. `overwritten` and `unread` are of own clients: writes that cannot be judged, and keys
+    without a final read."""
+
+    violations: list[WriteViolation] = field(default_factory=list)
+    lost: list[int] = field(default_factory=list)
+    dropped: int = 0
+    looked_at: int = 0
+    overwritten: int = 0
+    unread: list[str] = field(default_factory=list)
+
+    def add(self, looked_at: int, found: Sequence[WriteViolation]) -> None:
+        self.looked_at += looked_at
+        self.violations += found
+        self.lost += [numbers[0] for _, numbers in found]
+
+
+def _check_lost_writes(run: Run, options: Options) -> Finding:
     """The final value of a key is older than an acknowledged write, an appended element is missing from the final list,
     or the store itself reports conflicts that it resolved by dropping writes."""
-    violations: list[WriteViolation] = []
-    looked_at = 0
-    finals: Mapping[str, Any] = run.finals.get("keys") or {}
-    for name, key in sorted(_keys(run.operations).items()):
-        last = _final_value(run.operations, key, name, finals)
-        acknowledged = [n for n in key.changed if run.operations[n].outcome == "ok"]
-        if last is not None and acknowledged:
-            looked_at += len(acknowledged)
-            violations += _find_lost_writes(run.operations, name, key, last, acknowledged)
-    appended, found = _lost_elements(run.operations)
-    looked_at, violations = looked_at + appended, violations + found
-    for key_name, writes in _conflicts(run.finals.get("conflicts") or ()):
-        looked_at += writes
-        violations.append((f'the store reports that it dropped {writes} writes to "{key_name}" in a conflict', ()))
-    return _finding("lost-writes", violations, looked_at, "acknowledged writes to keys with a known final value")
+    losses, most = _Losses(), options.values.get("atMost") or 0
+    _judge_registers(run, losses)
+    _judge_lists(run, losses)
+    for name, writes in _conflicts(run.finals.get("conflicts") or ()):
+        losses.looked_at += writes
+        losses.dropped += writes
+        losses.violations.append((f'the store reports that it dropped {writes} writes to "{name}" in a conflict', ()))
+    what = "acknowledged writes to keys with a known final value"
+    finding = _finding("lost-writes", losses.violations, losses.looked_at, what)
+    lost, ends = len(losses.lost) + losses.dropped, [run.operations[n].end for n in losses.lost]
+    figures = {"lost": float(lost), "acknowledged": float(losses.looked_at)}
+    figures |= {"lostFrom": min(ends), "lostUntil": max(ends), "lostSpan": max(ends) - min(ends)} if ends else {}
+    if losses.unread and lost <= most:
+        text = f'no final read was answered for {counted(len(losses.unread), "key")}, such as "{losses.unread[0]}"'
+        errors = [o.error for o in run.operations if o.mode == _FINAL and o.error]
+        return Finding("lost-writes", "unknown", text + (f" ({errors[-1]})" if errors else ""))
+    if not losses.looked_at:
+        return finding
+    if not run.meta.own_clients and not most:
+        return replace(finding, figures=figures)
+    outcome: CheckOutcome = "violated" if lost > most else "ok"
+    return replace(finding, outcome=outcome, summary=_describe_losses(losses, figures, most), figures=figures)
+
+
+def _describe_losses(losses: _Losses, figures: Mapping[str, float], most: int) -> str:
+    lost = int(figures["lost"])
+    text = f"{lost} of {counted(losses.looked_at, 'acknowledged write')} {'was' if lost == 1 else 'were'} lost"
+    if losses.lost:
+        text += f", acknowledged from {figures['lostFrom']:.1f} s to {figures['lostUntil']:.1f} s"
+    text += f"; at most {most} may be lost" if most else ""
+    text += f"; {losses.overwritten} more were overwritten, and cannot be judged" if losses.overwritten else ""
+    return text + (f"; {counted(len(losses.unread), 'key')} had no final read" if losses.unread else "")
+
+
+def _judge_registers(run: Run, losses: _Losses) -> None:
+    history, finals = run.operations, run.finals.get("keys") or {}
+    for name, key in sorted(_keys(history).items()):
+        acknowledged = [n for n in key.changed if history[n].outcome == "ok"]
+        if acknowledged and history[acknowledged[0]].workload in run.meta.own_clients:
+            _judge_own_register(history, name, key, acknowledged, losses)
+        elif acknowledged and (last := _final_value(history, key, name, finals)) is not None:
+            losses.add(len(acknowledged), list(_find_lost_writes(history, name, key, last, acknowledged)))
+
+
+def _judge_own_register(
+    history: Sequence[Operation], name: str, key: _Key, acknowledged: Sequence[int], losses: _Losses
+) -> None:
+    """Counts only the writes whose fate the final read shows: the one whose value is left, and those that are lost."""
+    final = next((history[n] for n in key.reads if history[n].mode == _FINAL), None)
+    if final is None:
+        losses.unread.append(name)
+        return
+    writers = key.writes.get(final.result, ())
+    found = list(_find_lost_writes(history, name, key, (final.result, final.start), acknowledged))
+    if final.result is not None and not writers:
+        last = max(acknowledged, key=lambda n: history[n].start)
+        text = f'the {history[last].sentence()} was acknowledged, but at the end "{name}" is {final.result!r}'
+        found = [(f"{text}, whose write was refused or never made", (last,))]
+    judged = len(found) + any(n in writers for n in acknowledged)
+    losses.add(judged, found)
+    losses.overwritten += len(acknowledged) - judged
 
 
 def _conflicts(rows: Sequence[Mapping[str, Any]]) -> list[tuple[str, int]]:
@@ -126,9 +192,10 @@ def _before(a: Operation, b: Operation) -> bool:
     return a.end < b.start
 
 
-def _lost_elements(history: Sequence[Operation]) -> tuple[int, list[WriteViolation]]:
-    """How many appends were checked, and those that were acknowledged before the last read of their list but are not in
-    it."""
+def _judge_lists(run: Run, losses: _Losses) -> None:
+    """Finds the appends that were acknowledged before the last read of their list but are not in it. Of an own client
+    only a final read counts, since any other may have reached a replica that was behind."""
+    history, own = run.operations, run.meta.own_clients
     reads: dict[Any, tuple[float, int, tuple[Any, ...]]] = {}
     appends: list[tuple[Any, Any, int]] = []
     for number, o in enumerate(history):
@@ -137,19 +204,17 @@ def _lost_elements(history: Sequence[Operation]) -> tuple[int, list[WriteViolati
         for name, key, value in o.result:
             if name == "append":
                 appends.append((key, value, number))
-            elif key not in reads or o.start > reads[key][0]:
+            elif (o.mode == _FINAL or o.workload not in own) and (key not in reads or o.start > reads[key][0]):
                 reads[key] = (o.start, number, tuple(value or ()))
-    violations: list[WriteViolation] = []
-    looked_at = 0
+    losses.unread += dict.fromkeys(key for key, _, n in appends if key not in reads and history[n].workload in own)
     sets = {key: frozenset(version) for key, (_, _, version) in reads.items()}
     for key, element, number in appends:
         if key not in reads or history[number].end >= reads[key][0]:
             continue
-        looked_at += 1
+        losses.looked_at += 1
         if element not in sets[key]:
             text = f'the {history[number].sentence()} was acknowledged, but the last read of "{key}" has no {element!r}'
-            violations.append((text, (number, reads[key][1])))
-    return looked_at, violations
+            losses.add(0, [(text, (number, reads[key][1]))])
 
 
 # ── phantom ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -210,10 +275,10 @@ def _check_duplicated_writes(run: Run, _: Options) -> Finding:
         )
         looked_at += len(reads)
         violations += _find_reappeared_values(run.operations, name, once, reads)
-    counted, put_twice = _put_twice(run, keys)
+    count, put_twice = _put_twice(run, keys)
     read, twice = _twice_in_lists(run.operations)
     return _finding(
-        "duplicated-writes", violations + put_twice + twice, looked_at + counted + read, "reads and watch events"
+        "duplicated-writes", violations + put_twice + twice, looked_at + count + read, "reads and watch events"
     )
 
 
@@ -246,37 +311,42 @@ def _find_reappeared_values(
 def _put_twice(run: Run, keys: Mapping[str, _Key]) -> tuple[int, list[WriteViolation]]:
     found: dict[tuple[str, Any], int] = {}
     violations: list[WriteViolation] = []
-    counted = 0
+    count = 0
     for seen in run.watches:
         key = keys.get(seen.key)
         value = freeze(seen.value)
         if key is None or seen.type != "put" or seen.mode or len(key.writes.get(value, ())) != 1:
             continue
-        counted += 1
+        count += 1
         first = found.setdefault((seen.key, value), seen.revision)
         if first != seen.revision:
             writer = run.operations[key.writes[value][0]]
             text = f"the {writer.sentence()} took effect at revision {first} and again at {seen.revision}"
             violations.append((text, (key.writes[value][0],)))
-    return counted, violations
+    return count, violations
 
 
 def _twice_in_lists(history: Sequence[Operation]) -> tuple[int, list[WriteViolation]]:
     violations: list[WriteViolation] = []
-    counted = 0
+    count = 0
     for number, o in enumerate(history):
         if o.kind != "txn" or o.outcome != "ok":
             continue
         for name, key, value in o.result:
             if name == "r":
-                counted += 1
+                count += 1
                 if len(set(value or ())) < len(value or ()):
                     violations.append((f'the {o.sentence()}: "{key}" has an element twice', (number,)))
-    return counted, violations
+    return count, violations
 
 
 CHECKS: Mapping[str, Check] = {
-    "lost-writes": Check("No acknowledged write is lost.", _check_lost_writes, ("operations", "finals")),
+    "lost-writes": Check(
+        "No acknowledged write is lost.",
+        _check_lost_writes,
+        ("operations", "finals"),
+        {"atMost": Option("integer", "the number of acknowledged writes that may be lost", 0, above=-1)},
+    ),
     "phantom-writes": Check(
         "No read returns a value that was never written, or whose write was refused.",
         _check_phantom_writes,

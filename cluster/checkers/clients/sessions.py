@@ -22,6 +22,7 @@ MEANINGS = {
     "monotonic-writes": "a client's writes take effect in the order in which it made them",
     "writes-follow-reads": "a client's write takes effect after the versions that it had read",
 }
+_NEED_REVISIONS = ("monotonic-writes", "writes-follow-reads")
 KINDS = ("read", "write", "cas", "delete")
 SessionViolation = tuple[str, tuple[int, int]]
 
@@ -185,8 +186,7 @@ def _looked_at(history: Sequence[Operation], guarantee: str, mode: str) -> int:
         before = False
         for number in session:
             reads = history[number].kind == "read"
-            needs = guarantee in ("monotonic-writes", "writes-follow-reads")
-            if needs and not history[number].revision:
+            if guarantee in _NEED_REVISIONS and not history[number].revision:
                 continue
             count += before and reads == bool(second)
             before = before or reads == bool(first)
@@ -202,9 +202,14 @@ def violations(history: Sequence[Operation], guarantee: str, mode: str = "") -> 
 def _check_guarantees(name: str, guarantees: Sequence[str], run: Run, options: Options) -> Finding:
     mode = options["mode"]
     looked = {g: _looked_at(run.operations, g, mode) for g in guarantees}
+    wrong = {g: found for g in guarantees if (found := violations(run.operations, g, mode))}
+    blind = [g for g in guarantees if g in _NEED_REVISIONS and "register" in run.meta.own_clients.values()]
+    if blind and not wrong:
+        others = " and ".join(g for g in GUARANTEES if g not in _NEED_REVISIONS)
+        text = f"{' and '.join(blind)} cannot be checked without revisions, which own clients do not report"
+        return Finding(name, "unknown", f"{text}; use the checks {others}")
     if not any(looked.values()):
         return nothing_to_check(name, f"pairs of operations of one client to which {' or '.join(guarantees)} applies")
-    wrong = {g: found for g in guarantees if (found := violations(run.operations, g, mode))}
     figures = {g: float(len(wrong.get(g, ()))) for g in guarantees}
     total = sum(looked.values())
     if not wrong:

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from cluster.checkers.checker import Finding
-from cluster.history.record import Operation
+from cluster.history.record import _FINAL, Operation
 
-FINAL = "final"
+FINAL = _FINAL
 """Their `mode`."""
 
 

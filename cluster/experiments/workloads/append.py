@@ -6,13 +6,14 @@ their versions are still the same (as jepsen.etcd does).
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Mapping, Sequence
 from functools import partial
 from typing import Any
 
 from cluster.errors import StatusError
-from cluster.experiments.workloads.client import OperationResult, WorkloadClient, WorkloadType
+from cluster.experiments.workloads.client import OperationResult, WorkloadClient, WorkloadType, _Perform
 from cluster.experiments.workloads.register import store_key
+from cluster.history.record import Kind
 from store.client.client import Compare, Put, RangeResult
 from store.engines import Store
 from store.mvcc.values import Op, Range
@@ -25,10 +26,17 @@ Micro = tuple[str, str, int | None]
 
 async def run_client(client: WorkloadClient) -> None:
     store = client.store()
+
+    def perform(kind: Kind, key: str, steps: Any, mode: str) -> Awaitable[OperationResult | None]:
+        return client.perform(kind, key, steps, partial(transact, store, steps))
+
+    await _generate(client, perform)
+
+
+async def _generate(client: WorkloadClient, perform: _Perform) -> None:
     while True:
         await client.wait_turn()
-        steps = _random_transaction(client)
-        await client.perform("txn", "", steps, partial(transact, store, steps))
+        await perform("txn", "", _random_transaction(client), "")
 
 
 def _random_transaction(client: WorkloadClient) -> tuple[Micro, ...]:

@@ -89,10 +89,12 @@ class WorkloadClient:
     _taken: _Turns | None = None
     """The turns that `wait_turn` has taken for the next operation."""
     _last_answer: float | None = None
+    _key_prefix: str = ""
 
     def random_key(self) -> str:
         """One of the workload's keys."""
-        return f"{self.workload.name or self.workload.type}-{self.rng.randrange(max(1, self.workload.keys))}"
+        prefix = self._key_prefix or self.workload.name or self.workload.type
+        return f"{prefix}-{self.rng.randrange(max(1, self.workload.keys))}"
 
     def unique_value(self) -> int:
         """A value that is written only once in the run."""
@@ -139,6 +141,12 @@ class WorkloadClient:
         await asyncio.sleep(seconds)
         if self._schedule is not None:
             self._schedule.due += seconds
+
+    def _excuse(self, seconds: float) -> None:
+        """Takes the time for which the client itself has delayed its next operation out of the schedule."""
+        if self._schedule is not None and self._taken is not None:
+            self._schedule.due += seconds
+            self._taken = self._taken._replace(due=self._taken.due + seconds)
 
     async def _on_schedule(self, send: Callable[[_Turn], Awaitable[None]], most_open: int = 0) -> None:
         """Calls `send` in a new task `rate` times a second, until it is cancelled. `send` passes its turn to `perform`.
@@ -205,6 +213,8 @@ class WorkloadClient:
         return answer
 
 
+_Perform = Callable[[Kind, str, Any, str], Awaitable[OperationResult | None]]
+"""Performs and records an operation, given its kind, key, value and mode. It returns None unless it was answered."""
 ClientFunction = Callable[[WorkloadClient], Coroutine[Any, Any, None]]
 """Uses the cluster until it is cancelled: at the end of the run, or when its machine is switched off. It is called
 again with the same client when the machine is back."""

@@ -4,9 +4,11 @@
 from __future__ import annotations
 
 from functools import partial
+from typing import Any
 
 from cluster.errors import StatusError
-from cluster.experiments.workloads.client import OperationResult, WorkloadClient, WorkloadType
+from cluster.experiments.workloads.client import OperationResult, WorkloadClient, WorkloadType, _Perform
+from cluster.history.record import Kind
 from store.client.client import Compare, Put
 from store.engines import Store
 
@@ -14,28 +16,40 @@ PREFIX = "/experiments/"
 
 
 async def run_client(client: WorkloadClient) -> None:
-    store = client.store()
+    await _generate(client, partial(_on_store, client, client.store()))
+
+
+async def _generate(client: WorkloadClient, perform: _Perform) -> None:
     shares = [float(client.option(name, default)) for name, default in OPTIONS.items()]
     while True:
         await client.wait_turn()
         key = client.random_key()
         kind = client.rng.choices(("read", "write", "cas"), shares)[0]
         if kind == "read":
-            mode = client.workload.reads
-            await client.perform("read", key, None, partial(read, store, key, mode), mode)
+            await perform("read", key, None, client.workload.reads)
         elif kind == "write":
-            value = client.unique_value()
-            await client.perform("write", key, value, partial(write, store, key, value))
+            await perform("write", key, client.unique_value(), "")
         else:
-            await read_and_swap(client, store, key)
+            await _read_and_swap(client, perform, key)
 
 
 async def read_and_swap(client: WorkloadClient, store: Store, key: str) -> None:
     """Read a register, then replace the value that was read with a new one. Both are recorded as operations."""
-    seen = await client.perform("read", key, None, partial(read, store, key, "linearizable"), "linearizable")
-    if seen is not None:
-        pair = (seen.result, client.unique_value())
-        await client.perform("cas", key, pair, partial(compare_and_set, store, key, pair))
+    await _read_and_swap(client, partial(_on_store, client, store), key)
+
+
+async def _read_and_swap(client: WorkloadClient, perform: _Perform, key: str) -> None:
+    if (seen := await perform("read", key, None, "linearizable")) is not None:
+        await perform("cas", key, (seen.result, client.unique_value()), "")
+
+
+async def _on_store(
+    client: WorkloadClient, store: Store, kind: Kind, key: str, value: Any, mode: str
+) -> OperationResult | None:
+    if kind == "read":
+        return await client.perform(kind, key, value, partial(read, store, key, mode), mode)
+    operation = partial(write, store, key, value) if kind == "write" else partial(compare_and_set, store, key, value)
+    return await client.perform(kind, key, value, operation)
 
 
 def store_key(key: str) -> bytes:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import difflib
 from collections.abc import Mapping
+from dataclasses import replace
 
 from cluster.errors import UsageError
 from cluster.experiments.workloads.append import APPEND
@@ -15,6 +16,7 @@ from cluster.experiments.workloads.lock import LOCK
 from cluster.experiments.workloads.objects import OBJECTS
 from cluster.experiments.workloads.register import REGISTER
 from cluster.experiments.workloads.watch import WATCH
+from cluster.scenario import _own_client
 from cluster.scenario.model import Scenario, Workload
 
 WORKLOADS: Mapping[str, WorkloadType] = {
@@ -54,4 +56,22 @@ def find_workload(workload: Workload, scenario: Scenario, world: str) -> Workloa
         remedy = f"run it with --world {found.worlds[0]}"
         text = f"{workload.type} cannot run in {world}: {found.world_reason}"
         raise UsageError(text, place=workload.place, remedy=remedy)
+    if workload.client is not None:
+        _check_own_client(workload, scenario, world)
+        return replace(found, asks_pods=True)
     return found
+
+
+def _check_own_client(workload: Workload, scenario: Scenario, world: str) -> None:
+    if world != "proc":
+        raise UsageError(_own_client.NOT_SIMULATED, place=workload.place, remedy="run it with --world proc")
+    for text, remedy in _own_client.problems(workload, scenario):
+        raise UsageError(text, place=workload.place, remedy=remedy)
+    if extras := _own_client.missing_extras(scenario):
+        remedy = f"pip install 'capstan[{','.join(extras)}]'"
+        raise UsageError("the library of a ready client is not installed", place=workload.place, remedy=remedy)
+    from cluster.world.proc.network import seccomp
+
+    if workload.client is not None and workload.client.pod is None and (why := seccomp.unavailable()):
+        text = f"names and faults cannot reach a client on a machine here: {why}"
+        raise UsageError(text, place=workload.place, remedy="see docs/faults.md")

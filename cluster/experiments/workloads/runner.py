@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
-from typing import Any
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
 
 from cluster.errors import StatusError, UsageError
 from cluster.experiments.context import CLIENTS, RunContext
@@ -12,8 +13,12 @@ from cluster.experiments.observer import Observer
 from cluster.experiments.targets import TargetResolver
 from cluster.experiments.workloads.client import WorkloadClient, WorkloadType, plain_name
 from cluster.experiments.workloads.registry import find_workload
+from cluster.history.run import _ContainerLog
 from cluster.scenario.model import Workload
 from cluster.world.host import Address
+
+if TYPE_CHECKING:
+    from cluster.experiments.workloads._own import OwnClients
 
 
 class WorkloadRunner:
@@ -29,10 +34,11 @@ class WorkloadRunner:
         self._clients: list[tuple[WorkloadClient, WorkloadType]] = []
         self._running: dict[Address, asyncio.Task[None]] = {}
         self._tasks: list[asyncio.Task[None]] = []
+        self._own: list[OwnClients] = []
         for workload, type in zip(context.scenario.workloads, self._types, strict=True):
             if type.asks_pods and context.environment.name == "proc" and context.spec.runtime == "simulated":
                 text = f"{workload.type} needs pods that answer, and the containers of this cluster are simulated"
-                remedy = "run it in a cluster with `pack: 0`, or with --world sim"
+                remedy = "run it in a cluster with `pack: 0`" + ("" if workload.client else ", or with --world sim")
                 raise UsageError(text, place=workload.place, remedy=remedy)
 
     async def start(self) -> None:
@@ -45,6 +51,8 @@ class WorkloadRunner:
         for index, (workload, type) in enumerate(zip(self.context.scenario.workloads, self._types, strict=True)):
             sites = await self._sites(workload, resolver)
             shared: dict[str, Any] = {}
+            if workload.client is not None:
+                type = replace(type, run_client=self._add_own(workload).run_client)
             for number in range(workload.clients):
                 label = workload.name or (workload.type if index == 0 else f"{workload.type}-{index}")
                 name, site = f"{plain_name(label)}-client-{number}", sites[number % len(sites)] if sites else ""
@@ -59,8 +67,25 @@ class WorkloadRunner:
         for client, type in one_for_each_site.values():
             if type.prepare is not None:
                 await type.prepare(client)
+        for own in self._own:
+            await own.start([client for client, _ in self._clients if client.workload is own.workload])
+        self.machines.update((client.name, client.site) for client, _ in self._clients if client.site)  # those in pods
         self.context._on_power.append(self._follow_power)
         self._follow_power()
+
+    def _add_own(self, workload: Workload) -> OwnClients:
+        from cluster.experiments.workloads._own import OwnClients  # a slow import that few runs need
+
+        self._own.append(OwnClients(self.context, workload, self._observer or Observer(self.context)))
+        return self._own[-1]
+
+    async def _read_finally(self) -> None:
+        """Reads the final state of the systems that own clients have used. Call it after `stop`."""
+        for own in self._own:
+            await own.read_finally()
+
+    def _logs(self) -> list[_ContainerLog]:
+        return sorted((log for own in self._own for log in own.logs()), key=lambda log: log.container)
 
     def _follow_power(self) -> None:
         """Ends the clients of machines that are off, and starts those of the others."""
@@ -98,3 +123,5 @@ class WorkloadRunner:
         for task in tasks:
             with suppress(asyncio.CancelledError, StatusError, UsageError, ExceptionGroup):
                 await task
+        for own in self._own:  # the processes of clients that never ran
+            await own.end()

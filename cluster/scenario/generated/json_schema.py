@@ -8,10 +8,22 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from cluster.scenario import _own_client
 from cluster.scenario.actions import ACTIONS, ActionSpec, FieldSpec
 from cluster.scenario.condition_subjects import SUBJECTS
 from cluster.scenario.parse_context import CheckSchemas
-from cluster.scenario.sections import CHECK, CLUSTER, FORMAT, STEADY, STEP, TOP, WORKLOAD, WORKLOADS, WorkloadSpec
+from cluster.scenario.sections import (
+    _CLIENT,
+    CHECK,
+    CLUSTER,
+    FORMAT,
+    STEADY,
+    STEP,
+    TOP,
+    WORKLOAD,
+    WORKLOADS,
+    WorkloadSpec,
+)
 from cluster.scenario.target import ROLES
 from cluster.scenario.timeline import NESTS
 from cluster.units import BYTES_PATTERN, DURATION_PATTERN, SHARE_PATTERN
@@ -133,6 +145,7 @@ def _groups(_: FieldSpec) -> Schema:
     return {"anyOf": [{"type": "string", "pattern": r"\|"}, {"type": "array", "items": side, "minItems": 2}]}
 
 
+_SCALAR: Schema = {"type": ["string", "number", "boolean", "null"]}
 _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "target": _ref("target"),
     "targets": lambda _: _many({"$ref": "#/definitions/target"}),
@@ -146,12 +159,15 @@ _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "flag": lambda _: {"type": "boolean"},
     "word": _word,
     "words": _words,
-    "text": lambda _: {"type": ["string", "number", "boolean", "null"]},
+    "text": lambda _: _SCALAR,
     "condition": _ref("condition"),
     "conditions": lambda _: _many({"$ref": "#/definitions/condition"}),
     "object": lambda _: _many({"$ref": "#/definitions/apiObject"}),
     "objects": lambda _: _many({"$ref": "#/definitions/apiObject"}),
     "mapping": lambda _: {"type": "object"},
+    "command": lambda _: {"type": "array", "items": _SCALAR, "minItems": 1},
+    "variables": lambda _: {"type": "object", "additionalProperties": _SCALAR},
+    "client": lambda spec: {**_object(_CLIENT, spec.doc), "oneOf": [{"required": ["command"]}, {"required": ["use"]}]},
     "workloads": lambda _: _many({"$ref": "#/definitions/workload"}),
     "steps": lambda _: {"type": "array", "items": {"$ref": "#/definitions/entry"}},
     "checks": lambda _: _many({"$ref": "#/definitions/check"}),
@@ -198,6 +214,8 @@ def _workload() -> Schema:
         found = _object(WORKLOAD, form.doc)
         found["properties"]["type"] = {"const": name, "description": form.doc}
         found["properties"]["options"] = _form_options(form)
+        if name not in _own_client.TYPES:
+            del found["properties"]["client"]
         if any(spec.required for spec in form.options.values()):
             found["required"].append("options")
         each.append(found)

@@ -8,6 +8,7 @@ The protocol: AF_UNIX stream DIR/run/containers.sock (0600), frames of `control_
     {op: attach, machine}                               -> {machine}; from now on this connection gets the events
     {op: start, id, machine, argv: [...], env: {}, cwd, log, ...}    -> {id, pid, started}; see `StartRequest`
     {op: exec, id, argv, env, cwd, terminal}            -> {id, pid}      with stdin, stdout and stderr as SCM_RIGHTS
+    {op: client, id or origin, argv, env, cwd}          -> {id, pid}      the same for a workload; see `_client`
     {op: signal, id, signal: number}                    -> {id}           see `ContainerProcess.signal`
     {op: limit, id, memory: bytes}                      -> {id}
     {op: list, machine, processes: bool}                -> {containers: [{id, machine, pid, started, exit}, ...]}
@@ -33,8 +34,8 @@ import re
 import resource
 import signal
 import time
-from collections.abc import Callable, Collection, Mapping
-from contextlib import suppress
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -171,6 +172,8 @@ class ContainerProcess:
             "started": self.started,
             "exit": self.exit,
             **({"before_boot": True} if self.before_boot else {}),
+            # A built-in program that only delays another one has that one's name among its arguments.
+            **({"builtin": [start.builtin, *start.argv]} if (start := self.request) and start.builtin else {}),
         }
 
 
@@ -188,9 +191,12 @@ class _Starting:
 
 @dataclass(slots=True)
 class _Command:
-    container: ContainerProcess
+    """A command in a container, or without one on a machine. With a `mark`, all that it has started ends with it."""
+
+    container: ContainerProcess | None
     peer: SelectorConnection
     launch: Launch
+    mark: str = ""
 
 
 def limit_number(name: str) -> int:
@@ -244,6 +250,7 @@ class Containers:
             "attach": self._attach,
             "start": self._start,
             "exec": self._exec,
+            "client": self._client,
             "signal": self._signal,
             "limit": self._limit,
             "list": self._list,
@@ -353,38 +360,57 @@ class Containers:
             self.handle(peer, waiting)
 
     def _exec(self, peer: SelectorConnection, message: Message) -> None:
-        stdio = [peer.fds.popleft() for _ in range(len(peer.fds))]
-        try:
+        with _descriptors(peer) as stdio:
             container = self._running(message)
-            start, asked = container.request, StartRequest.parse({**message, "machine": container.machine})
-            if start is None or len(stdio) != 3:
-                raise ValueError("exec needs three descriptors")
+            asked = StartRequest.parse({**message, "machine": container.machine})
+            self._run_command(peer, message, asked, container, stdio)
+
+    def _client(self, peer: SelectorConnection, message: Message) -> None:
+        """Starts a workload's client: in the container `id`, with its environment and folder, or else on the machine
+        at `origin`. The client's processes all end with its first one, and are known by the variable MARK."""
+        with _descriptors(peer) as stdio:
+            container = self._running(message) if message.get("id") else None
+            asked = StartRequest.parse({"id": "", **message, "machine": ""})
+            if container is not None and container.request is not None:
+                asked = replace(asked, env={**container.request.env, **asked.env}, cwd=container.request.cwd)
+            self._run_command(peer, message, asked, container, stdio, str(message["env"][MARK]))
+
+    def _run_command(
+        self,
+        peer: SelectorConnection,
+        message: Message,
+        asked: StartRequest,
+        container: ContainerProcess | None,
+        stdio: list[int],
+        mark: str = "",
+    ) -> None:
+        start = asked if container is None else container.request
+        if start is None or len(stdio) != 3:
+            raise ValueError("exec needs three descriptors")
+        if container is not None:
             self._faults.check_exec(container)
 
-            def ready(pid: int, listener: int | None, unreached: str) -> bool:
-                self._commands[pid] = _Command(container, peer, launch)
-                container.commands.add(pid)
-                self._intercept(start, listener, unreached)
-                started.update(pid=pid)
-                return self._faults.hands_over(container, pid, launch.gate)
+        def ready(pid: int, listener: int | None, unreached: str) -> bool:
+            self._commands[pid] = _Command(container, peer, launch, mark)
+            self._intercept(start, listener, unreached)
+            started.update(pid=pid)
+            if container is None:
+                return False
+            container.commands.add(pid)
+            return self._faults.hands_over(container, pid, launch.gate)
 
-            def done(error: str) -> None:
-                self._launches.discard(launch)
-                _answer(peer, message, {"id": container.id, "error": error} if error else started)
-                if peer.sock.fileno() < 0:
-                    self.ended(peer)
+        def done(error: str) -> None:
+            self._launches.discard(launch)
+            _answer(peer, message, {"id": start.id, "error": error} if error else started)
+            if peer.sock.fileno() < 0:
+                self.ended(peer)
 
-            started: Message = {"id": container.id}
-            launch = Launch(self._timestamps.selector, ready, done)
-            program = Program(
-                asked.argv, asked.env, asked.cwd, "", start.rlimits, asked.terminal, self._intercepts(start)
-            )
-            place = Place(start.sandbox, inside=container.init) if start.sandbox else None
-            launch.start(program, stdio, place, None, self._in_child)
-            self._launches.add(launch)
-        finally:
-            for fd in stdio:
-                os.close(fd)
+        started: Message = {"id": start.id}
+        launch = Launch(self._timestamps.selector, ready, done)
+        program = Program(asked.argv, asked.env, asked.cwd, "", start.rlimits, asked.terminal, self._intercepts(start))
+        place = Place(start.sandbox, inside=container.init) if container is not None and start.sandbox else None
+        launch.start(program, stdio, place, None, self._in_child)
+        self._launches.add(launch)
 
     # ── containers that run ──────────────────────────────────────────────────────────────────────────────────
 
@@ -504,13 +530,32 @@ class Containers:
             if peer.machine == container.machine:
                 peer.send(event)
 
-    def _command_reaped(self, pid: int, code: int) -> None:
-        """Reports the end of a child that is neither a host nor a container, if `exec` has started it."""
+    def _ends_its_group(self, pid: int) -> bool:
+        """Returns whether the rest of this child's process group is killed when it ends."""
+        return self.owns(pid) or (pid in self._commands and bool(self._commands[pid].mark))
+
+    def _command_reaped(self, pid: int, code: int, hosts: Collection[int] = ()) -> None:
+        """Reports the end of a child that is neither a host nor a container, if it is a command."""
         if (command := self._commands.get(pid)) is not None:
             command.launch.poll()  # the answer comes before the event
             del self._commands[pid]
-            command.container.commands.discard(pid)
+            if command.container is not None:
+                command.container.commands.discard(pid)
+            if command.mark:  # in a PID namespace the container's first process has adopted them
+                others = (other for other, each in self._by_pid.items() if each is not command.container)
+                end_strays_of_container(command.mark, {*hosts, *others})
             command.peer.send({"event": "command-exited", "code": code})
+
+
+@contextmanager
+def _descriptors(peer: SelectorConnection) -> Iterator[list[int]]:
+    """Takes the descriptors that came with a request, and closes them in the end."""
+    taken = [peer.fds.popleft() for _ in range(len(peer.fds))]
+    try:
+        yield taken
+    finally:
+        for fd in taken:
+            os.close(fd)
 
 
 def _answer(peer: SelectorConnection, request: Message, answer: Message) -> None:

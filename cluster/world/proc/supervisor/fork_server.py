@@ -213,7 +213,7 @@ class ForkServer:
                 event = {"event": "exited", "pid": pid, "code": code, "signal": number, "at": time.time()}
                 self._report({**event, "cpu": cpu, "maxrss": usage.ru_maxrss * 1024})
             else:
-                self._containers._command_reaped(pid, 128 + number if number else code)
+                self._containers._command_reaped(pid, 128 + number if number else code, self._children)
 
     def _wait(self) -> tuple[int, int, Any] | None:
         """Reap one child: (pid, status, rusage). A container's process group is killed before, while the zombie of its
@@ -221,13 +221,13 @@ class ForkServer:
         try:
             if not hasattr(os, "waitid"):
                 ended = os.wait4(-1, os.WNOHANG)
-                if ended[0] and self._containers.owns(ended[0]):
+                if ended[0] and self._containers._ends_its_group(ended[0]):
                     kill_group(ended[0])
                 return ended if ended[0] else None
             found = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
             if found is None:
                 return None
-            if self._containers.owns(found.si_pid):
+            if self._containers._ends_its_group(found.si_pid):
                 kill_group(found.si_pid)
             return os.wait4(found.si_pid, 0)
         except ChildProcessError:

@@ -7,8 +7,7 @@ import os
 import pytest
 import uvloop
 
-from nodes.kubelet.runtime import RuntimeFailure
-from nodes.runtime import _command
+from cluster.world.proc.supervisor import _command
 
 
 @pytest.mark.parametrize("run", [asyncio.run, uvloop.run], ids=["asyncio", "uvloop"])
@@ -24,7 +23,7 @@ def test_each_pipe_is_closed_once(run, tmp_path, monkeypatch):
             super().close()
 
     async def start():
-        with pytest.raises(RuntimeFailure):
+        with pytest.raises(_command.CommandError):
             await _command.Command.start(str(tmp_path / "absent"), {}, stdin=True)
         await asyncio.sleep(0)
 

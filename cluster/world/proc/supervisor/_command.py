@@ -1,25 +1,36 @@
-"""A command that the fork server starts in a running container, for `exec`, probes and hooks."""
+"""A command that the fork server starts: for `exec`, probes and hooks, and for the clients of a workload."""
 
 from __future__ import annotations
 
 import asyncio
+import fcntl
 import os
 import signal
 import socket
+import termios
 from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from io import FileIO
 
 from cluster.world.proc.supervisor.control_protocol import FrameProtocol, Message, encode_frame
-from nodes.kubelet.runtime import RuntimeFailure
-from nodes.runtime.runtime_client import TIMEOUT
 
 KILLED = 128 + signal.SIGKILL
+TIMEOUT = 10.0
+"""Seconds for the fork server's answer: starting a command is only a fork."""
+
+
+class CommandError(Exception):
+    """A command could not be started. `reason` is the name of an errno, or "Unreachable"."""
+
+    def __init__(self, reason: str, message: str = "") -> None:
+        super().__init__(message)
+        self.reason = reason
+        self.message = message
 
 
 class Command:
     """A running command, with those members of asyncio's Process that a session needs. It has its own connection to the
-    fork server, which kills the command when that connection ends, so no command outlives its kubelet."""
+    fork server, which kills the command when that connection ends, so no command outlives its caller."""
 
     def __init__(self) -> None:
         self.pid = 0
@@ -31,22 +42,23 @@ class Command:
         self._code: asyncio.Future[int] = loop.create_future()
         self._connection = FrameProtocol(self._receive, self._ended)
         self._pipes: list[asyncio.BaseTransport] = []
+        self._input = -1
 
     @classmethod
     async def start(cls, path: str, request: Message, *, stdin: bool = False, terminal: int = -1) -> Command:
-        """Starts it with pipes, or on `terminal`. Raises RuntimeFailure, with the errno's name or "Unreachable"."""
+        """Starts it with pipes, or on `terminal`. The request is an `exec` by default. Raises CommandError."""
         command = cls()
         try:
             with ExitStack() as theirs:
                 stdio = [terminal] * 3 if terminal >= 0 else await command._open_pipes(theirs, stdin=stdin)
-                await command._ask(path, {**request, "op": "exec", "terminal": terminal >= 0}, stdio)
+                await command._ask(path, {"op": "exec", **request, "terminal": terminal >= 0}, stdio)
             answer = await asyncio.wait_for(command._answer, TIMEOUT)
             if "error" in answer:
-                raise RuntimeFailure(*str(answer["error"]).split(": ", 1))
+                raise CommandError(*str(answer["error"]).split(": ", 1))
         except BaseException as error:
             command.release()
             if isinstance(error, OSError):
-                raise RuntimeFailure("Unreachable", f"{path}: {error.strerror or 'no answer'}") from error
+                raise CommandError("Unreachable", f"{path}: {error.strerror or 'no answer'}") from error
             raise
         command.pid = answer["pid"]
         return command
@@ -60,6 +72,7 @@ class Command:
             transport, _ = await loop.connect_write_pipe(lambda: protocol, _for_loop(writing, "wb"))
             self.stdin = asyncio.StreamWriter(transport, protocol, None, loop)
             self._pipes.append(transport)
+            self._input = writing
             stdio.append(reading)
         else:
             stdio.append(os.open(os.devnull, os.O_RDONLY))
@@ -101,17 +114,27 @@ class Command:
         if not self._code.done():
             self._code.set_result(KILLED)
 
+    def has_unread_input(self) -> bool:
+        """Returns whether it has yet to read some of what was written to its standard input."""
+        if self.stdin is None or self.stdin.is_closing():
+            return False
+        return any(fcntl.ioctl(self._input, termios.FIONREAD, bytes(4)))
+
     async def wait(self) -> int:
         """Returns its exit code, or 128 + the signal that ended it."""
         return await asyncio.shield(self._code)
 
+    async def kill(self) -> None:
+        """Kills its process group if it still runs. What an `exec` that has ended left in the background stays."""
+        if not self._code.done():
+            with suppress(ProcessLookupError, PermissionError):
+                os.killpg(self.pid, signal.SIGKILL)
+            await self.wait()
+
     async def end(self) -> None:
-        """Kills its process group if it still runs. What a command that has ended left in the background stays."""
+        """Kills it, and closes its pipes."""
         try:
-            if not self._code.done():
-                with suppress(ProcessLookupError, PermissionError):
-                    os.killpg(self.pid, signal.SIGKILL)
-                await self.wait()
+            await self.kill()
         finally:
             self.release()
 

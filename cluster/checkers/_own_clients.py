@@ -1,0 +1,55 @@
+"""Says which checks rest on a workload's own client, and what such a client must have done for them to hold."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from cluster.checkers.clients.sessions import GUARANTEES
+from cluster.checkers.options import Options
+from cluster.history.record import _FINAL, Operation
+from cluster.history.run import Run
+
+MEASURES = ("availability", "latency")
+OF_REGISTERS = ("linearizable", "serializable-sessions", *GUARANTEES, "staleness", "phantom-writes")
+READ_BY: Mapping[str, Sequence[str]] = {
+    **dict.fromkeys(OF_REGISTERS, ["register"]),
+    "list-append": ["append"],
+    **dict.fromkeys(("lost-writes", "duplicated-writes", *MEASURES), ["register", "append"]),
+}
+"""For each check that can see operations of own clients, the types of workload that it reads."""
+
+
+def judged_by(name: str, options: Options, run: Run) -> list[str]:
+    """Returns the names of the workloads with an own client whose operations the check reads."""
+    if name == "linearizable" and options["model"] in ("lock", "lease"):
+        return []
+    only, types = options.values.get("workload"), READ_BY.get(name, ())
+    return [each for each, type in run.meta.own_clients.items() if type in types and only in (None, "", each)]
+
+
+def report_of(run: Run, workload: str) -> Mapping[str, Any]:
+    found: Mapping[str, Any] = (run.finals.get("clients") or {}).get(workload) or {}
+    return found
+
+
+def never_done(run: Run, workload: str, *, each_kind: bool) -> str:
+    """Returns a sentence if none of the workload's operations was answered, or with `each_kind` none of one kind.
+
+    A history in which every write failed has a legal order and loses nothing, but shows nothing either."""
+    tried: dict[str, list[Operation]] = {}
+    for o in run.operations:
+        if o.workload == workload and o.mode != _FINAL and (o.outcome == "ok" or o.error):
+            tried.setdefault(_kind(o) if each_kind else "operation", []).append(o)
+    for kind, found in tried.items():
+        if all(o.outcome != "ok" for o in found):
+            [(error, count)] = Counter(o.error for o in found).most_common(1)
+            return f"the client of the workload {workload} answered no {kind} with ok ({count} x {error})"
+    return "" if tried else f"the client of the workload {workload} ended no operation"
+
+
+def _kind(o: Operation) -> str:
+    if o.kind != "txn":
+        return o.kind
+    return "txn with an append" if any(step[0] == "append" for step in o.value) else "txn of reads"

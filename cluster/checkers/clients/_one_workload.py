@@ -1,0 +1,41 @@
+"""Gives a check of operations the option `workload`, with which it sees the operations of that workload only."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from cluster.checkers.checker import Check, Finding
+from cluster.checkers.clients._requests import workload_of
+from cluster.checkers.options import Option, Options
+from cluster.history.run import Run
+
+OPTION = Option("text", "check only the workload with this name, or without a name of this type", "")
+
+
+def for_one_workload(check: Check) -> Check:
+    def judge(run: Run, options: Options) -> Finding:
+        if not (name := options.values.get("workload")):
+            return check.judge(run, options)
+        numbers = [n for n, o in enumerate(run.operations) if workload_of(o) == name]
+        operations = tuple(run.operations[n] for n in numbers)
+        keys = {o.key for o in operations} | {step[1] for o in operations if o.kind == "txn" for step in o.value}
+        conflicts = [row for row in run.finals.get("conflicts") or () if row.get("key") in keys]
+        part = replace(
+            run,
+            meta=replace(run.meta, own_clients={k: v for k, v in run.meta.own_clients.items() if k == name}),
+            operations=operations,
+            finals={**run.finals, "conflicts": conflicts},
+        )
+        finding = check.judge(part, options)
+        return replace(finding, evidence=_renumbered(finding.evidence, numbers))
+
+    return replace(check, judge=judge, options={**check.options, "workload": OPTION})
+
+
+def _renumbered(evidence: Mapping[str, Any], numbers: Sequence[int]) -> dict[str, Any]:
+    """Returns the evidence with the numbers that its operations have in the whole run."""
+    found = {name: [numbers[n] for n in evidence[name]] for name in ("operations", "order") if name in evidence}
+    cycle = [[numbers[a], numbers[b], edge] for a, b, edge in evidence.get("cycle", ())]
+    return {**evidence, **found, **({"cycle": cycle} if cycle else {})}
