@@ -1,4 +1,4 @@
-"""Gives a check of operations the option `workload`, with which it sees the operations of that workload only."""
+"""Gives a check of operations the option `workload`, with which it sees only the keys of that workload."""
 
 from __future__ import annotations
 
@@ -9,18 +9,19 @@ from typing import Any
 from cluster.checkers.checker import Check, Finding
 from cluster.checkers.clients._requests import workload_of
 from cluster.checkers.options import Option, Options
+from cluster.history.record import Operation
 from cluster.history.run import Run
 
-OPTION = Option("text", "check only the workload with this name, or without a name of this type", "")
+OPTION = Option("text", "check only the keys of the workload with this name, or without a name of this type", "")
 
 
 def for_one_workload(check: Check) -> Check:
     def judge(run: Run, options: Options) -> Finding:
         if not (name := options.values.get("workload")):
             return check.judge(run, options)
-        numbers = [n for n, o in enumerate(run.operations) if workload_of(o) == name]
+        keys = {key for o in run.operations if workload_of(o) == name for key in _keys(o)}
+        numbers = [n for n, o in enumerate(run.operations) if not keys.isdisjoint(_keys(o))]
         operations = tuple(run.operations[n] for n in numbers)
-        keys = {o.key for o in operations} | {step[1] for o in operations if o.kind == "txn" for step in o.value}
         conflicts = [row for row in run.finals.get("conflicts") or () if row.get("key") in keys]
         part = replace(
             run,
@@ -32,6 +33,10 @@ def for_one_workload(check: Check) -> Check:
         return replace(finding, evidence=_renumbered(finding.evidence, numbers))
 
     return replace(check, judge=judge, options={**check.options, "workload": OPTION})
+
+
+def _keys(operation: Operation) -> list[str]:
+    return [step[1] for step in operation.value] if operation.kind == "txn" else [operation.key]
 
 
 def _renumbered(evidence: Mapping[str, Any], numbers: Sequence[int]) -> dict[str, Any]:

@@ -53,8 +53,8 @@ class OwnClients:
         self.label = workload.name or workload.type
         self.report: dict[str, Any] = {"restarts": 0, "starting": 0.0, "problem": ""}
         # A database that outlasts the run, as with --on, still has the keys of earlier runs.
-        unique = zlib.crc32(f"{context.environment.started_at} {context.world.time()} {context.seed}".encode())
-        self.prefix = f"{object_name(self.label)}-{unique:08x}"
+        self._tag = f"{zlib.crc32(f'{context.environment.started_at} {context.deadline}'.encode()):08x}"
+        self.prefix = f"{object_name(self.label)}-{self._tag}"
         self.marks = (f"{self.socket}/{self.prefix}/{number}" for number in itertools.count())
         self._drivers: dict[str, _Driver] = {}
         self._written: dict[str, None] = {}
@@ -64,7 +64,7 @@ class OwnClients:
         """Starts and opens a process for each client whose machine is on. Raises StatusError if one cannot."""
         self.context.log.finals.setdefault("clients", {})[self.label] = self.report
         for client in clients:
-            client._key_prefix = self.prefix
+            client._key_tag = self._tag
             self._drivers[client.name] = _Driver(self, client)
         await self._note_look_alikes()
         drivers = [each for each in self._drivers.values() if each.client.site not in self.context._switched_off]

@@ -89,11 +89,13 @@ class WorkloadClient:
     _taken: _Turns | None = None
     """The turns that `wait_turn` has taken for the next operation."""
     _last_answer: float | None = None
-    _key_prefix: str = ""
+    _key_tag: str = ""
+    """Makes the keys of an own client unique to the run."""
 
     def random_key(self) -> str:
         """One of the workload's keys."""
-        prefix = self._key_prefix or self.workload.name or self.workload.type
+        name = self.workload.name or self.workload.type
+        prefix = f"{object_name(name)}-{self._key_tag}" if self._key_tag else name
         return f"{prefix}-{self.rng.randrange(max(1, self.workload.keys))}"
 
     def unique_value(self) -> int:
