@@ -14,7 +14,7 @@ from typing import Any
 from cluster.api import meta, views
 from cluster.checkers.checker import Check, Finding
 from cluster.checkers.fault_windows import fault_end, faults_affecting
-from cluster.checkers.kubernetes.containers import kubelet_ready_windows
+from cluster.checkers.kubernetes.containers import _RECONNECT, _connected_windows
 from cluster.checkers.object_checks import ViolationCollector, journal_events, observer_events
 from cluster.checkers.options import Option, Options
 from cluster.history.run import ObjectEvent, Run
@@ -85,11 +85,7 @@ class _ProxyState:
 def check_proxy_routes(run: Run, options: Options) -> Finding:
     """Kubernetes, "Virtual IPs and Service Proxies": new connections go to ready endpoints. Only the time in which the
     proxy's node is Ready and its kubelet runs counts."""
-    violations, windows = ViolationCollector("proxies-follow"), kubelet_ready_windows(run)
-    # After an outage the proxy needs time to open its watches again; the first window follows none.
-    connected = {
-        node: [*found[:1], *((a + options["reconnect"], b) for a, b in found[1:])] for node, found in windows.items()
-    }
+    violations, connected = ViolationCollector("proxies-follow"), _connected_windows(run, options["reconnect"])
     by_proxy = {host: connected.get(machine, []) for host, machine in run.meta.machines.items()}
     state = _ProxyState(options["within"], violations, by_proxy)
     changes: list[tuple[float, Any]] = [(event.time, event) for event in observer_events(run, "Pod")]
@@ -159,9 +155,6 @@ CHECKS: Mapping[str, Check] = {
         "No proxy sends connections to an address without a ready pod.",
         check_proxy_routes,
         ("records", "events"),
-        {
-            "within": Option("duration", "time that the proxy has to notice", 5.0),
-            "reconnect": Option("duration", "time that its watches need after an outage of its node", 6.0),
-        },
+        {"within": Option("duration", "time that the proxy has to notice", 5.0), **_RECONNECT},
     ),
 }

@@ -507,6 +507,16 @@ def test_a_kubelet_that_is_down_cannot_stop_anything() -> None:
     assert run_check("ended-with-their-pods", case).outcome == "ok"
 
 
+@pytest.mark.parametrize("name", ["ended-with-their-pods", "deleted-pods-end"])
+@pytest.mark.parametrize(("end", "outcome"), [(13, "ok"), (19, "violated")])
+def test_a_kubelet_has_time_to_open_its_watches_after_an_outage(name, end, outcome):
+    going = pod("p", 3, "worker-1", deletionTimestamp=GOING, deletionGracePeriodSeconds=1)
+    events = [seen(3, "MODIFIED", going), seen(end if name == "deleted-pods-end" else 4, "DELETED", going)]
+    outage = [note(2.5, "kubelet-1", "pause"), note(5, "kubelet-1", "resume")]
+    case = run(events=[WORKER, *events], records=[UP, started(2, "uid-p/main/0"), *outage, ended(end, "uid-p/main/0")])
+    assert run_check(name, case).outcome == outcome
+
+
 def test_nodes_that_were_never_ready_do_not_count_for_evictions() -> None:
     coming = [seen(0, "ADDED", node("worker-1", 1, ready=False)), seen(1, "MODIFIED", node("worker-1", 2))]
     assert run_check("evicted-by-the-rules", run(events=coming)).outcome == "unknown"
