@@ -62,8 +62,10 @@ def _seen(run: Run) -> Iterator[tuple[Sequence[str], str]]:
         for image, key in (report.get("lookAlikes") or {}).items():
             text = f"a small built-in program, and not the real database, ran for the image {image} in pod {key}"
             yield [image], f"{text} (`capstan image pull {image}` gets the real one)"
+    confirmed = {data["id"] for _, _, data, _ in journal_events(run, "guess-confirmed")}
     for _, _, guess, _ in journal_events(run, "guess"):  # of what a pod answers to a simulated request
-        yield [guess["image"]], guess["text"]
+        if guess.get("id") not in confirmed:
+            yield [guess["image"]], guess["text"]
 
 
 def unenforced(run: Run) -> str:

@@ -53,8 +53,11 @@ class SimulatedNetwork:
         self._models: dict[tuple[str, str], Model] = {}
         self._events_read = 0
         self._guessed: set[str] = set()
+        self._unseen: dict[str, tuple[str, str, int, HttpRequest]] = {}
+        """Answers that were assumed because the observer had not seen their pod yet, by the id of their guess."""
 
     async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
+        self._confirm_answers()
         sizes = len(request.encode(address[0])), ANSWER_BYTES
         try:
             uid, name, port = await self._path.exchange(self._source(site), address, sizes, self._listens)
@@ -62,6 +65,8 @@ class SimulatedNetwork:
             raise refused() from None
         except ConnectionResetError:
             raise failure(RESET) from None
+        if not self._container(uid, name):
+            return self._assume_answer(uid, name, port, request)
         answers = self._model(uid, name).answers(Handler("", "httpGet", port=port, path=request.path))
         if answers is False:  # a database
             raise failure(NOT_HTTP)
@@ -76,18 +81,35 @@ class SimulatedNetwork:
     def _source(self, site: str) -> tuple[str, str]:
         return (machine_ip(self._context.spec.subnet, site), site) if site else ("127.0.0.1", "")
 
+    def _assume_answer(self, uid: str, name: str, port: int, request: HttpRequest) -> HttpAnswer:
+        """Answers for a pod that the observer has not seen, as behind a stale apiserver. That counts as a guess unless
+        the pod's manifest confirms it later."""
+        if (id := f"{uid}/{name}:{port}") not in self._unseen:
+            self._unseen[id] = uid, name, port, request
+            text = f"container {name} of a pod that the run had not seen yet was asked, and its answer is a guess"
+            self._host.note("guess", {"image": "unknown", "text": text, "id": id})
+        return HttpAnswer(min(request.statuses))
+
+    def _confirm_answers(self) -> None:
+        for id, (uid, name, port, request) in list(self._unseen.items()):
+            if self._container(uid, name):
+                del self._unseen[id]
+                if request.is_plain and self._model(uid, name).answers(
+                    Handler("", "httpGet", port=port, path=request.path)
+                ):
+                    self._host.note("guess-confirmed", {"id": id})
+
     def _listens(self, uid: str, name: str, port: int) -> bool:
+        if not self._container(uid, name):
+            return True
         model = self._model(uid, name)
         if model.is_opaque:
             self._guess(uid, name, f"answers on port {port}")
         return model.is_opaque or (model.server is not None and model.server.port == port)
 
     def _model(self, uid: str, name: str) -> Model:
-        """Nothing is known of a container whose pod the run's observer has not seen."""
         if (uid, name) not in self._models:
             container = self._container(uid, name)
-            if not container:
-                return Model(is_opaque=True)
             self._models[uid, name] = model_of(manifest_of(self._pods[uid]["spec"], container, of_job=False))
         return self._models[uid, name]
 
@@ -101,9 +123,8 @@ class SimulatedNetwork:
         return next((c for c in (*views.containers(pod), *views.init_containers(pod)) if c["name"] == name), {})
 
     def _guess(self, uid: str, name: str, what: str) -> None:
-        image = self._container(uid, name).get("image", "unknown")
+        image = self._container(uid, name)["image"]
         if image not in self._guessed:
             self._guessed.add(image)
-            pod = meta.key_of(self._pods[uid]) if uid in self._pods else uid
-            text = f"pod {pod}: the simulator runs no program, and guesses that {image} {what}"
+            text = f"pod {meta.key_of(self._pods[uid])}: the simulator runs no program, and guesses that {image} {what}"
             self._host.note("guess", {"image": image, "text": text})

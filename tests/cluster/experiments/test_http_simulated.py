@@ -6,10 +6,12 @@ from dataclasses import replace
 import pytest
 
 from cluster._admin.runs import world_for
+from cluster.checkers.object_checks import journal_events
 from cluster.checkers.registry import CHECKS, evaluate
 from cluster.errors import UsageError
 from cluster.experiments.runner import simulate
 from cluster.experiments.workloads._http_backends import service_behind
+from cluster.experiments.workloads._http_simulated import SimulatedNetwork
 from cluster.report.summary import summary
 from cluster.scenario import files
 from cluster.scenario.reader import read
@@ -181,3 +183,17 @@ def test_a_workload_that_fails_before_the_first_fault_and_ever_after_could_not_s
     _, verdict = play(timeline, clients("port: wrong"), checks=f"availability: {{{bound}}}")
     assert verdict.status == 2
     assert verdict.reason.startswith("could not start: the workload front was never answered, not even before")
+
+
+@pytest.mark.parametrize(("image", "outcome"), [("nginx", "holds"), ("shop:1", "unknown")])
+def test_an_answer_of_a_pod_that_the_observer_sees_late_is_held_against_its_manifest(image, outcome, monkeypatch):
+    container, asked = SimulatedNetwork._container, []
+
+    def seen_late(network, *key):
+        asked.extend(network._unseen)
+        return container(network, *key) if asked else {}
+
+    monkeypatch.setattr(SimulatedNetwork, "_container", seen_late)
+    run, verdict = play(image=image, more="standIns: [shop:1]")
+    assert any("had not seen yet" in data["text"] for _, _, data, _ in journal_events(run, "guess"))
+    assert verdict.outcome == outcome
