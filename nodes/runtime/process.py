@@ -154,6 +154,7 @@ class ProcessRuntime:
         origin = Origin(spec.ip, self._machine, f"{spec.namespace}/{spec.pod_name}", name_server, "", self._contained)
         request |= {"op": "start", "id": spec.key.id, "machine": self._machine, "log": str(self._files.log(spec.key))}
         request |= {"origin": asdict(origin) if spec.ip else None, "memory": _memory(spec.limits, kept)}
+        request["room"] = kept["room"]
         try:
             answer = await self._client.call(request)
         except RuntimeFailure as failure:

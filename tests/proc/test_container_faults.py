@@ -219,6 +219,17 @@ def test_stress_above_the_limit_gets_the_container_oomkilled(shell, cluster):
         assert app.status("side")["restartCount"] == 0
 
 
+def test_stress_does_not_get_the_allowance_of_a_built_in_server(cluster):
+    server = {"name": "web", "image": "nginx", "resources": {"limits": {"memory": "16Mi"}}}
+    spec = {"containers": [server], "terminationGracePeriodSeconds": 0}
+    cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "small"}, "spec": spec})
+    cluster.wait("pod small is Ready", PATIENCE)
+    with cluster.fault("stress", "pod:small", memory="32Mi"):
+        ended = until(lambda: cluster.get("pod", "small")["status"]["containerStatuses"][0]["lastState"])
+    cluster.delete("pod", "small")
+    assert ended["terminated"]["reason"] == "OOMKilled"
+
+
 def test_stress_counts_as_the_containers_usage(shell, cluster):
     def mebibytes():
         rows = [row.split() for row in shell.attempt("top", "pods").out.splitlines() if row.startswith("stressed")]

@@ -29,10 +29,11 @@ C = TypeVar("C", bound=Limited)
 
 class MemoryWatch(Generic[C]):
     """Decides when each container has to be measured. `processes` returns the pids whose memory counts as a
-    container's."""
+    container's. `stress` returns those of them that a fault has started, and their own, lower limit."""
 
-    def __init__(self, processes: Callable[[C], list[int]]) -> None:
+    def __init__(self, processes: Callable[[C], list[int]], stress: Callable[[C], tuple[list[int], int]]) -> None:
         self._processes = processes
+        self._stress = stress
         self._next_glance = 0.0
         self._total = 0
         self._grown = 0
@@ -57,7 +58,8 @@ class MemoryWatch(Generic[C]):
         for container in containers:
             grown, at = self._due.get(id(container), (0, 0.0))
             if self._grown >= grown or now >= at:
-                room = container.memory_limit - _used(self._processes(container), container.memory_limit)
+                limits = (self._processes(container), container.memory_limit), self._stress(container)
+                room = min(limit - _used(pids, limit) for pids, limit in limits)
                 self._due[id(container)] = self._grown + room, now + SURVEY
                 if room < 0:
                     found.append(container)

@@ -62,7 +62,8 @@ class StartRequest:
     `builtin` ("module:function") runs instead of a command. rlimits are named as in `resource` ("RLIMIT_AS", or "as");
     -1 is none. `origin` is its place in the network, and `memory` the bytes above which it is killed. With a `sandbox`
     it gets namespaces; then `pids_of` is the id of a container whose processes it sees, `keeper` stays outside of it,
-    and with `terminal` its input is one."""
+    and with `terminal` its input is one. `room` is the part of `memory` that is for an interpreter, and not for stress.
+    """
 
     id: str
     machine: str
@@ -74,6 +75,7 @@ class StartRequest:
     rlimits: dict[int, tuple[int, int]]
     origin: Origin | None = None
     memory: int = 0
+    room: int = 0
     sandbox: Sandbox | None = None
     pids_of: str = ""
     keeper: Keeper | None = None
@@ -104,6 +106,7 @@ class StartRequest:
             *(str(message["id"]), str(message["machine"]), argv, builtin, env, cwd, log, limits),
             origin=Origin(**message["origin"]) if message.get("origin") else None,
             memory=int(message.get("memory") or 0),
+            room=int(message.get("room") or 0),
             sandbox=Sandbox.from_data(message["sandbox"]) if message.get("sandbox") else None,
             pids_of=str(message.get("pids_of") or ""),
             keeper=Keeper(**message["keeper"]) if message.get("keeper") else None,
@@ -232,7 +235,7 @@ class Containers:
         self._peers: list[SelectorConnection] = []
         self._logs: dict[int, ContainerLog] = {}
         self._faults = ContainerFaults(timestamps.selector, self._by_pid.values)
-        self._memory = MemoryWatch(self._counted)
+        self._memory = MemoryWatch(self._counted, self._stress)
 
     def close(self) -> None:
         """Close only the descriptors: for a forked child."""
@@ -437,6 +440,11 @@ class Containers:
     def _counted(self, container: ContainerProcess) -> list[int]:
         """Returns the processes whose CPU time and memory are the container's."""
         return [*container.processes(), *self._faults.stress_processes(container)]
+
+    def _stress(self, container: ContainerProcess) -> tuple[list[int], int]:
+        """Returns the processes of the stress in a container, and the bytes that they may use."""
+        room = container.request.room if container.request else 0
+        return self._faults.stress_processes(container), container.memory_limit - room
 
     def _watch_memory(self) -> float | None:
         """Kills the containers above their limits. Returns the seconds until it has to be called again, if at all."""
