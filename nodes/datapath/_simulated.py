@@ -24,6 +24,9 @@ from nodes.proxy.table import ServiceAddress
 
 ROUND_TRIP = (0.0004, 0.002)
 """Least and most seconds of a round trip without faults, as on the simulated bus."""
+RESTART = 0.15
+"""Seconds from the end of a container until its next attempt listens, about as a built-in server needs on real
+processes. The simulated kubelet restarts it in no time, so that no client would notice a kill of all replicas."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,6 +35,7 @@ class _Container:
 
     id: str
     end: End
+    listens_from: float
 
     @property
     def key(self) -> tuple[str, str]:
@@ -51,6 +55,8 @@ class SimulatedDataPath:
         self._router = Router(rng)
         self._faults = TrafficFaults(rules, rng)
         self._running: dict[str, _Container] = {}
+        self._ended_at: dict[str, float] = {}
+        """When each container last ended, by its id without the attempt."""
         self._waiting: dict[asyncio.Future[None], None] = {}
         links.on_change(self._rules_changed)
 
@@ -67,7 +73,8 @@ class SimulatedDataPath:
         server. Returns those three for the one that answered. Raises ConnectionRefusedError if the Service has no
         endpoint, and ConnectionResetError if no server listens at the endpoint or it ends before it has answered."""
         route, flow = await self._connect(End(source[0], source[1] or OUTSIDE), ServiceAddress(*to, "TCP"))
-        here = (each for each in self._running.values() if each.end == route.hops[-1])
+        now = asyncio.get_running_loop().time()
+        here = (each for each in self._running.values() if each.end == route.hops[-1] and each.listens_from <= now)
         server = next((each for each in here if listens(*each.key, route.port)), None)
         if server is None:  # as on real processes, where the Service's listener has accepted the connection by then
             raise ConnectionResetError
@@ -158,9 +165,11 @@ class SimulatedDataPath:
                 self._router._program(data)
             elif event == "container" and data["state"] == "running":
                 end = self._router.pods[data["ip"]] = End(data["ip"], machine, data["pod"])
-                self._running[data["id"]] = _Container(data["id"], end)
+                ended_at = self._ended_at.get(data["id"].rpartition("/")[0], -RESTART)
+                self._running[data["id"]] = _Container(data["id"], end, ended_at + RESTART)
             elif event == "container":
-                self._running.pop(data["id"], None)
+                if self._running.pop(data["id"], None):
+                    self._ended_at[data["id"].rpartition("/")[0]] = record[0]
             elif event == "containers":  # what a kubelet has found after its restart
                 self._running = {
                     id: c for id, c in self._running.items() if c.end.machine != machine or id in data["running"]

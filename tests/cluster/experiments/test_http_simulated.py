@@ -88,6 +88,12 @@ def test_requests_meet_delays_pauses_and_ends_of_containers():
     assert killed
 
 
+def test_clients_notice_a_container_that_is_restarted_at_once():
+    run, verdict = play("wait: 300ms, restart: 'pod:web'", checks="availability: {atLeast: 100%}")
+    failed = [o.start - run.strikes[0].since for o in run.operations if o.error]
+    assert (verdict.outcome, max(failed) < 0.2) == ("violated", True)
+
+
 def test_workloads_are_judged_apart_and_leave_the_checks_of_the_store_alone():
     workloads = f"{clients('port: good')}, {clients('port: 81', 'back')}, {clients('status: 404', 'odd')}, register"
     run, verdict = play(workloads=workloads, checks="linearizable, phantom-writes, serializable-sessions")
