@@ -284,6 +284,8 @@ def test_a_round_of_the_gym_is_played_on_the_page_which_shows_only_symptoms(tab,
         ui.control("pause", name="store-1")
         tab.sees("#gym", "You are on call")
         tab.sees(".headline.tone-unknown", "store-1 does not answer")
+        tab.sees("#sides .side.tone-unknown", "Majority: 2 of 3")
+        tab.sees("#store", "silentnot known")
         tab.press("#gym-hint")
         tab.sees("#gym .hint", "The store has had an election")
         state = ui.ask("moment", time=ui.control("ping")["time"])["result"]["state"]

@@ -9,6 +9,9 @@ import { Census, LiveMap } from "./topology.js";
 const OUTCOMES = { answered: "ok", stale: "unknown", refused: "fail", "no answer": "fail" };
 const MOST_EVENTS = 60;
 
+// A member that stopped before the page opened has reported no figures, and those of a silent one may be old.
+const unheard = (role, term) => role === "silent" || (!term && (role === "down" || role === "paused"));
+
 function Store() {
   const members = all("member/");
   const newest = Math.max(0, ...members.map(([, member]) => member.commit));
@@ -17,7 +20,8 @@ function Store() {
     <${Table} label="Members of the store" columns=${["Member", "Role", "Term", "Log", "Commit", "Behind", "Lead"]}>
       ${members.map(([id, { role, term, last, commit, lags }]) => html`<tr key=${id}>
         <th scope="row" class="nowrap">${id}</th><td><span class="tag tag-${role}">${role}</span></td>
-        <td>${term}</td><td>${last}</td><td>${commit}</td><td class=${lags ? "count-fail" : ""}>${newest - commit}</td>
+        ${unheard(role, term) ? html`<td colspan="4">not known</td>` : html`
+          <td>${term}</td><td>${last}</td><td>${commit}</td><td class=${lags ? "count-fail" : ""}>${newest - commit}</td>`}
         <td>${movable && role === "follower" && html`<${Strike} class="quiet" entry=${{ moveLeader: id }} aria-label="Move here: ${id}">Move here<//>`}</td>
       </tr>`)}
     <//>
@@ -26,8 +30,11 @@ function Store() {
 
 const listed = (names) => (names.length > 16 ? `${names.slice(0, 8).join(", ")} and ${names.length - 8} more` : names.join(", "));
 
-const Side = ({ side, alone }) => html`<div class="side tone-${side.tone}">
-  <h3>${sign(side.tone)} ${side.title}</h3>
+// The clients of a member that is apart are not served, although its side takes writes.
+const toneOf = (side) => (side.tone === "ok" && side.apart.length ? "unknown" : side.tone);
+
+const Side = ({ side, alone }) => html`<div class="side tone-${toneOf(side)}">
+  <h3>${sign(toneOf(side))} ${side.title}</h3>
   ${!alone && html`<p class="names">${name(listed(side.machines.length ? side.machines : side.members))}</p>`}
   <p>${side.text} ${side.apart.length > 0 && html`<b>${side.apart.join(" ")}</b>`}</p>
   ${Object.keys(side.ledger).length > 0 && html`<table class="ledger">
