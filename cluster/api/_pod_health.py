@@ -14,9 +14,12 @@ def container_statuses(pod: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     return [*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())]
 
 
-def is_well(pod: Mapping[str, Any]) -> bool:
-    """Returns whether the pod has succeeded, or is ready, stays, and has never restarted a container."""
+def restarts(pod: Mapping[str, Any]) -> int:
+    return sum(status.get("restartCount") or 0 for status in container_statuses(pod))
+
+
+def is_well(pod: Mapping[str, Any], earlier_restarts: int = 0) -> bool:
+    """Returns whether the pod has succeeded, or is ready, stays, and has restarted no container beyond those times."""
     if views.pod_phase(pod) == "Succeeded":
         return True
-    restarted = any(status.get("restartCount") for status in container_statuses(pod))
-    return views.pod_ready(pod) and not meta.deleting(pod) and not restarted
+    return views.pod_ready(pod) and not meta.deleting(pod) and restarts(pod) <= earlier_restarts

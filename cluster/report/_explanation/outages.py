@@ -101,7 +101,7 @@ def _explain(run: Run, outage: Outage, seen: Observation, histories: Sequence[Se
         f for f in run.strikes if not f.error and f.since <= _end(outage) and since - AFTERMATH <= fault_end(f, run)
     ]
     never = _never_answered(outage)
-    unwell = pods.unwell(objects)
+    unwell = pods.unwell(objects, run)
     sentences = [*_answers(outage), *_from_the_start(run, outage, never, histories)]
     for history in histories:
         empty = list(_without_endpoints(outage, history, proven=asked == [history] and not blind))

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from itertools import groupby
 
 from cluster.api import meta, views
-from cluster.api._pod_health import container_statuses, is_well
+from cluster.api._pod_health import container_statuses, is_well, restarts
 from cluster.api.table_convertor import pod_status
 from cluster.checkers._stand_ins import EVENTS
 from cluster.checkers.numbers import counted
@@ -44,8 +44,14 @@ def replicas(pods: Iterable[Object]) -> list[Replicas]:
     return [Replicas(group[0], len(group)) for group in groups.values()]
 
 
-def unwell(objects: ObjectCache) -> list[Replicas]:
-    return replicas(pod for pod in objects.by_kind("Pod").values() if not is_well(pod))
+def unwell(objects: ObjectCache, run: Run) -> list[Replicas]:
+    """Returns the pods that need a closer look. On a cluster that was up already, earlier restarts do not count."""
+    before: dict[str, int] = {}
+    for event in run.events:
+        if event.kind == "Pod" and meta.uid_of(event.object) not in before:
+            before[meta.uid_of(event.object)] = restarts(event.object)
+    known = objects.by_kind("Pod").values()
+    return replicas(pod for pod in known if not is_well(pod, before.get(meta.uid_of(pod), 0)))
 
 
 def describe(groups: Sequence[Replicas], objects: ObjectCache) -> Iterator[str]:
@@ -81,13 +87,13 @@ def _details(pod: Object, objects: ObjectCache) -> Iterator[str]:
     if is_on_lost_node(pod, objects):
         yield "its node is not Ready"
     for status in container_statuses(pod):
-        state, restarts = status.get("state") or {}, status.get("restartCount", 0)
+        state, count = status.get("state") or {}, status.get("restartCount", 0)
         ended = state.get("terminated") or (status.get("lastState") or {}).get("terminated")
         waiting = state.get("waiting") or {}
-        if ended and (ended.get("exitCode") or restarts or waiting):
+        if ended and (ended.get("exitCode") or count or waiting):
             reason = "" if ended.get("reason") in (None, "Error", "Completed") else f" ({ended['reason']})"
             message = f": {ended['message']}" if ended.get("message") else ""
-            again = f" and was restarted {counted(restarts, 'time')}" if restarts else ""
+            again = f" and was restarted {counted(count, 'time')}" if count else ""
             yield f"container {status['name']} exited with status {ended.get('exitCode', 0)}{reason}{again}{message}"
         if waiting.get("message") and waiting.get("reason") != "CrashLoopBackOff":
             yield f"container {status['name']} waits: {waiting['message']}"

@@ -42,7 +42,7 @@ def last_scene(run: Run) -> list[Section]:
 def _scene(run: Run, title: str, failed: Sequence[TimelineEvent]) -> Section:
     time = failed[-1].time if failed else run.meta.seconds
     objects = pods.objects_at(observer_events(run), time)
-    groups = pods.unwell(objects)
+    groups = pods.unwell(objects, run)
     sentences = [
         *(sentence for moment in failed for sentence in _subjects(run, moment, objects)),
         *pods.describe(groups, objects),

@@ -308,3 +308,20 @@ def test_equal_lines_of_a_log_do_not_hide_an_error():
     lines = ((0.0, "no database"), *((0.0, "GET / 500"),) * 50)
     text = said(replace(run, logs=tuple(replace(log, lines=lines) for log in run.logs)))
     assert "| no database\n    | GET / 500 [50 times]" in text
+
+
+def test_restarts_before_the_run_are_not_shown_as_trouble():
+    def restarted(since):
+        status = {"containerStatuses": [{"name": "c", "restartCount": 2}]}
+        return tuple(
+            replace(e, object={**e.object, "status": {**e.object["status"], **status}})
+            if e.kind == "Pod" and number >= since
+            else e
+            for number, e in enumerate(run.events)
+        )
+
+    run = replace(shop(), operations=())
+    last = max(number for number, e in enumerate(run.events) if e.kind == "Pod")
+    run = replace(run, events=(*run.events, run.events[last]))
+    assert "is Running." in said(replace(run, events=restarted(len(run.events) - 1)))
+    assert "is Running." not in said(replace(run, events=restarted(0)))
