@@ -26,9 +26,9 @@ _INERT = re.compile(r"""'[^']*+'|"[^"$`\\]*+"|[-\w\t /.,:=+@%^]""")
 
 
 def split(text: str, separator: str) -> list[str]:
-    """Splits a text wherever the pattern `separator` matches outside of quotes."""
+    """Splits a text wherever the pattern `separator` matches outside of quotes. An open quote lasts to the end."""
     parts, start = [], 0
-    for match in re.finditer(f"{_QUOTED}|({separator})", text):
+    for match in re.finditer(f"{_QUOTED}|[\"'].*|({separator})", text, re.DOTALL):
         if match[1] is not None:
             parts.append(text[start : match.start()])
             start = match.end()

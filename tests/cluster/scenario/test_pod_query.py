@@ -62,6 +62,7 @@ def test_a_term_is_refused_or_reads_back_from_its_description(command, line):
         (target.parse, 'pod:a where "role" prints ""', "one line that is not empty"),
         (target.parse, 'pod:a where " " prints a', "no command"),
         (target.parse, f'pod:a where "{"x" * 5000}" prints a', "more than 4096"),
+        (target.parse, 'pod:a where "' + '\\"' * 100_000, "quote is not closed"),
         (target.parse, f"pod:a {WHERE} {WHERE}", "twice"),
         (target.parse, f"workers {WHERE}", "workers names none"),
         (target.parse, "the pod of app=db", "does not say which"),
