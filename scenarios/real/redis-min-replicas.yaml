@@ -1,0 +1,57 @@
+capstan: 1
+name: redis-min-replicas
+title: min-replicas-to-write narrows the loss of a Redis master that is cut off
+teaches: >
+  This is the cut of real/redis-sentinel, with min-replicas-to-write 1 and min-replicas-max-lag 3. A master that no
+  replica has contacted for more than 3 s now refuses writes with NOREPLICAS. Its clients ask the sentinels again,
+  and find the new master. The writes of those first seconds are still acknowledged and lost, so the setting bounds
+  the loss and does not prevent it. Its price is that no write succeeds until the failover is over.
+worlds: [proc]
+realImages: true
+cluster:
+  masters: 1
+  workers: 1
+  profile: kubernetes
+  objects:
+  - apiVersion: v1
+    kind: ConfigMap
+    metadata: {name: redis}
+    data:
+      redis.conf: |
+        repl-diskless-sync-delay 0
+        min-replicas-to-write 1
+        min-replicas-max-lag 3
+  - redis.yaml
+workload:
+  type: append
+  clients: 2
+  rate: 5
+  timeout: 10s
+  options: {length: 1, appends: 100%}
+  client:
+    use: redis
+    env: {REDIS_SENTINELS: "sentinel-0.sentinel,sentinel-1.sentinel,sentinel-2.sentinel"}
+steadyState:
+  within: 2m
+  after: 2m
+  conditions:
+  - pods app=sentinel where "redis-cli -p 26379 info sentinel" prints "*status=ok,*,slaves=2,sentinels=3" = 3
+  - pods app=redis where "redis-cli info replication" prints master_link_status:up = 2
+  - pods app=redis where "redis-cli role" prints master = 1
+timeline:
+- await: operations ok >= 20
+- partition: >
+    the pod of app=redis where "redis-cli role" prints master
+    | pods:app=sentinel, pods:app=redis where "redis-cli role" prints slave
+- await: operations failing >= 4                                     # the old master refuses them
+- await: pods app=redis where "redis-cli role" prints master = 2     # the sentinels have promoted a replica
+  within: 2m
+- await: operations answering >= 20                                  # the clients have found it
+  within: 2m
+- heal
+checks:
+- faults-hit
+- lost-writes: {atMost: 80}           # 10 writes a second, for the 2 to 5 s until the master notices, and a margin
+- lost-writes:
+  expect: violated
+  because: the old master acknowledges writes until its replicas have been silent for more than 3 s
