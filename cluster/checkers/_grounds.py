@@ -14,6 +14,7 @@ a check cannot rest on more than is said here.
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
@@ -24,7 +25,7 @@ from cluster.checkers._stand_ins import StandIn, stand_ins, unenforced
 from cluster.checkers.checker import Check, Finding
 from cluster.checkers.clients._requests import workload_of
 from cluster.checkers.options import Options
-from cluster.history.record import Operation
+from cluster.history.record import _FINAL, Operation
 from cluster.history.run import Run, TimelineEvent, _Gap
 
 _BY_KINDS = {
@@ -99,7 +100,8 @@ class Grounds:
         if not own or finding.looked_at:
             return finding
         why = self.false_start and f"the run {COULD_NOT_START}"
-        why = why or self._broken_client(own) or self._idle_client(own, each_kind=True)
+        why = why or self._broken_client(own) or next(filter(None, map(self._never_answered, own)), "")
+        why = why or self._idle_client(own, each_kind=True)
         return replace(finding, summary=why or finding.summary)
 
     def _missing(self, name: str, options: Options, finding: Finding) -> str:
@@ -115,18 +117,16 @@ class Grounds:
             return f"the run {COULD_NOT_START}"
         if name in AT_THE_END and not meta.complete:
             return "the run did not reach its end"
+        # Only a check that wants no answer at any time, as under a policy, needs no answer before the faults.
+        needs_answers = measures and not (expects_effect and options["during"] == "all")
+        no_client = self._broken_client(own) or (self._never_answered(options["workload"]) if needs_answers else "")
+        if no_client:  # which may be why a fault had nothing to hit
+            return self._not_the_application or no_client
         if self._missed is not None and name != "faults-hit" and (ok or expects_effect):
             return run_validity.missed_entry(self._recorded)
         if not of_pods:
             return self._unenforced if name == "policies-follow" else ""
-        # Only a check that wants no answer at any time, as under a policy, needs no answer before the faults.
-        needs_answers = measures and not (expects_effect and options["during"] == "all")
-        return (
-            self._not_the_application
-            or self._broken_client(own)
-            or (self._never_answered(options["workload"]) if needs_answers else "")
-            or (self._idle_client(own, each_kind=not measures) if ok else "")
-        )
+        return self._not_the_application or (self._idle_client(own, each_kind=not measures) if ok else "")
 
     def _broken_client(self, workloads: Iterable[str]) -> str:
         problems = (_own_clients.report_of(self._recorded, each).get("problem") for each in workloads)
@@ -148,7 +148,7 @@ class Grounds:
         """Returns a sentence if a workload failed before the first fault and was never answered. `only` names one."""
         run = self._recorded
         first = min((fault.since for fault in run.strikes), default=-math.inf)
-        answered = {workload_of(o) for o in run.operations if o.outcome == "ok"}
+        answered = {workload_of(o) for o in run.operations if o.outcome == "ok" and o.mode != _FINAL}
         for operation in run.operations:
             name = workload_of(operation)
             early = self._of_pods(operation) and operation.error and operation.start < first - IN_FLIGHT
@@ -167,6 +167,9 @@ class Grounds:
         if violated and _is_condition(moment):
             if self.false_start:
                 return f"the run {COULD_NOT_START}"
+            named = re.search(r"operations of (\S+)", moment.text)
+            if moment.about == "operations" and (why := self._never_answered(named[1] if named else "")):
+                return why
             if self._missed is not None and self._missed.since <= moment.time:
                 return run_validity.missed_entry(self._recorded)
         if moment.in_vain:

@@ -53,6 +53,7 @@ class Runner:
         self._observer = Observer(self.context)
         self.workloads = WorkloadRunner(self.context, self._observer)
         self._timeline = Timeline(self.context, self._observer)
+        self._timeline._before_first_fault = self.workloads._await_first_answers
         self._machines: dict[Address, str] = {}
         self._complete = False
         self._container_logs: list[_ContainerLog] = []
@@ -66,7 +67,7 @@ class Runner:
             await self._wait_steady()
             await self.workloads.start()
             self.log.start_phase("timeline")
-            await self._timeline.run()
+            await self.workloads._unless_aborted(self._timeline.run())
         except (StatusError, TimeoutError) as error:
             self.log.problem = self.log.problem or str(error)
         except BaseException as error:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Coroutine, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -52,6 +52,7 @@ class Timeline:
         self._tasks: set[asyncio.Task[None]] = set()
         self._repeating: set[asyncio.Task[None]] = set()
         self._began = 0.0
+        self._before_first_fault: Callable[[], Awaitable[None]] | None = None
         self._drawn: dict[str, _Drawn] = {}
         """The targets that each entry drew when it last acted, by the entry's path."""
         self._changes = [
@@ -155,6 +156,8 @@ class Timeline:
             case "parallel":
                 await asyncio.gather(*(self._run_sequence((s,), f"{path}/{i}") for i, s in enumerate(step.steps)))
             case _:
+                if ACTIONS[step.action].group not in NON_FAULT_GROUPS or step.action == "delete":
+                    await self._hold_first_fault()
                 act = ActionContext(self.context, self.resolver, self.observer, step, rng)
                 parent, _, last = path.rpartition("/")
                 number = int(last.partition("#")[0])
@@ -162,6 +165,15 @@ class Timeline:
                     act._drawn.update(self._drawn.get(f"{parent}/{number - 1}", {}))
                 self._drawn[f"{parent}/{number}"] = act._drawn
                 await self._run_action(step, act, path)
+
+    async def _hold_first_fault(self) -> None:
+        """Awaits what must precede the first fault. The timeline stands still meanwhile, so that no fault is shorter
+        than written."""
+        if self._before_first_fault is not None and not self._log.faults:
+            loop, began = asyncio.get_running_loop(), self._began
+            since = loop.time()
+            await self._before_first_fault()
+            self._began = max(self._began, began + (loop.time() - since))  # parallel entries wait at the same time
 
     async def _await(self, step: Step) -> None:
         condition: Condition = step.args["condition"]

@@ -186,7 +186,8 @@ class Run:
     finals: Mapping[str, Any] = field(default_factory=dict)
     """The state after healing: "store": {member: {"revision", "hash"}}, "unanswered": {member: error}, "conflicts":
     writes that an eventual store reports as dropped, "keys": {key: value} as finally read. "clients" has for each
-    workload with an own client: "restarts" of its processes, the seconds of "starting" them, and its "problem"."""
+    workload with an own client: the "names" of its clients, the "restarts" of their processes, the seconds of
+    "starting" these, its "problem", and as "lookAlikes" a pod for each image that only resembled a database."""
     gaps: tuple[_Gap, ...] = ()
     """The gaps that the observer has noticed itself."""
     logs: tuple[_ContainerLog, ...] = ()

@@ -14,7 +14,7 @@ from cluster.documents.reader import read_text
 from cluster.errors import UsageError
 from cluster.scenario import yaml_source
 from cluster.scenario.condition import parse as condition
-from cluster.scenario.model import CheckSpec, Scenario, Step, Workload
+from cluster.scenario.model import CheckSpec, Scenario, Workload
 from cluster.scenario.parse_context import _expand_lists, gateway_kind
 
 Object = Mapping[str, Any]
@@ -82,10 +82,6 @@ def with_clients(scenario: Scenario, url: str, at_least: float, *, complete: boo
     workload = Workload("--url", "http", URL_WORKLOAD, options=options)
     check = CheckSpec("--url", "availability", {"workload": URL_WORKLOAD, "atLeast": at_least})
     added = replace(scenario, workloads=(*scenario.workloads, workload), checks=(*scenario.checks, check))
-    # A wrong path or host would otherwise look like the work of a fault that strikes at once.
-    first = Step("--url", "await", {"condition": condition(f"operations of {URL_WORKLOAD} ok >= 1")}, within=10.0)
-    if all(step.action != "apply" for step in scenario.timeline):  # or else the application may come later
-        added = replace(added, timeline=(first, *scenario.timeline))
     return with_objects(added, (), steady=has_endpoints(options))
 
 

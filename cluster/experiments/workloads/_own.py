@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -43,15 +43,18 @@ LOOK_ALIKES = tuple(f"nodes.runtime.programs.{name}:main" for name in ("redis", 
 
 
 class OwnClients:
-    """The clients of one workload. `report` is the workload's row in the run's final state."""
+    """The clients of one workload. `report` is the workload's row in the run's final state.
 
-    def __init__(self, context: RunContext, workload: Workload, observer: Observer) -> None:
+    `abort` is called when a client cannot go on."""
+
+    def __init__(self, context: RunContext, workload: Workload, observer: Observer, abort: Callable[[], None]) -> None:
         assert workload.client is not None
         assert context.environment.folders is not None
         self.context, self.workload, self.program, self.observer = context, workload, workload.client, observer
         self.socket = context.environment.folders.container_socket
+        self._abort = abort
         self.label = workload.name or workload.type
-        self.report: dict[str, Any] = {"restarts": 0, "starting": 0.0, "problem": ""}
+        self.report: dict[str, Any] = {"names": [], "restarts": 0, "starting": 0.0, "problem": ""}
         # A database that outlasts the run, as with --on, still has the keys of earlier runs.
         self._tag = f"{zlib.crc32(f'{context.environment.started_at} {context.deadline}'.encode()):08x}"
         self.prefix = f"{object_name(self.label)}-{self._tag}"
@@ -65,11 +68,15 @@ class OwnClients:
         self.context.log.finals.setdefault("clients", {})[self.label] = self.report
         for client in clients:
             client._key_tag = self._tag
-            self._drivers[client.name] = _Driver(self, client)
+            self._add_driver(client)
         await self._note_look_alikes()
         drivers = [each for each in self._drivers.values() if each.client.site not in self.context._switched_off]
         for together in (drivers[:1], drivers[1:]):  # the first one creates the tables alone
             await gather_all(*map(self._start_one, together))
+
+    def _add_driver(self, client: WorkloadClient) -> _Driver:
+        self.report["names"].append(client.name)
+        return self._drivers.setdefault(client.name, _Driver(self, client))
 
     async def _start_one(self, driver: _Driver) -> None:
         try:
@@ -81,6 +88,7 @@ class OwnClients:
     def _give_up(self, driver: _Driver, why: str) -> None:
         self.report["problem"] = self.report["problem"] or f"{self.workload.place}: {driver.client.name}: {why}"
         self.context.log.problem = self.context.log.problem or self.report["problem"]
+        self._abort()
 
     async def run_client(self, client: WorkloadClient) -> None:
         driver = self._drivers[client.name]
@@ -110,7 +118,7 @@ class OwnClients:
         workload = replace(self.workload, reads="linearizable", timeout=max(self.workload.timeout, FINAL_TIMEOUT))
         name = f"{plain_name(self.label)}-final-reads"
         client = replace(first, workload=workload, name=name, _schedule=None, _taken=None)
-        driver = self._drivers[name] = _Driver(self, client)
+        driver = self._add_driver(client)
         try:
             for key in self._written:
                 if not await self._read_until_answered(driver, key):
@@ -165,6 +173,8 @@ class _Driver:
         self._process: ClientProcess | None = None
         self._is_open = False
         self._starts = 0
+        self._usual_start = 0.0
+        """Seconds until the first process, before any fault, had read its first request."""
         self._pod = ""
 
     # ── operations ───────────────────────────────────────────────────────────────────────────────────────────
@@ -201,34 +211,45 @@ class _Driver:
         """Repeats `open` until it succeeds. Raises NoAnswer with the last failure, or ProtocolError."""
         now, end = self.client.context.log.now, None
         while True:
+            if self._process is None:
+                await self._start_measured()
+            end = end or now() + self._within
             try:
-                await self._start()
-                end = end or now() + self._within
                 return await self._open(self._within)
             except NoAnswer:
-                if end is None or now() >= end or (self._process is None and self._starts >= FIRST_STARTS):
+                if now() >= end or (self._process is None and self._starts >= FIRST_STARTS):
                     raise
             await asyncio.sleep(PAUSE)
+
+    async def _start_measured(self) -> None:
+        now = self.client.context.log.now
+        began, process = now(), await self._start()
+        try:
+            await process.until_reading(self._within)
+        except TimeoutError:
+            raise NoAnswer(f"the client did not read its standard input within {self._within:g} s") from None
+        self._usual_start = now() - began
 
     async def _reopen(self) -> None:
         """Makes one attempt at `open`, with a new process if there is none. Raises NoAnswer.
 
-        If it succeeds, the system was not to blame for the time that the program took to start, so no request was due
+        If it succeeds, the system was not to blame for the time that the program needs to start, so no request was due
         in that time. If it fails, the outage has gone on, and those requests count."""
-        now = self.client.context.log.now
-        began, is_restart = now(), self._process is None and self._starts > 0
-        await self._start()
-        starting = now() - began
-        self._owner.report["restarts"] += is_restart
-        await self._open(self.client.workload.timeout)
-        if is_restart:
-            self.client._excuse(starting)
-            self._owner.report["starting"] += starting
+        now, report = self.client.context.log.now, self._owner.report
+        began, allowance, excused = now(), 0.0, 0.0
+        try:
+            if self._process is None:
+                is_restart, allowance = self._starts > 0, self._usual_start
+                await self._start()
+                report["restarts"] += is_restart
+            await self._open(allowance + self.client.workload.timeout)
+            excused = min(now() - began, allowance)
+            report["starting"] += excused
+        finally:
+            self.client._catch_up(excused)
 
-    async def _start(self) -> None:
-        """Starts a process unless one runs, and waits until it has read the request `open`. Raises NoAnswer."""
-        if self._process is not None:
-            return
+    async def _start(self) -> ClientProcess:
+        """Starts a process, and sends it the request `open`. Raises NoAnswer."""
         owner, client = self._owner, self.client
         env = {
             **owner.program.env,
@@ -244,11 +265,7 @@ class _Driver:
         process = self._process = await ClientProcess.start(owner.socket, request, self.errors)
         self._starts += 1
         process.send(request_for("open"))
-        try:
-            await process.until_reading(self._within)
-        except TimeoutError:
-            await self.end()
-            raise NoAnswer(f"the client did not read its standard input within {self._within:g} s") from None
+        return process
 
     async def _open(self, timeout: float) -> None:
         """Waits for the answer to one `open`. A late answer is taken by the next call, as connecting may be slower than

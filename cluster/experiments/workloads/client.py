@@ -144,11 +144,12 @@ class WorkloadClient:
         if self._schedule is not None:
             self._schedule.due += seconds
 
-    def _excuse(self, seconds: float) -> None:
-        """Takes the time for which the client itself has delayed its next operation out of the schedule."""
+    def _catch_up(self, excused: float) -> None:
+        """Lets the next operation also stand for the turns that have passed since `wait_turn`. None fell due in
+        `excused` seconds of that time."""
         if self._schedule is not None and self._taken is not None:
-            self._schedule.due += seconds
-            self._taken = self._taken._replace(due=self._taken.due + seconds)
+            self._schedule.due = self._taken.due + excused
+            self._taken = self._schedule.take(self.context.log.now())
 
     async def _on_schedule(self, send: Callable[[_Turn], Awaitable[None]], most_open: int = 0) -> None:
         """Calls `send` in a new task `rate` times a second, until it is cancelled. `send` passes its turn to `perform`.

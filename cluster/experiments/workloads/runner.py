@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Awaitable
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
@@ -20,6 +21,10 @@ from cluster.world.host import Address
 if TYPE_CHECKING:
     from cluster.experiments.workloads._own import OwnClients
 
+_FIRST_ANSWER_WITHIN = 2.0
+"""Seconds after a workload's first failure for which the first fault still waits for an answer."""
+_GLANCE = 0.01
+
 
 class WorkloadRunner:
     """Runs each client while its machine is on. `machines`: the machine of each client."""
@@ -35,6 +40,10 @@ class WorkloadRunner:
         self._running: dict[Address, asyncio.Task[None]] = {}
         self._tasks: list[asyncio.Task[None]] = []
         self._own: list[OwnClients] = []
+        self._limit: asyncio.Timeout | None = None
+        self._first_ends: dict[str, float] = {}
+        """For each workload, the time at which its first operation ended."""
+        context.log.on_operation.append(self._note_first_ends)
         for workload, type in zip(context.scenario.workloads, self._types, strict=True):
             if type.asks_pods and context.environment.name == "proc" and context.spec.runtime == "simulated":
                 text = f"{workload.type} needs pods that answer, and the containers of this cluster are simulated"
@@ -73,11 +82,42 @@ class WorkloadRunner:
         self.context._on_power.append(self._follow_power)
         self._follow_power()
 
+    def _note_first_ends(self) -> None:
+        log = self.context.log
+        if self.asks_pods and len(self._first_ends) < len(log.operation_counts):
+            self._first_ends = {name: self._first_ends.get(name, log.now()) for name in log.operation_counts}
+
+    async def _await_first_answers(self) -> None:
+        """Waits until each workload that asks pods has been answered, or has failed for a while.
+
+        A fault that strikes at once would otherwise be blamed for a wrong host or path. Whether a workload that has
+        failed is meant to, as under a policy, is for its checks to say."""
+        log = self.context.log
+        running = [client.workload for client, type in self._clients if type.asks_pods and client.name in self._running]
+        began = log.now()
+        for name, timeout in {each.name or each.type: each.timeout for each in running}.items():
+            while not log.operation_counts.get(name, {}).get("ok"):
+                if log.now() >= self._first_ends.get(name, began + timeout) + _FIRST_ANSWER_WITHIN:
+                    break
+                await asyncio.sleep(_GLANCE)
+
     def _add_own(self, workload: Workload) -> OwnClients:
         from cluster.experiments.workloads._own import OwnClients  # a slow import that few runs need
 
-        self._own.append(OwnClients(self.context, workload, self._observer or Observer(self.context)))
+        self._own.append(OwnClients(self.context, workload, self._observer or Observer(self.context), self._abort))
         return self._own[-1]
+
+    async def _unless_aborted(self, timeline: Awaitable[None]) -> None:
+        """Awaits the timeline. Raises TimeoutError as soon as an own client has broken the protocol."""
+        try:
+            async with asyncio.timeout(None) as self._limit:
+                await timeline
+        finally:
+            self._limit = None
+
+    def _abort(self) -> None:
+        if self._limit is not None and not self._limit.expired():
+            self._limit.reschedule(0)
 
     async def _read_finally(self) -> None:
         """Reads the final state of the systems that own clients have used. Call it after `stop`."""

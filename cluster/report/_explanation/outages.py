@@ -10,6 +10,7 @@ import math
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import groupby
 
 from cluster.api import meta
 from cluster.checkers._observation import Observation, observation_of
@@ -19,13 +20,15 @@ from cluster.checkers.numbers import counted
 from cluster.checkers.object_checks import Object, ObjectCache
 from cluster.history.record import Operation
 from cluster.history.run import InjectedFault, Run
-from cluster.report._explanation import pods, services
+from cluster.report._explanation import own_clients, pods, services
 from cluster.report._explanation.section import Section, section
 from cluster.report._explanation.services import ServiceHistory
 from cluster.report.templates import some_of
 
 CALM = 2.0
 """Seconds with answers and without a failure that end an outage."""
+SILENT = 1.0
+"""Seconds of nothing but failures that make an outage for own clients."""
 AFTERMATH = 5.0
 """Seconds before an outage in which the end of a fault, or a change of an object, still counts as the same time."""
 LAG = 0.25
@@ -70,16 +73,18 @@ def outages(run: Run) -> list[Section]:
 
 def _find(run: Run) -> Iterator[Outage]:
     by_target: dict[tuple[str, str], list[Operation]] = {}
-    of_http = any(operation._is_http for operation in run.operations)
-    for due in requests_of(run.operations, interrupted(run)) if of_http else ():
-        if due.operation._is_http:
+    own = run.meta.own_clients
+    of_pods = own or any(operation._is_http for operation in run.operations)
+    for due in requests_of(run.operations, interrupted(run)) if of_pods else ():
+        if due.operation._is_http or due.operation.workload in own:
             error = "" if due.outcome == "ok" else due.error or "no answer"
             request = replace(due.operation, start=due.due, outcome=due.outcome, error=error)
-            by_target.setdefault((request.key.removeprefix("http/"), request.service), []).append(request)
+            target = request.key.removeprefix("http/") if request._is_http else f"workload {request.workload}"
+            by_target.setdefault((target, request.service), []).append(request)
     for (target, _), requests in by_target.items():
         requests.sort(key=lambda request: request.start)
         failed: list[Operation] = []
-        for request in requests:
+        for request in requests if requests[0]._is_http else _without_single_failures(requests):
             if request.outcome != "ok":
                 failed.append(request)
             elif failed and request.start - failed[-1].start > CALM:
@@ -87,6 +92,19 @@ def _find(run: Run) -> Iterator[Outage]:
                 failed = []
         if failed:
             yield Outage(target, failed, requests)
+
+
+def _without_single_failures(requests: Sequence[Operation]) -> list[Operation]:
+    """Returns the answers, and those failures of own clients between which their site got no answer for a while.
+
+    A healthy database refuses some transactions because of conflicts. Clients that were never answered are explained
+    in own_clients.py."""
+    kept: list[Operation] = []
+    for _, at_site in groupby(sorted(requests, key=lambda request: request.site), lambda request: request.site):
+        for answered, stretch in groupby(at_site, lambda request: request.outcome == "ok"):
+            found = list(stretch)
+            kept += found if answered or found[-1].start - found[0].start >= SILENT else ()
+    return sorted(kept, key=lambda request: request.start) if any(each.outcome == "ok" for each in kept) else []
 
 
 def _explain(run: Run, outage: Outage, seen: Observation, histories: Sequence[ServiceHistory]) -> Section:
@@ -124,6 +142,7 @@ def _explain(run: Run, outage: Outage, seen: Observation, histories: Sequence[Se
     servers = _servers(run, outage, _tiers(asked, histories, faults), objects)
     speaking = {meta.key_of(pod): pod for pod in (*broken, *servers, *(group.pod for group in unwell))}
     logs = pods.excerpts(run, [pods.Replicas(pod, 1) for pod in speaking.values()], since, until)
+    logs += own_clients.error_logs(run, outage.failed[0].workload, since, _end(outage))
     return section(f"Outage of {outage.target} from {since:.1f} s to {until:.1f} s", since, until, sentences, logs)
 
 
@@ -281,7 +300,7 @@ def _tiers(
 def _servers(run: Run, outage: Outage, tiers: Sequence[ServiceHistory], objects: ObjectCache) -> list[Object]:
     """Returns the pod of each Service that wrote the most during the outage. If there were bad answers, its log may say
     why."""
-    if not any(request.error.startswith("HTTP") for request in outage.failed):
+    if not any(request.error.startswith("HTTP") or not request._is_http for request in outage.failed):
         return []
     written = Counter(log.pod for log in run.logs for time, _ in log.lines if outage.since <= time <= outage.until)
     known, chosen = objects.by_kind("Pod"), list[str]()
