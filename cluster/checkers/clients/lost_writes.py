@@ -104,7 +104,8 @@ def _check_lost_writes(run: Run, options: Options) -> Finding:
 
 def _describe_losses(losses: _Losses, figures: Mapping[str, float], most: int) -> str:
     lost = int(figures["lost"])
-    text = f"{lost} of {counted(losses.looked_at, 'acknowledged write')} {'was' if lost == 1 else 'were'} lost"
+    verb = "was" if 1 in (lost, losses.looked_at) else "were"
+    text = f"{lost} of {counted(losses.looked_at, 'acknowledged write')} {verb} lost"
     if losses.lost:
         text += f", acknowledged from {figures['lostFrom']:.1f} s to {figures['lostUntil']:.1f} s"
     text += f"; at most {most} may be lost" if most else ""

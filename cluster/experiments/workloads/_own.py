@@ -42,6 +42,10 @@ LOOK_ALIKES = tuple(f"nodes.runtime.programs.{name}:main" for name in ("redis", 
 """The built-in programs that speak the protocol of a database without being it."""
 
 
+class _NoContainerYet(NoAnswer):
+    """The container in which a client is to run does not exist, or does not run."""
+
+
 class OwnClients:
     """The clients of one workload. `report` is the workload's row in the run's final state.
 
@@ -209,15 +213,19 @@ class _Driver:
 
     async def open_first(self) -> None:
         """Repeats `open` until it succeeds. Raises NoAnswer with the last failure, or ProtocolError."""
-        now, end = self.client.context.log.now, None
+        now = self.client.context.log.now
+        began, end = now(), None
         while True:
-            if self._process is None:
-                await self._start_measured()
-            end = end or now() + self._within
             try:
+                if self._process is None:
+                    await self._start_measured()
+                end = end or now() + self._within
                 return await self._open(self._within)
+            except _NoContainerYet:
+                if now() >= began + self._within:
+                    raise
             except NoAnswer:
-                if now() >= end or (self._process is None and self._starts >= FIRST_STARTS):
+                if end is None or now() >= end or (self._process is None and self._starts >= FIRST_STARTS):
                     raise
             await asyncio.sleep(PAUSE)
 
@@ -227,6 +235,7 @@ class _Driver:
         try:
             await process.until_reading(self._within)
         except TimeoutError:
+            await self.end()
             raise NoAnswer(f"the client did not read its standard input within {self._within:g} s") from None
         self._usual_start = now() - began
 
@@ -298,7 +307,7 @@ class _Driver:
             rng = client.context.rng("sites")
             names = sorted(await TargetResolver(owner.observer).resolve([owner.program.pod], rng, "ends"))
         except UsageError as error:
-            raise NoAnswer(f"the client has no pod: {owner.program.pod.text}: {error.args[0]}") from None
+            raise _NoContainerYet(f"the client has no pod: {owner.program.pod.text}: {error.args[0]}") from None
         self._pod = self._pod if self._pod in names else names[client.number % len(names)]
         namespace, _, name = self._pod.removeprefix(POD).partition("/")
         pod = owner.observer.object("Pod", name, namespace) or {}
@@ -310,7 +319,7 @@ class _Driver:
             if each["id"].startswith(f"{meta.uid_of(pod)}/{wanted}/") and each["exit"] is None:
                 client.site = each["machine"]
                 return str(each["id"])
-        raise NoAnswer(f"the client's container does not run in pod {namespace}/{name}")
+        raise _NoContainerYet(f"the client's container does not run in pod {namespace}/{name}")
 
     async def end(self) -> None:
         process, self._process, self._is_open = self._process, None, False

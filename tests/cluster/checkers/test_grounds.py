@@ -5,19 +5,23 @@ from dataclasses import replace
 
 import pytest
 
-from cluster.checkers import _grounds
+from cluster.checkers import _grounds, _own_clients
 from cluster.checkers.checker import Finding
 from cluster.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster.experiments.observer import KINDS
 from cluster.history.run import TimelineEvent, _Gap
 from tests.cluster.checkers.kubernetes import test_jobs
-from tests.cluster.checkers.runs import note, obj, pod, run, seen, strike
+from tests.cluster.checkers.runs import note, obj, op, pod, run, seen, strike, write
 from tests.cluster.checkers.test_every_check import OPTIONS, VIOLATIONS
 
 PLACEHOLDER = {"name": "c", "image": "shop:1", "imageID": "placeholder://shop", "state": {"running": {}}}
 WEB = obj("Pod", "web", 1, spec={"containers": [{"name": "c", "image": "shop:1"}]})
 OF_EVENTS = [n for n, c in CHECKS.items() if "events" in c.looks_at and n not in _grounds.WITHOUT_HISTORY]
 OF_APPLICATION = ["failover", "availability", "latency"]
+OPERATIONS_OF = {
+    "register": [("read", None), ("write", 2), ("cas", (2, 3))],
+    "append": [("txn", (("append", "x", 1),))],
+}
 OF_FAULTS = [name for name in CHECKS if name != "faults-hit"]
 
 
@@ -116,6 +120,47 @@ def test_a_stand_in_violates_no_check_of_the_application(name):
     case = placeholder(VIOLATIONS[name][0])
     assert judge(name, case).outcome == "violated"
     assert judge(name, with_meta(case, asks_pods=True)).outcome == "unknown"
+
+
+def with_own_client(name, *, fails="", **report):
+    """Returns a run with a client of each type that the check reads, beside a healthy workload of the store."""
+    operations = [write(1, 1, 2, workload="store")]
+    for type in _own_clients.READ_BY[name]:
+        for kind, value in OPERATIONS_OF[type]:
+            failed = {"outcome": "fail", "error": "NOAUTH"} if fails in (kind, "all") else {}
+            operations.append(op(kind, value, 3, 4, workload=type, **failed))
+    own = {type: type for type in _own_clients.READ_BY[name]}
+    return with_meta(run(operations=operations, finals={"clients": dict.fromkeys(own, report)}), own_clients=own)
+
+
+@pytest.mark.parametrize("outcome", ["ok", "violated"])
+@pytest.mark.parametrize("name", _own_clients.READ_BY)
+def test_every_check_of_an_own_client_rests_on_the_application_and_the_client(name, outcome, monkeypatch):
+    monkeypatch.setitem(CHECKS, name, replace(CHECKS[name], judge=lambda *_: Finding(name, outcome, "it is", 1)))
+
+    def finding(case, **options):
+        return judge(name, with_meta(case, asks_pods=True), **options).results[0].finding
+
+    assert finding(with_own_client(name)).outcome == outcome
+    cases = [
+        *((change(with_own_client(name)), reason) for change, reason in STAND_INS),
+        (with_own_client(name, lookAlikes={"redis:7": "default/db"}), "not the real database"),
+        (with_own_client(name, problem="line 3 of its output"), "line 3 of its output"),
+    ]
+    if outcome == "ok":
+        kinds = [kind for type in _own_clients.READ_BY[name] for kind, _ in OPERATIONS_OF[type]]
+        failing = ["all"] if name in _own_clients.MEASURES else kinds
+        cases += [(with_own_client(name, fails=kind), "x NOAUTH)") for kind in failing]
+    for case, reason in cases:
+        assert finding(case).outcome == "unknown", reason
+        assert reason in finding(case).summary
+        assert finding(case, workload="store").outcome == outcome, "the store's workload needs no application"
+
+
+def test_each_check_that_reads_registers_or_lists_is_known_to_rest_on_own_clients():
+    of_locks_and_watches = {"lock-exclusive", "lease-not-early", "watch-order", "watch-complete", "failover"}
+    reading = {name for name, check in CHECKS.items() if "operations" in check.looks_at}
+    assert reading - of_locks_and_watches == set(_own_clients.READ_BY)
 
 
 def test_each_check_of_events_names_its_kinds():

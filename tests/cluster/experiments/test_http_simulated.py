@@ -203,3 +203,28 @@ def test_an_answer_of_a_pod_that_the_observer_sees_late_is_held_against_its_mani
     run, verdict = play(image=image, more="standIns: [shop:1]")
     assert any("had not seen yet" in data["text"] for _, _, data, _ in journal_events(run, "guess"))
     assert verdict.outcome == outcome
+
+
+@pytest.mark.parametrize(
+    "timeline",
+    [
+        "{kill: kubelet-0, for: 200ms}",
+        "{isolate: 'pod:web', for: 200ms}",
+        "{kill: kubelet-0, for: 200ms}, {await: operations of front ok >= 1, within: 1s}",
+    ],
+)
+def test_a_fault_that_strikes_at_once_is_not_blamed_for_a_wrong_port(timeline):
+    _, verdict = play(timeline, clients("port: wrong"))
+    assert verdict.reason.startswith("could not start: the workload front was never answered, not even before")
+
+
+def test_a_fault_that_strikes_at_once_is_blamed_for_its_outage_and_lasts_as_written():
+    run, verdict = play("{isolate: 'pod:web', name: cut}, {heal: cut, at: 2s}", seconds=2)
+    assert verdict.outcome == "violated"
+    assert run.operations[0].end < run.strikes[0].since
+    assert run.strikes[0].until - run.strikes[0].since == pytest.approx(2, abs=0.002)
+
+
+def test_clients_that_are_meant_to_get_no_answer_do_not_stop_a_fault():
+    run, verdict = play("{kill: kubelet-0, for: 200ms}", clients("port: wrong"), checks="availability: {atMost: 0%}")
+    assert (verdict.outcome, len(run.strikes)) == ("holds", 1)

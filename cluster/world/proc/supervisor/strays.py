@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import signal
+import time
 from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
 from pathlib import Path
@@ -15,6 +16,8 @@ from pathlib import Path
 from cluster.world.proc.supervisor.os_process import children, descendants
 
 MARK = "CAPSTAN_CONTAINER"
+_EXEC_PATIENCE = 200
+"""Milliseconds for which the fork server may stand still for one process."""
 
 
 def end_strays_of_container(folder: str, others: Collection[int]) -> None:
@@ -51,5 +54,18 @@ def _end(candidates: Callable[[], Iterable[int]], beginning: str) -> None:
         seen |= new
         for pid in new:
             with suppress(OSError):
-                if wanted in b"\0" + Path(f"/proc/{pid}/environ").read_bytes():
+                if wanted in b"\0" + _environment(pid):
                     os.kill(pid, signal.SIGKILL)
+
+
+def _environment(pid: int) -> bytes:
+    """Returns the variables of a process. One that is in the middle of an exec shows none, so this waits for it."""
+    for _ in range(_EXEC_PATIENCE):
+        if found := Path(f"/proc/{pid}/environ").read_bytes():
+            return found
+        fields = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
+        has_memory, has_environment = fields[20] != b"0", fields[48] != b"0"  # vsize and env_end of proc(5)
+        if has_environment or not has_memory:
+            break
+        time.sleep(0.001)
+    return Path(f"/proc/{pid}/environ").read_bytes()
