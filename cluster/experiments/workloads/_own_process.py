@@ -62,7 +62,9 @@ def on_machine(client: _OwnClient, spec: ClusterSpec, machine: str, env: Mapping
     ip = machine_ip(spec.subnet, machine) if machine else "127.0.0.1"
     origin = Origin(ip, machine, nameserver=dns_ip(spec.subnet) if spec.dns else "")
     folder, names = client.folder or os.getcwd(), _SEARCH_LIKE_A_POD if spec.dns else {}
-    env = {**os.environ, **names, "PWD": folder, **env}
+    # The request holds text only, so bytes that are no UTF-8 are replaced.
+    ours = {name.decode(errors="replace"): value.decode(errors="replace") for name, value in os.environb.items()}
+    env = {**ours, **names, "PWD": folder, **env}
     return {"argv": list(client.command or ready), "env": env, "cwd": folder, "origin": asdict(origin)}
 
 
