@@ -125,7 +125,9 @@ def _explain(run: Run, outage: Outage, seen: Observation, histories: Sequence[Se
         empty = list(_without_endpoints(outage, history, proven=asked == [history] and not blind))
         sentences += empty
         if (empty or never) and (service := objects.by_kind("Service").get(history.key)):
-            sentences += services.mistakes(service, objects)
+            found = list(services.mistakes(service, objects))
+            is_closed = never and history in asked and all(r.error.startswith("connection") for r in outage.failed)
+            sentences += found or (services.target_ports(service) if is_closed and not empty else ())
     if len(never) < len({_workload(request) for request in outage.failed}):
         for fault in faults[:MAX_NAMED]:
             sentences += _fault(run, fault, outage, pods.objects_at(seen.events, fault.since), histories)

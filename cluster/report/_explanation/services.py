@@ -78,6 +78,13 @@ def _ready(endpoint_slice: Object) -> Iterator[str]:
             yield f"{meta.namespace_of(endpoint_slice)}/{pod.get('name')}"
 
 
+def target_ports(service: Object) -> Iterator[str]:
+    """Yields where connections go, for a Service whose ready endpoints have accepted none."""
+    for port in views.service_ports(service):
+        way = f"sends port {port.port} to port {port.target} of its pods, which were ready"
+        yield f"Service {meta.key_of(service)} {way}. Check that their program listens on that port, at 0.0.0.0."
+
+
 def mistakes(service: Object, objects: ObjectCache) -> Iterator[str]:
     """Yields a sentence if the selector matches no pod, and one for each target port that the pods do not declare."""
     name, selector = f"Service {meta.key_of(service)}", (service.get("spec") or {}).get("selector") or {}

@@ -325,3 +325,10 @@ def test_restarts_before_the_run_are_not_shown_as_trouble():
     run = replace(run, events=(*run.events, run.events[last]))
     assert "is Running." in said(replace(run, events=restarted(len(run.events) - 1)))
     assert "is Running." not in said(replace(run, events=restarted(0)))
+
+
+def test_a_wrong_target_port_is_named_although_the_pods_declare_none():
+    rest = "steadyState: [endpoints web = 1]\nduration: 1s\nsettle: 0s\nchecks: [steady-state]\n"
+    rest += "workload: {type: http, clients: 1, options: {service: web}}\n"
+    _, run = play(deployment("web", 1) + service("web", "web", 8080), rest)
+    assert "Service default/web sends port 80 to port 8080 of its pods, which were ready." in said(run)
