@@ -4,7 +4,7 @@ import pytest
 
 LONGEST_FIRST = """
 kubectl/test_kubectl.py proc/test_twins.py proc/test_installed.py proc/test_report_browser.py bench/test_commands.py
-proc/test_real_applications.py proc/test_tutorial.py proc/test_real_postgres.py
+proc/test_real_applications.py proc/test_tutorial.py proc/test_own_client.py proc/test_real_postgres.py
 proc/test_runs.py kubectl/test_volumes.py bench/test_smoke.py proc/test_upgrade.py proc/test_store_cli.py
 proc/test_python_page.py proc/test_shipped_scenarios.py proc/test_entrances.py proc/testing/test_controllers.py
 proc/test_campaign_dask.py kubectl/test_kills.py proc/test_strike.py proc/test_doctor.py proc/test_hostile_clients.py
