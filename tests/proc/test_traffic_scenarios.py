@@ -42,6 +42,13 @@ def test_a_cut_between_workers_is_confirmed_by_connections_and_drawn(tmp_path):
     assert all(words in drawn for words in ("default/web", "partition worker-0 | worker-1", "dropped"))
 
 
+def test_an_answer_of_the_built_in_nginx_to_a_misspelt_path_is_no_result(tmp_path):
+    text = SCENARIO.replace("service: web}", "service: web, path: /helth}").partition("- {partition")[0]
+    (tmp_path / "s.yaml").write_text(f"{text}duration: 0s\nsettle: 0s\nchecks: [{{availability: {{atLeast: 0%}}}}]\n")
+    printed = Shell(tmp_path).run("run", "s.yaml", "--world", "proc", "--no-report", status=2)
+    assert "the built-in nginx answered /helth" in printed
+
+
 def test_without_seccomp_the_commands_say_what_is_missed(tmp_path, monkeypatch):
     monkeypatch.setenv("CAPSTAN_INTERCEPT", "off")
     with running(tmp_path, "--workers", "2") as shell:

@@ -86,7 +86,7 @@ async def exchange(sock: socket.socket, host: str, request: HttpRequest, longest
                 found = request.text in tail
         if reader.was_reset and not head.chunked and "Content-Length" not in head.headers:
             raise failure(INCOMPLETE)
-        return HttpAnswer(head.code, found)
+        return HttpAnswer(head.code, found, head.headers.get("Capstan-Guess", "")[:80])
     except HttpProcessingError:
         raise failure(NOT_HTTP if head is None else INCOMPLETE) from None
     except ServerDisconnectedError:

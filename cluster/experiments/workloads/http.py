@@ -47,6 +47,7 @@ class _Target:
     name: str
     behind: str
     service: Mapping[str, Any] | None = None
+    has_guessed: bool = False
 
 
 async def _prepare(client: WorkloadClient) -> None:
@@ -141,6 +142,10 @@ async def get(workload_client: WorkloadClient, client: Any, service: str) -> Ope
             answer = await target.network.exchange(workload_client.site, (ip, port), target.request)
     except TimeoutError:
         raise failure(f"no answer within {timeout:g} s", "Timeout") from None
+    if answer.guessed_by and not target.has_guessed:
+        target.has_guessed = True
+        text = f"the built-in {answer.guessed_by} answered {target.request.path}, a path that the real image lacks"
+        workload_client.rpc.host.note("guess", {"image": answer.guessed_by, "text": text})
     if answer.status not in target.request.statuses:
         raise failure(f"HTTP {answer.status}", FAILURES.get(answer.status, "InternalError"), definite=True)
     if not answer.has_text:

@@ -37,7 +37,8 @@ class Handler(BaseHTTPRequestHandler):
             self._file(root.resolve(), path)
         else:
             text = f"{self.greeting}\npod: {os.environ.get('HOSTNAME', '')}\npath: {self.path}\n"
-            self._answer(200, text.encode(), "text/plain; charset=utf-8")
+            # The real image has only its front page, so a run must not take any other for the application's answer.
+            self._answer(200, text.encode(), "text/plain; charset=utf-8", is_guess=path not in ("/", "/index.html"))
 
     def do_HEAD(self) -> None:
         self.do_GET()
@@ -72,8 +73,10 @@ class Handler(BaseHTTPRequestHandler):
     def _without_index(self, folder: Path, path: str) -> None:
         self._answer(403, b"403 Forbidden\n", "text/plain")
 
-    def _answer(self, code: int, body: bytes, type: str) -> None:
+    def _answer(self, code: int, body: bytes, type: str, is_guess: bool = False) -> None:
         self.send_response(code)
+        if is_guess:
+            self.send_header("Capstan-Guess", self.server_version.removesuffix("-capstan"))
         self.send_header("Content-Type", type)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
