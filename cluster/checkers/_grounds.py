@@ -194,6 +194,11 @@ class Grounds:
         return next((f"{moment.place}: {moment.text}" for moment in failed), "")
 
     @cached_property
+    def unjudged_clients(self) -> str:
+        """A sentence if a workload was never answered, and no condition on operations says that this is meant."""
+        return "" if any(m.about == "operations" for m in self._recorded.moments) else self._never_answered("")
+
+    @cached_property
     def caveats(self) -> tuple[str, ...]:
         """Sentences about all that was not real in the run, whether or not a check rests on it."""
         return (*(each.sentence for each in self._stand_ins), *filter(None, [self._unenforced]))

@@ -140,7 +140,7 @@ def _grounds_of(run: Run, results: Sequence[CheckResult]) -> Grounds:
 def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
     run = grounds.run
     runtime = run.meta.runtime if run.meta.runtime and _pods_ran(run) else ""
-    return replace(_add_up(run, results, grounds.false_start), runtime=runtime, caveats=grounds.caveats)
+    return replace(_add_up(grounds, results), runtime=runtime, caveats=grounds.caveats)
 
 
 def _pods_ran(run: Run) -> bool:
@@ -154,7 +154,8 @@ def _pods_ran(run: Run) -> bool:
     )
 
 
-def _add_up(run: Run, results: tuple[CheckResult, ...], false_start: str) -> Verdict:
+def _add_up(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
+    run, false_start = grounds.run, grounds.false_start
     wrong = [r for r in results if not r.as_expected and r.finding.outcome != "unknown"]
     if wrong:
         return Verdict("violated", _failure_reason(wrong), results)
@@ -165,6 +166,8 @@ def _add_up(run: Run, results: tuple[CheckResult, ...], false_start: str) -> Ver
         return Verdict("unknown", f"{COULD_NOT_START}: {false_start}", results)
     if unanswered := [r.finding.summary for r in results if r.finding.summary.startswith(COULD_NOT_START)]:
         return Verdict("unknown", unanswered[0], results)
+    if all(r.finding.check != "availability" for r in results) and (why := grounds.unjudged_clients):
+        return Verdict("unknown", why, results)
     missed = run_validity.missed_entry(run)
     if missed and run.meta.complete and all(r.finding.check != "faults-hit" for r in results):
         return Verdict("unknown", missed, results)

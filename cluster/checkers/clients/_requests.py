@@ -77,6 +77,13 @@ def group_of(operation: Operation) -> str:
     return " at ".join(filter(None, (workload_of(operation), operation.site)))
 
 
+def matching_operations(run: Run) -> str:
+    """Returns the words for what a check of requests looks for, with the workloads and sites that the run has."""
+    groups = sorted(set(map(group_of, run.operations)) - {""})
+    there = f" (the run has {', '.join(groups[:8])}{', ...' if groups[8:] else ''})" if groups else ""
+    return f"operations that match workload, site, kind, mode and time{there}"
+
+
 def by_group(requests: Iterable[Request]) -> dict[str, list[Request]]:
     groups: dict[str, list[Request]] = {}
     for request in requests:

@@ -19,6 +19,7 @@ from cluster.checkers.clients._requests import (
     format_answers,
     interrupted,
     longest_silence,
+    matching_operations,
     requests_of,
     workload_of,
 )
@@ -77,7 +78,7 @@ def _check_availability(run: Run, options: Options) -> Finding:
     matching = [r for r in matching if r.number not in unfinished]
     requests = [r for r in matching if in_any_window(r.due, chosen)]
     if not requests:
-        return nothing_to_check("availability", "operations that match workload, site, kind, mode and time")
+        return nothing_to_check("availability", matching_operations(run))
     silence = longest_silence(run, matching, chosen)
     answered, refused, unanswered = (sum(r.outcome == o for r in requests) / len(requests) for o in OUTCOMES)
     figures = {"answered": answered, "refused": refused, "unanswered": unanswered, "silence": silence.seconds}

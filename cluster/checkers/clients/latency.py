@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from cluster.checkers.checker import Check, Finding, nothing_to_check
-from cluster.checkers.clients._requests import Request, interrupted, requests_of
+from cluster.checkers.clients._requests import Request, interrupted, matching_operations, requests_of
 from cluster.checkers.clients.availability import _CLIENT_OPTIONS, _of_these_clients
 from cluster.checkers.fault_windows import counted_windows, in_any_window
 from cluster.checkers.numbers import apart
@@ -64,7 +64,7 @@ def _check_latency(run: Run, options: Options) -> Finding:
     answered = sorted((r for r in requests if r.outcome == "ok"), key=lambda r: -r.latency)
     lost = [r for r in requests if _never_answered(r)]
     if not answered and not lost:
-        return nothing_to_check("latency", "answered operations that match workload, site, kind, mode and time")
+        return nothing_to_check("latency", f"answered {matching_operations(run)}")
     took = [r.latency for r in reversed(answered)] + [math.inf] * len(lost)
     percent, most = options["percentile"], options["atMost"]
     value = percentile(took, percent)

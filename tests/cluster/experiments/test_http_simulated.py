@@ -191,6 +191,18 @@ def test_a_workload_that_fails_before_the_first_fault_and_ever_after_could_not_s
     assert verdict.reason.startswith("could not start: the workload front was never answered, not even before")
 
 
+def test_a_workload_that_is_never_answered_could_not_start_though_no_check_looks_at_it():
+    _, verdict = play("wait: 500ms, {kill: kubelet-0, for: 200ms}", clients("port: wrong"), checks="steady-state")
+    assert verdict.reason.startswith("could not start: the workload front was never answered")
+
+
+@pytest.mark.parametrize("check", ["availability: {site: front, atLeast: 1%}", "latency: {site: front, atMost: 1s}"])
+def test_a_site_that_is_not_there_is_unknown_and_names_those_that_are(check):
+    _, verdict = play(checks=check)
+    assert verdict.outcome == "unknown"
+    assert "(the run has front at worker-0)" in verdict.reason
+
+
 @pytest.mark.parametrize(("image", "outcome"), [("nginx", "holds"), ("shop:1", "unknown")])
 def test_an_answer_of_a_pod_that_the_observer_sees_late_is_held_against_its_manifest(image, outcome, monkeypatch):
     container, asked = SimulatedNetwork._container, []
