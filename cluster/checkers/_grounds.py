@@ -6,6 +6,7 @@
     history       The observer missed no change of the kinds that the check reads.
     application   No placeholder or guess ran in place of a container, and policies were enforced.
     client        A workload's own client kept to the protocol, and got answers.
+    data          A read of a workload's own client returned a value that was written.
 
 `Grounds.judge` is the only caller of a check's function, and gives it only the kinds of objects that READS names. So
 a check cannot rest on more than is said here.
@@ -23,7 +24,8 @@ from cluster.checkers import _own_clients, run_validity
 from cluster.checkers._observation import Observation, observation_of
 from cluster.checkers._stand_ins import StandIn, stand_ins, unenforced
 from cluster.checkers.checker import Check, Finding
-from cluster.checkers.clients._requests import workload_of
+from cluster.checkers.clients._requests import requests_of, workload_of
+from cluster.checkers.clients.availability import _of_these_clients
 from cluster.checkers.options import Options
 from cluster.history.record import _FINAL, Operation
 from cluster.history.run import Run, TimelineEvent, _Gap
@@ -68,10 +70,14 @@ COULD_NOT_START = "could not start"
 
 
 class Grounds:
-    """The grounds of one run. `misses_expected`: the scenario means a fault to hit nothing."""
+    """The grounds of one run.
 
-    def __init__(self, run: Run, misses_expected: bool = False) -> None:
+    With `misses_expected`, the scenario means a fault to hit nothing. `availability` has the options of each of its
+    checks of that name."""
+
+    def __init__(self, run: Run, misses_expected: bool = False, availability: Sequence[Options] = ()) -> None:
         self._recorded = run
+        self._availability = availability
         self._missed = None if misses_expected else run_validity._first_missed(run)
 
     @cached_property
@@ -126,7 +132,12 @@ class Grounds:
             return run_validity.missed_entry(self._recorded)
         if not of_pods:
             return self._unenforced if name == "policies-follow" else ""
-        return self._not_the_application or (self._idle_client(own, each_kind=not measures) if ok else "")
+        if self._not_the_application or not ok:
+            return self._not_the_application
+        return self._idle_client(own, each_kind=not measures) or ("" if measures else self._without_data(own))
+
+    def _without_data(self, workloads: Iterable[str]) -> str:
+        return next(filter(None, (_own_clients.never_read_back(self._recorded, each) for each in workloads)), "")
 
     def _broken_client(self, workloads: Iterable[str]) -> str:
         problems = (_own_clients.report_of(self._recorded, each).get("problem") for each in workloads)
@@ -146,16 +157,21 @@ class Grounds:
 
     def _never_answered(self, only: str) -> str:
         """Returns a sentence if a workload failed before the first fault and was never answered. `only` names one."""
+        return next((why for name, why in self._unanswered.items() if only in ("", name)), "")
+
+    @cached_property
+    def _unanswered(self) -> dict[str, str]:
+        found: dict[str, str] = {}
         run = self._recorded
         first = min((fault.since for fault in run.strikes), default=-math.inf)
         answered = {workload_of(o) for o in run.operations if o.outcome == "ok" and o.mode != _FINAL}
         for operation in run.operations:
             name = workload_of(operation)
             early = self._of_pods(operation) and operation.error and operation.start < first - IN_FLIGHT
-            if early and name not in answered and only in ("", name):
+            if early and name not in answered:
                 text = f"the workload {name} was never answered, not even before the first fault ({operation.error})"
-                return f"{COULD_NOT_START}: {text}"
-        return ""
+                found.setdefault(name, f"{COULD_NOT_START}: {text}")
+        return found
 
     def _condition(self, moment: TimelineEvent) -> TimelineEvent:
         if moment.outcome not in ("ok", "violated") or not (why := self._missing_of_condition(moment)):
@@ -167,8 +183,7 @@ class Grounds:
         if violated and _is_condition(moment):
             if self.false_start:
                 return f"the run {COULD_NOT_START}"
-            named = re.search(r"operations of (\S+)", moment.text)
-            if moment.about == "operations" and (why := self._never_answered(named[1] if named else "")):
+            if moment.about == "operations" and (why := self._never_answered(_workload_in(moment))):
                 return why
             if self._missed is not None and self._missed.since <= moment.time:
                 return run_validity.missed_entry(self._recorded)
@@ -195,8 +210,19 @@ class Grounds:
 
     @cached_property
     def unjudged_clients(self) -> str:
-        """A sentence if a workload was never answered, and no condition on operations says that this is meant."""
-        return "" if any(m.about == "operations" for m in self._recorded.moments) else self._never_answered("")
+        """A sentence if a workload was never answered, and no check or condition can say that this is meant."""
+        return next((why for name, why in self._unanswered.items() if not self._is_judged(name)), "")
+
+    def _is_judged(self, workload: str) -> bool:
+        """Returns whether a check of availability or a condition on operations counts the workload's failures."""
+        run = self._recorded
+        for moment in run.moments:
+            # The other workloads alone can fulfil a condition that only asks for answers.
+            of_any_answers = re.search(r"operations (ok|answering) *>", moment.text)
+            if moment.about == "operations" and _workload_in(moment) in ("", workload) and not of_any_answers:
+                return True
+        requests = requests_of(o for o in run.operations if workload_of(o) == workload)
+        return any(_of_these_clients(run, request, options) for request in requests for options in self._availability)
 
     @cached_property
     def caveats(self) -> tuple[str, ...]:
@@ -221,6 +247,12 @@ class Grounds:
     @cached_property
     def _unenforced(self) -> str:
         return unenforced(self._recorded)
+
+
+def _workload_in(moment: TimelineEvent) -> str:
+    """Returns the workload that a condition on operations names, or "" if it counts all."""
+    named = re.search(r"operations of (\S+)", moment.text)
+    return named[1] if named else ""
 
 
 def _is_condition(moment: TimelineEvent) -> bool:

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from cluster.checkers.clients.sessions import GUARANTEES
+from cluster.checkers.clients.sessions import GUARANTEES, written_value
 from cluster.checkers.options import Options
 from cluster.history.record import _FINAL, Operation
 from cluster.history.run import Run
@@ -47,6 +47,34 @@ def never_done(run: Run, workload: str, *, each_kind: bool) -> str:
             [(error, count)] = Counter(o.error for o in found).most_common(1)
             return f"the client of the workload {workload} answered no {kind} with ok ({count} x {error})"
     return "" if tried else f"the client of the workload {workload} ended no operation"
+
+
+def never_read_back(run: Run, workload: str) -> str:
+    """Returns a sentence if no read of the workload, final or not, returned a value that another operation wrote.
+
+    A client that acknowledges everything and does nothing has such a history, and most models allow it."""
+    writers = {pair: o for o in run.operations if o.outcome != "fail" for pair in _written(o)}
+    answered = (o for o in run.operations if o.workload == workload and o.outcome == "ok")
+    if any(writers.get(pair, o) is not o for o in answered for pair in _read(o)):
+        return ""
+    return (
+        f"no read of the workload {workload} returned a value that was written; "
+        "check that its client performs the writes, and answers reads with what it found"
+    )
+
+
+def _written(o: Operation) -> Iterator[tuple[str, Any]]:
+    if o.kind == "txn":
+        yield from ((key, value) for step, key, value in o.value if step == "append")
+    elif o.kind in ("write", "cas") and o.result is not False:
+        yield o.key, written_value(o)
+
+
+def _read(o: Operation) -> Iterator[tuple[str, Any]]:
+    if o.kind == "txn":
+        yield from ((key, value) for step, key, values in o.result if step == "r" for value in values or ())
+    elif o.kind == "read":
+        yield o.key, o.result
 
 
 def _kind(o: Operation) -> str:

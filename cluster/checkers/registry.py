@@ -8,11 +8,12 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Protocol
 
 from cluster.api.meta import revision_of
-from cluster.checkers import failover, raft, run_validity
+from cluster.checkers import _own_clients, failover, raft, run_validity
 from cluster.checkers._grounds import COULD_NOT_START, Grounds
-from cluster.checkers.checker import Check, CheckOutcome, CheckResult, Verdict
+from cluster.checkers.checker import Check, CheckOutcome, CheckResult, Finding, Verdict
 from cluster.checkers.clients import availability, latency, locks, lost_writes, sessions, staleness, watches
 from cluster.checkers.clients._one_workload import for_one_workload
+from cluster.checkers.clients._requests import workload_of
 from cluster.checkers.fault_windows import add_causes
 from cluster.checkers.kubernetes import (
     api_watches,
@@ -118,14 +119,23 @@ def find_check(name: str, place: str = "check") -> Check:
 
 def validate_request(request: CheckRequest) -> None:
     """UsageError for an unknown check, an unknown option or an invalid value."""
-    resolve(find_check(request.check, request.place).options, request.options, request.place)
+    _options_of(request)
+
+
+def _options_of(request: CheckRequest, clock: Clock | None = None) -> Options:
+    return Options(resolve(find_check(request.check, request.place).options, request.options, request.place), clock)
 
 
 def evaluate(run: Run, checks: Sequence[CheckRequest], clock: Clock | None = None) -> Verdict:
     """The verdict with every check's finding. `clock` (seconds) limits checks that could take long."""
     revisions = _newest_revisions(run)
-    grounds = Grounds(run, any(request.check == "faults-hit" and request.expect != "ok" for request in checks))
-    return _verdict(grounds, tuple(_evaluate_check(grounds, request, clock, revisions) for request in checks))
+    misses_expected = any(request.check == "faults-hit" and request.expect != "ok" for request in checks)
+    grounds = Grounds(run, misses_expected, [_options_of(each) for each in checks if each.check == "availability"])
+    results = []
+    for request in checks:
+        finding = _find(grounds, request.check, _options_of(request, clock), revisions)
+        results.append(CheckResult(_with_workload(finding, request, checks), request.expect, request.because))
+    return _verdict(grounds, tuple(results))
 
 
 def verdict_of(run: Run, results: tuple[CheckResult, ...]) -> Verdict:
@@ -134,7 +144,9 @@ def verdict_of(run: Run, results: tuple[CheckResult, ...]) -> Verdict:
 
 
 def _grounds_of(run: Run, results: Sequence[CheckResult]) -> Grounds:
-    return Grounds(run, any(r.finding.check == "faults-hit" and r.expected != "ok" for r in results))
+    """Returns the grounds for results, which do not keep their options. So a check counts as one of all workloads."""
+    measured = [_options_of(ManualCheckRequest("availability")) for r in results if r.finding.check == "availability"]
+    return Grounds(run, any(r.finding.check == "faults-hit" and r.expected != "ok" for r in results), measured)
 
 
 def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
@@ -166,7 +178,7 @@ def _add_up(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
         return Verdict("unknown", f"{COULD_NOT_START}: {false_start}", results)
     if unanswered := [r.finding.summary for r in results if r.finding.summary.startswith(COULD_NOT_START)]:
         return Verdict("unknown", unanswered[0], results)
-    if all(r.finding.check != "availability" for r in results) and (why := grounds.unjudged_clients):
+    if why := grounds.unjudged_clients:
         return Verdict("unknown", why, results)
     missed = run_validity.missed_entry(run)
     if missed and run.meta.complete and all(r.finding.check != "faults-hit" for r in results):
@@ -195,14 +207,25 @@ def _newest_revisions(run: Run) -> dict[str, int]:
     }
 
 
-def _evaluate_check(
-    grounds: Grounds, request: CheckRequest, clock: Clock | None, revisions: Mapping[str, int]
-) -> CheckResult:
-    check = find_check(request.check, request.place)
-    options = Options(resolve(check.options, request.options, request.place), clock)
-    finding = add_causes(grounds.run, grounds.judge(request.check, check, options))
-    revision = max((revisions.get(part, 0) for part in check.looks_at), default=0)
-    return CheckResult(replace(finding, revision=revision), request.expect, request.because)
+def _find(grounds: Grounds, name: str, options: Options, revisions: Mapping[str, int]) -> Finding:
+    run, check = grounds.run, CHECKS[name]
+    finding = add_causes(run, grounds.judge(name, check, options))
+    if _own_clients.judged_by(name, options, run):
+        only = options.values.get("workload")
+        if not any(o.revision for o in run.operations if not only or workload_of(o) == only):
+            return finding  # the store's revision says nothing about the system that an own client speaks to
+    return replace(finding, revision=max((revisions.get(part, 0) for part in check.looks_at), default=0))
+
+
+def _with_workload(finding: Finding, request: CheckRequest, checks: Sequence[CheckRequest]) -> Finding:
+    """Returns the finding with its workload's name in front, if the same check is also made for other workloads."""
+    name = request.options.get("workload")
+    alone = all(other.options.get("workload") == name for other in checks if other.check == request.check)
+    if not name or alone or request.check not in _own_clients.READ_BY or finding.summary.startswith(COULD_NOT_START):
+        return finding
+    summary = f"workload {name}: {finding.summary}"
+    because = tuple(summary if sentence == finding.summary else sentence for sentence in finding.because)
+    return replace(finding, summary=summary, because=because)
 
 
 def _failure_reason(results: Sequence[CheckResult]) -> str:

@@ -5,12 +5,13 @@ A refused write must never be seen; one of unknown outcome may be.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 from typing import Any
 
 from cluster.checkers.checker import Check, CheckOutcome, Finding, summarize
 from cluster.checkers.clients.sessions import written_value
+from cluster.checkers.fault_windows import fault_end
 from cluster.checkers.numbers import counted
 from cluster.checkers.options import Option, Options
 from cluster.history.record import _FINAL, NEVER, Operation, freeze
@@ -59,13 +60,14 @@ def _finding(check: str, violations: list[WriteViolation], looked_at: int, what:
 @dataclass(slots=True)
 class _Losses:
     """What became of acknowledged writes. `lost` has the operation of each lost one, and `dropped` counts those of
-    which the store says so. `overwritten` and `unread` are of own clients: writes that cannot be judged, and keys
-    without a final read."""
+    which the store says so. `judged`, `overwritten` and `unread` are needed for own clients: the operations whose fate
+    is known, the number of writes that cannot be judged, and the keys without a final read."""
 
     violations: list[WriteViolation] = field(default_factory=list)
     lost: list[int] = field(default_factory=list)
     dropped: int = 0
     looked_at: int = 0
+    judged: list[int] = field(default_factory=list)
     overwritten: int = 0
     unread: list[str] = field(default_factory=list)
 
@@ -98,8 +100,31 @@ def _check_lost_writes(run: Run, options: Options) -> Finding:
         return finding
     if not run.meta.own_clients and not most:
         return replace(finding, figures=figures)
+    summary = _describe_losses(losses, figures, most)
+    if lost <= most and (why := _not_exposed(run, losses.judged)):
+        return Finding("lost-writes", "unknown", why, losses.looked_at, (summary,))
     outcome: CheckOutcome = "violated" if lost > most else "ok"
-    return replace(finding, outcome=outcome, summary=_describe_losses(losses, figures, most), figures=figures)
+    return replace(finding, outcome=outcome, summary=summary, figures=figures)
+
+
+def _not_exposed(run: Run, judged: Sequence[int]) -> str:
+    """Returns a sentence if a fault was over before an own client made the first of its judged writes.
+
+    That fault may have destroyed everything without a trace, whatever later faults did."""
+    ends = [(fault_end(fault, run) - fault.healing, fault.name) for fault in run.strikes if not fault.error]
+    if not ends:
+        return ""
+    end, fault = min(ends)
+    writes = [run.operations[n] for n in judged]
+    late = {o.workload for o in writes} - {o.workload for o in writes if o.end < end}
+    for workload, type in run.meta.own_clients.items():
+        if workload in late:
+            return (
+                f"no write of the workload {workload} that can be judged was acknowledged before `{fault}` ended at "
+                f"{end:.1f} s; put `await: operations of {workload} ok >= 100` before that fault"
+                + (", or use the workload append, which shows the fate of every write" if type == "register" else "")
+            )
+    return ""
 
 
 def _describe_losses(losses: _Losses, figures: Mapping[str, float], most: int) -> str:
@@ -126,20 +151,63 @@ def _judge_registers(run: Run, losses: _Losses) -> None:
 def _judge_own_register(
     history: Sequence[Operation], name: str, key: _Key, acknowledged: Sequence[int], losses: _Losses
 ) -> None:
-    """Counts only the writes whose fate the final read shows: the one whose value is left, and those that are lost."""
+    """Counts only the writes whose fate is known: those that the final value stems from, and those that are lost."""
     final = next((history[n] for n in key.reads if history[n].mode == _FINAL), None)
+    kept: set[int] = set()
+    found: list[WriteViolation] = []
     if final is None:
         losses.unread.append(name)
-        return
-    writers = key.writes.get(final.result, ())
-    found = list(_find_lost_writes(history, name, key, (final.result, final.start), acknowledged))
-    if final.result is not None and not writers:
+    elif final.result is None or final.result in key.writes:
+        kept = _ancestors(history, key, final.result)
+        found = list(_find_lost_writes(history, name, key, (final.result, final.start), acknowledged))
+    else:
         last = max(acknowledged, key=lambda n: history[n].start)
         text = f'the {history[last].sentence()} was acknowledged, but at the end "{name}" is {final.result!r}'
         found = [(f"{text}, whose write was refused or never made", (last,))]
-    judged = len(found) + any(n in writers for n in acknowledged)
-    losses.add(judged, found)
-    losses.overwritten += len(acknowledged) - judged
+    lost = {numbers[0] for _, numbers in found}
+    found += _lost_before_swaps(history, key, [n for n in acknowledged if n not in kept and n not in lost], lost)
+    judged = {numbers[0] for _, numbers in found} | kept.intersection(acknowledged)
+    losses.add(len(judged), sorted(found, key=lambda violation: violation[1]))
+    losses.judged += judged
+    losses.overwritten += len(acknowledged) - len(judged) if final else 0
+
+
+def _ancestors(history: Sequence[Operation], key: _Key, value: Any) -> set[int]:
+    """Returns the write of the value, and the writes that it was derived from by a chain of compare-and-sets."""
+    found: set[int] = set()
+    while (writers := key.writes.get(value)) and found.isdisjoint(writers):
+        found.update(writers)
+        if history[writers[0]].kind == "cas":
+            value = history[writers[0]].value[0]
+    return found
+
+
+def _lost_before_swaps(
+    history: Sequence[Operation], key: _Key, undecided: Sequence[int], lost: Set[int]
+) -> list[WriteViolation]:
+    """Returns those of the `undecided` writes after which a compare-and-set succeeded on an older value.
+
+    A read may come from a replica that is behind, but a swap is decided where writes are. A swap that is itself lost
+    proves nothing, since a deposed leader may have made it while the write was safe with the new one."""
+    read = {history[n].result for n in key.reads}
+    swaps = [n for n in key.changed if history[n].kind == "cas" and (history[n].result or history[n].value[1] in read)]
+    swaps.sort(key=lambda n: history[n].start)
+    found: dict[int, WriteViolation] = {}
+    oldest, witness = NEVER, 0  # of the swaps after the write, the one whose expected value was written first
+    for number in sorted(undecided, key=lambda n: -history[n].end):
+        o = history[number]
+        while swaps and history[swaps[-1]].start > o.end:
+            if (swap := swaps.pop()) not in lost and swap not in found:
+                oldest, witness = min((oldest, witness), (_written_by(history, key, history[swap].value[0]), swap))
+        if oldest < o.start:
+            text = f"the {o.sentence()} was acknowledged, but the {history[witness].sentence()} found an older value"
+            found[number] = (text, (number, witness))
+    return list(found.values())
+
+
+def _written_by(history: Sequence[Operation], key: _Key, value: Any) -> float:
+    """Returns the time by which the value had certainly been written. A key is absent from the beginning."""
+    return max((history[n].end for n in key.writes.get(value, ())), default=-NEVER if value is None else NEVER)
 
 
 def _conflicts(rows: Sequence[Mapping[str, Any]]) -> list[tuple[str, int]]:
@@ -213,6 +281,7 @@ def _judge_lists(run: Run, losses: _Losses) -> None:
         if key not in reads or history[number].end >= reads[key][0]:
             continue
         losses.looked_at += 1
+        losses.judged.append(number)
         if element not in sets[key]:
             text = f'the {history[number].sentence()} was acknowledged, but the last read of "{key}" has no {element!r}'
             losses.add(0, [(text, (number, reads[key][1]))])

@@ -18,9 +18,10 @@ PLACEHOLDER = {"name": "c", "image": "shop:1", "imageID": "placeholder://shop", 
 WEB = obj("Pod", "web", 1, spec={"containers": [{"name": "c", "image": "shop:1"}]})
 OF_EVENTS = [n for n, c in CHECKS.items() if "events" in c.looks_at and n not in _grounds.WITHOUT_HISTORY]
 OF_APPLICATION = ["failover", "availability", "latency"]
+APPEND = (("append", "x", 1),)
 OPERATIONS_OF = {
-    "register": [("read", None), ("write", 2), ("cas", (2, 3))],
-    "append": [("txn", (("append", "x", 1),))],
+    "register": [("write", 2, None), ("read", None, 2), ("cas", (2, 3), True)],
+    "append": [("txn", APPEND, APPEND), ("txn", (("r", "x", None),), (("r", "x", (1,)),))],
 }
 OF_FAULTS = [name for name in CHECKS if name != "faults-hit"]
 
@@ -126,11 +127,17 @@ def with_own_client(name, *, fails="", **report):
     """Returns a run with a client of each type that the check reads, beside a healthy workload of the store."""
     operations = [write(1, 1, 2, workload="store")]
     for type in _own_clients.READ_BY[name]:
-        for kind, value in OPERATIONS_OF[type]:
+        for kind, value, result in OPERATIONS_OF[type]:
             failed = {"outcome": "fail", "error": "NOAUTH"} if fails in (kind, "all") else {}
-            operations.append(op(kind, value, 3, 4, workload=type, **failed))
+            operations.append(op(kind, value, 3, 4, result, workload=type, **failed))
     own = {type: type for type in _own_clients.READ_BY[name]}
     return with_meta(run(operations=operations, finals={"clients": dict.fromkeys(own, report)}), own_clients=own)
+
+
+def reading(case, value):
+    """Returns the run in which every read finds this value."""
+    results = {None: value, (("r", "x", None),): (("r", "x", (value,) if value else ()),)}
+    return replace(case, operations=tuple(replace(o, result=results.get(o.value, o.result)) for o in case.operations))
 
 
 @pytest.mark.parametrize("outcome", ["ok", "violated"])
@@ -148,9 +155,11 @@ def test_every_check_of_an_own_client_rests_on_the_application_and_the_client(na
         (with_own_client(name, problem="line 3 of its output"), "line 3 of its output"),
     ]
     if outcome == "ok":
-        kinds = [kind for type in _own_clients.READ_BY[name] for kind, _ in OPERATIONS_OF[type]]
+        kinds = [kind for type in _own_clients.READ_BY[name] for kind, *_ in OPERATIONS_OF[type]]
         failing = ["all"] if name in _own_clients.MEASURES else kinds
         cases += [(with_own_client(name, fails=kind), "x NOAUTH)") for kind in failing]
+    if outcome == "ok" and name not in _own_clients.MEASURES:
+        cases += [(reading(with_own_client(name), value), "returned a value that was written") for value in (None, 9)]
     for case, reason in cases:
         assert finding(case).outcome == "unknown", reason
         assert reason in finding(case).summary

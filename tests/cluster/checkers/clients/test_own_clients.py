@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from cluster.checkers.registry import ManualCheckRequest, evaluate
+from cluster.history.run import TimelineEvent
 from cluster.report._explanation import explanation_lines
 from tests.cluster.checkers.runs import op, read, run, run_check, strike, write
 
@@ -112,3 +113,116 @@ def test_an_outage_is_explained_but_not_each_conflict():
     history = [appended(n, n / 10, **({"outcome": "fail", "error": "no"} if n in refused else {})) for n in range(99)]
     lines = explained(own("append", *history), "availability", atLeast="99%").splitlines()
     assert lines == ["Outage of workload db from 4.0 s to 5.9 s:", "  Workload db: 20 of 20 requests failed (20 x no)."]
+
+
+def put(value, time, **more):
+    return write(value, time, time + 0.5, **{**OWN, **more})
+
+
+def swap(expected, new, time, result=True, **more):
+    return op("cas", (expected, new), time, time + 0.5, result, **OWN, **more)
+
+
+@pytest.mark.parametrize(
+    ("history", "left", "lost", "judged"),
+    [
+        ((put(1, 1), swap(None, 2, 2)), 2, [0], 2),
+        ((put(1, 1), put(2, 2), put(3, 3), swap(1, 4, 4), put(5, 5)), 5, [1, 2], 3),
+        ((put(1, 1), swap(None, 2, 2, None, outcome="unknown"), read(2, 3, 4, **OWN), put(3, 5)), 3, [0], 2),
+        ((put(1, 1), swap(None, 2, 2, None, outcome="unknown"), put(3, 5)), 3, [], 1),
+        ((put(1, 1), swap(None, 2, 2, False), put(3, 5)), 3, [], 1),
+        ((put(1, 1), swap(None, 2, 1.2), put(3, 5)), 3, [], 1),
+        ((put(1, 1), put(2, 1.2), swap(1, 3, 4), put(4, 5)), 4, [], 1),
+        ((put(1, 1, outcome="unknown"), put(2, 2), swap(1, 3, 4)), 3, [], 1),
+        ((put(1, 1), read(None, 2, 3, **OWN), put(2, 4)), 2, [], 1),
+        ((put(1, 1), swap(1, 2, 2), swap(2, 3, 3)), 3, [], 3),
+        ((put(1, 1), put(2, 2), swap(None, 3, 3), swap(2, 4, 4), put(5, 5)), 5, [2], 2),
+    ],
+    ids=["absent", "old", "seen", "unseen", "refused", "racing", "unordered", "late", "stale", "chain", "deposed"],
+)
+def test_a_swap_from_an_older_value_proves_a_loss(history, left, lost, judged):
+    finding = run_check("lost-writes", own("register", *history, read(left, 9, 10, **FINAL)))
+    assert finding.outcome == ("violated" if lost else "ok")
+    assert (finding.figures["lost"], finding.looked_at) == (len(lost), judged)
+    for number, sentence in zip(lost, finding.because, strict=True):
+        assert sentence.startswith(f"the {history[number].sentence()} was acknowledged, but the compare-and-set")
+
+
+@pytest.mark.parametrize(
+    ("type", "history"),
+    [
+        ("register", (put(1, 1), put(2, 5), read(2, 9, 10, **FINAL))),
+        ("append", (appended(1, 5), listed((1,), 9, **FINAL))),
+    ],
+)
+@pytest.mark.parametrize(
+    ("faults", "outcome"),
+    [
+        ([], "ok"),
+        ([(3, 3)], "unknown"),
+        ([(3, 3), (7, 8)], "unknown"),
+        ([(3, 6)], "ok"),
+        ([(3, None)], "ok"),
+        ([(7, 7)], "ok"),
+    ],
+)
+def test_no_loss_is_ok_only_for_writes_that_were_exposed_to_each_fault(type, history, faults, outcome):
+    finding = run_check("lost-writes", own(type, *history, strikes=[strike("kill", *each) for each in faults]))
+    assert finding.outcome == outcome
+    remedy = "before `kill it` ended at 3.0 s; put `await: operations of db ok >= 100` before that fault"
+    assert (remedy in finding.summary) == (outcome == "unknown")
+
+
+def test_a_transaction_that_reads_only_its_own_append_shows_no_data():
+    steps = (("append", "x", 1), ("r", "x", None))
+    alone = op("txn", steps, 1, 2, (steps[0], ("r", "x", (1,))), key="", **OWN)
+    assert run_check("list-append", own("append", alone)).summary.startswith("no read of the workload db returned")
+    assert run_check("list-append", own("append", alone, listed((1,), 9, **FINAL))).outcome == "ok"
+
+
+def test_the_writes_of_one_workload_do_not_vouch_for_another():
+    late = (put(2, 5, key="y", workload="other"), read(2, 9, 10, key="y", workload="other", mode="final"))
+    case = own("register", put(1, 1), read(1, 9, 10, **FINAL), *late, strikes=[strike("kill", 3, 3)])
+    both = replace(case.meta, own_clients={"db": "register", "other": "register"})
+    finding = run_check("lost-writes", replace(case, meta=both))
+    assert (finding.outcome, finding.summary[:30]) == ("unknown", "no write of the workload other")
+
+
+@pytest.mark.parametrize(
+    ("availability", "condition", "outcome"),
+    [
+        (None, "", "unknown"),
+        ({"workload": "db", "atLeast": "1%"}, "", "unknown"),
+        ({"site": "worker-0", "atMost": "100%"}, "", "unknown"),
+        (None, "operations of db ok >= 1", "unknown"),
+        (None, "operations ok >= 1", "unknown"),
+        ({"workload": "other", "atMost": "0%"}, "", "holds"),
+        ({"site": "worker-1", "atMost": "0%"}, "", "holds"),
+        (None, "operations of other failed >= 1", "holds"),
+        (None, "operations failed >= 1", "holds"),
+    ],
+)
+def test_a_workload_that_is_never_answered_needs_a_check_or_condition_of_its_own(availability, condition, outcome):
+    refused = read(None, 1, 2, key="http/web", workload="other", site="worker-1", outcome="fail", error="HTTP 401")
+    moments = [TimelineEvent(2, f"await {condition}", "f:1", "ok", about="operations")] if condition else []
+    case = own(
+        "register", refused, put(3, 2, key="z", site="worker-0"), moments=moments, strikes=[strike("kill", 3, 4)]
+    )
+    check = ManualCheckRequest("availability", availability) if availability else ManualCheckRequest("faults-hit")
+    verdict = evaluate(case, [check])
+    assert verdict.outcome == outcome
+    assert verdict.reason.startswith("could not start: the workload other was never") == (outcome == "unknown")
+
+
+def test_findings_name_their_workload_and_only_those_of_the_store_have_its_revision():
+    store = put(2, 1, key="s", workload="store", revision=7)
+    case = own("register", put(1, 1), read(1, 9, 10, **FINAL), store, finals={"keys": {"s": 2}})
+    checks = [ManualCheckRequest("lost-writes", options) for options in ({"workload": "db"}, {"workload": "store"}, {})]
+    findings = [result.finding for result in evaluate(case, checks).results]
+    assert [(each.summary[:14], each.revision) for each in findings] == [
+        ("workload db: 0", 0),
+        ("workload store", 7),
+        ("0 of 2 acknowl", 7),
+    ]
+    alone = own("append", *LOSS, finals={"store": {"store-0": {"revision": 315}}})
+    assert run_check("lost-writes", alone).revision == 0
