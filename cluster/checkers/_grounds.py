@@ -204,6 +204,8 @@ class Grounds:
         run = self._recorded
         if not run.meta.complete and run.meta.phases and "timeline" not in run.meta.phases:
             return run.meta.problem or "it was interrupted"
+        if run.meta.problem in (f"{m.place}: {m.text}" for m in run.moments if m.outcome == "violated"):
+            return run.meta.problem  # the timeline was stopped there, before its first fault
         first = min((fault.since for fault in run.strikes), default=-math.inf)
         failed = (m for m in run.moments if m.outcome == "violated" and m.time <= first and _is_condition(m))
         return next((f"{moment.place}: {moment.text}" for moment in failed), "")

@@ -61,6 +61,10 @@ def not_rolled_out(case):
     return replace(case, moments=(TimelineEvent(1, "await it", "f:1", "violated"),), strikes=(strike("kill", 2, 3),))
 
 
+def stopped(case):
+    return with_meta(replace(not_rolled_out(case), strikes=()), complete=False, problem="f:1: await it")
+
+
 def kinds_of(name):
     return _grounds.READS.get(name) or KINDS
 
@@ -71,9 +75,10 @@ STAND_INS = [
     (said("SimulatorGuess"), "pod default/web: it is not the real one"),
     (unenforced, "NetworkPolicies were not enforced on connections that pods open: no seccomp"),
 ]
+FALSE_STARTS = (never_steady, not_rolled_out, stopped)
 GROUNDS = [
     *((name, missed, "loss it at 0.5 s: nothing to hit") for name in OF_FAULTS),
-    *((name, change, "could not start") for name in OF_FAULTS for change in (never_steady, not_rolled_out)),
+    *((name, change, "could not start") for name in OF_FAULTS for change in FALSE_STARTS),
     *((name, gap(kind), f"a gap in its view of {kind} objects") for name in OF_EVENTS for kind in kinds_of(name)),
     *((name, *stand_in) for name in OF_APPLICATION for stand_in in STAND_INS),
     *((name, lambda case: with_meta(case, complete=False), "did not reach its end") for name in _grounds.AT_THE_END),
