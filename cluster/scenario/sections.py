@@ -174,7 +174,12 @@ _SWAPS = FieldSpec("share", "share of compare-and-sets", 0.25)
 WORKLOADS: Mapping[str, WorkloadSpec] = {
     "register": WorkloadSpec(
         "reads, writes and compare-and-sets of registers; values are unique",
-        {"reads": _READS, "writes": _WRITES, "swaps": _SWAPS},
+        {
+            "reads": _READS,
+            "writes": _WRITES,
+            "swaps": _SWAPS,
+            "keysOf": FieldSpec("text", "another workload of this type, whose keys it uses instead of its own", ""),
+        },
     ),
     "append": WorkloadSpec(
         "transactions that read lists and append to them (Elle's list-append)",

@@ -12,7 +12,7 @@ from cluster.program import program
 from cluster.scenario import _http_options, _limits, _own_client, target_semantics
 from cluster.scenario.actions import _LONGEST, ACTIONS
 from cluster.scenario.condition_subjects import CLUSTER_ONLY
-from cluster.scenario.model import Condition, Scenario, Step, Target, WorldName
+from cluster.scenario.model import Condition, Scenario, Step, Target, Workload, WorldName
 from cluster.scenario.parse_context import ParseContext
 from cluster.scenario.sections import CHECK_WORKLOADS, WORKLOADS
 from cluster.scenario.yaml_source import YamlPart, suggest
@@ -226,10 +226,25 @@ def _workloads(scenario: Scenario, reading: ParseContext) -> None:
             reading.problems.add(part, text, remedy)
         for text, remedy in _own_client.problems(workload, scenario) if workload.client else ():
             reading.problems.add(part, text, remedy)
+        for text, remedy in _shared_key_problems(workload, scenario):
+            reading.problems.add(part, text, remedy)
         worlds = WORKLOADS[workload.type].worlds
         if not set(scenario.worlds) & set(worlds):
             text = f"workload {workload.type} cannot be played in {', '.join(scenario.worlds)}"
             reading.problems.add(part, text, f"worlds: [{', '.join(worlds)}]")
+
+
+def _shared_key_problems(workload: Workload, scenario: Scenario) -> Iterator[tuple[str, str]]:
+    if not (name := workload.options.get("keysOf")):
+        return
+    owners = {w.name or w.type: w for w in scenario.workloads if w.type == "register" and not w.options.get("keysOf")}
+    if (owner := owners.get(name)) is None:
+        text = f"keysOf: there is no other register workload {name!r} with keys of its own"
+        yield text, suggest(name, owners) if owners else "leave it out"
+    elif (owner.client is None) != (workload.client is None):
+        yield f"keysOf: only one of this workload and {name!r} has a `client`", "give both one, or neither"
+    elif owner.keys != workload.keys:
+        yield f"keysOf: {name!r} has another number of keys", f"keys: {owner.keys}"
 
 
 def _checks(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:

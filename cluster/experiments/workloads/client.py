@@ -93,8 +93,8 @@ class WorkloadClient:
     """Makes the keys of an own client unique to the run."""
 
     def random_key(self) -> str:
-        """One of the workload's keys."""
-        name = self.workload.name or self.workload.type
+        """Returns one of the workload's keys, which are those of another workload if it has the option `keysOf`."""
+        name = self.workload.options.get("keysOf") or self.workload.name or self.workload.type
         prefix = f"{object_name(name)}-{self._key_tag}" if self._key_tag else name
         return f"{prefix}-{self.rng.randrange(max(1, self.workload.keys))}"
 

@@ -82,4 +82,6 @@ async def compare_and_set(store: Store, key: str, pair: tuple[int | None, int]) 
 
 
 OPTIONS = {"reads": 0.5, "writes": 0.25, "swaps": 0.25}
-REGISTER = WorkloadType(run_client, "reads, writes and compare-and-sets of registers; values are unique", OPTIONS)
+REGISTER = WorkloadType(
+    run_client, "reads, writes and compare-and-sets of registers; values are unique", {**OPTIONS, "keysOf": ""}
+)
