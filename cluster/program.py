@@ -46,6 +46,13 @@ def _command_line(*words: str | Path, folder: Path | None = None) -> str:
     return " ".join([program(), *(shlex.quote(str(w.absolute()) if isinstance(w, Path) else w) for w in given)])
 
 
+def _install_command(extras: Sequence[str]) -> str:
+    """Returns the command line that adds these extras to this installation.
+
+    pip takes a name that is installed already from the environment, and fetches only what its extras lack."""
+    return shlex.join((sys.executable, "-m", "pip", "install", f"capstan[{','.join(extras)}]"))
+
+
 def _cluster_command(where: Path, *words: str | Path) -> str:
     """Returns a command line for the cluster whose files are in `where`, which is FOLDER/.capstan/NAME."""
     name = () if where.name == "dev" else ("--name", where.name)

@@ -11,8 +11,9 @@ from cluster.experiments.context import RunEnvironment, cluster_spec
 from cluster.images.catalogue import CATALOGUE
 from cluster.images.reference import Reference
 from cluster.images.registry import REGISTRY, Registry
-from cluster.program import _command_line
+from cluster.program import _command_line, _install_command
 from cluster.scenario._images import named_images, required_images
+from cluster.scenario._own_client import missing_extras
 from cluster.scenario.model import Scenario
 
 
@@ -25,24 +26,30 @@ def with_own_images(scenario: Scenario) -> Scenario:
 
 
 def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
-    """Raises UsageError, with the commands that mend it, if a run on real processes lacks a real image.
+    """Raises UsageError, with the commands that mend it, if a run on real processes lacks a real image or the library
+    of a ready client. `cluster` is the folder of the running cluster in which it will run, if it gets none of its own.
+    """
+    state = Path.cwd() / STATE if cluster is None else cluster.absolute().parent
+    folder = None if state.parent == Path.cwd() else state.parent
+    images = _missing_images(scenario, cluster, Registry(state / REGISTRY)) if scenario.real_images else []
+    needs = [f"the real image{'s' * (len(images) > 1)} {', '.join(images)}"] if images else []
+    commands = [_command_line("image", "pull", image, folder=folder) for image in images]
+    if extras := missing_extras(scenario):
+        needs.append(f"the extra{'s' * (len(extras) > 1)} {', '.join(extras)} for its clients")
+        commands.append(_install_command(extras))
+    if needs:
+        remedy = "\n    ".join(["run this first:", *commands])
+        raise UsageError(f"this scenario needs {' and '.join(needs)}", place=scenario.place, remedy=remedy)
 
-    `cluster` is the folder of the running cluster in which it will run, if it gets none of its own."""
-    if not scenario.real_images:
-        return
+
+def _missing_images(scenario: Scenario, cluster: Path | None, registry: Registry) -> list[str]:
     if not named_images(scenario):
         remedy = "name the manifests under cluster.objects or with -f, or leave it out"
         raise UsageError("`realImages` is set, but the scenario names no image", place=scenario.place, remedy=remedy)
     _check_runtime(scenario, cluster)
-    state = Path.cwd() / STATE if cluster is None else cluster.absolute().parent
-    downloads = cluster is not None and load_spec(cluster).pull
-    registry = Registry(state / REGISTRY)
-    images = [] if downloads else [each for each in required_images(scenario) if not _is_real(each, registry, scenario)]
-    if images:
-        folder = None if state.parent == Path.cwd() else state.parent
-        commands = [_command_line("image", "pull", image, folder=folder) for image in images]
-        text = f"this scenario needs the real image{'s' * (len(images) > 1)} {', '.join(images)}"
-        raise UsageError(text, place=scenario.place, remedy="\n    ".join(["run this first:", *commands]))
+    if cluster is not None and load_spec(cluster).pull:
+        return []
+    return [image for image in required_images(scenario) if not _is_real(image, registry, scenario)]
 
 
 def _check_runtime(scenario: Scenario, cluster: Path | None) -> None:

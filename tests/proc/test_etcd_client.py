@@ -71,7 +71,7 @@ def test_without_a_majority_only_serializable_reads_are_answered(tmp_path, conne
         patient, hasty = connect(etcd.urls[0]), connect(etcd.urls[0], 0.3)
 
         def written():
-            with suppress(etcd_client.NoAnswerError):  # a busy machine may cost the two their leader
+            with suppress(etcd_client.Unconfirmed):  # a busy machine may cost the two their leader
                 patient.write("r", 1)
                 return True
 
@@ -79,7 +79,7 @@ def test_without_a_majority_only_serializable_reads_are_answered(tmp_path, conne
         etcd.crash(1)
         with pytest.raises(Failed):
             hasty.read("r")
-        with pytest.raises(etcd_client.NoAnswerError):
+        with pytest.raises(etcd_client.Unconfirmed):
             hasty.write("r", 2)
         with pytest.raises(Failed, match="no connection: .*refused"):
             connect(etcd.urls[1]).write("r", 3)

@@ -16,6 +16,7 @@ from cluster.experiments.workloads.lock import LOCK
 from cluster.experiments.workloads.objects import OBJECTS
 from cluster.experiments.workloads.register import REGISTER
 from cluster.experiments.workloads.watch import WATCH
+from cluster.program import _install_command
 from cluster.scenario import _own_client
 from cluster.scenario.model import Scenario, Workload
 
@@ -68,7 +69,7 @@ def _check_own_client(workload: Workload, scenario: Scenario, world: str) -> Non
     for text, remedy in _own_client.problems(workload, scenario):
         raise UsageError(text, place=workload.place, remedy=remedy)
     if extras := _own_client.missing_extras(scenario):
-        remedy = f"pip install 'capstan[{','.join(extras)}]'"
+        remedy = _install_command(extras)
         raise UsageError("the library of a ready client is not installed", place=workload.place, remedy=remedy)
     from cluster.world.proc.network import seccomp
 

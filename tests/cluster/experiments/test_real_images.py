@@ -2,6 +2,7 @@
 
 import json
 import shlex
+import sys
 from dataclasses import asdict
 from pathlib import Path
 
@@ -13,7 +14,7 @@ from cluster._admin._requirements import check_requirements
 from cluster.cli.main import main
 from cluster.config import ClusterSpec
 from cluster.errors import UsageError
-from cluster.scenario import files, writer
+from cluster.scenario import _own_client, files, writer
 from cluster.scenario._images import required_images
 from cluster.world.proc._sandbox import support
 from tests.debian_images import Layer, docker_archive
@@ -78,6 +79,15 @@ def test_a_run_without_its_images_starts_nothing_and_prints_the_commands(capsys)
         capstan.run("s.yaml", out="run")
     assert not Path("run").exists()
     assert not Path(".capstan/runs").exists()
+
+
+def test_the_missing_library_of_a_client_is_named_with_the_missing_image(monkeypatch, capsys):
+    monkeypatch.setattr(_own_client, "find_spec", lambda name: None)
+    assert main(["run", "real/etcd-leader-cut-off"]) == 2
+    first, pull, install = capsys.readouterr().err.splitlines()
+    assert "and the extra etcd-client" in first
+    assert shlex.split(pull)[-2:] == ["pull", *required_images(files.load("real/etcd-leader-cut-off"))]
+    assert shlex.split(install) == [sys.executable, "-m", "pip", "install", "capstan[etcd-client]"]
 
 
 def test_an_image_on_a_built_in_base_is_not_real():

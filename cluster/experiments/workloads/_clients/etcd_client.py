@@ -88,7 +88,7 @@ class EtcdClient(Client):
             raise Failed("conflict")
 
 
-class NoAnswerError(Exception):
+class Unconfirmed(Exception):
     """A write was sent, and etcd has not said that it is committed."""
 
 
@@ -104,7 +104,7 @@ def _request(*, writes: bool) -> Iterator[None]:
         if isinstance(reason, ConnectTimeoutError):  # its subclasses are a refusal and a name that does not resolve
             raise Failed(f"no connection: {reason.__cause__}") from None
         text = type(cause).__name__ if cause is not None else _message(error.detail_text or "")
-        raise (NoAnswerError if writes else Failed)(text) from None
+        raise (Unconfirmed if writes else Failed)(text) from None
 
 
 def _message(body: str) -> str:
