@@ -66,6 +66,7 @@ class OwnClients:
         self._drivers: dict[str, _Driver] = {}
         self._written: dict[str, None] = {}
         self._wants_witnesses = any(check.check == "lost-writes" for check in context.scenario.checks)
+        self._witness_turns = itertools.cycle((True, False))
 
     async def start(self, clients: Sequence[WorkloadClient]) -> None:
         """Starts and opens a process for each client whose machine is on. Raises StatusError if one cannot."""
@@ -105,7 +106,7 @@ class OwnClients:
             await driver.end()
 
     async def _perform(self, driver: _Driver, kind: Kind, key: str, value: Any, mode: str) -> OperationResult | None:
-        if kind == "write" and self._wants_witnesses and driver.client.rng.random() < 0.5:
+        if kind == "write" and self._wants_witnesses and next(self._witness_turns):
             key = f"{self.prefix}-once-{value}"  # the loss of a write that is overwritten leaves no trace
         if kind == "txn":
             self._written.update((name, None) for step, name, _ in value if step == "append")
