@@ -25,6 +25,13 @@ MAX_PODS = 100
 """The most pods that one query may select, since each starts a process at the same moment."""
 MAX_SHOWN, MAX_TEXT = 8, 100
 """The most pods that a message names, and the most characters that it quotes from each."""
+_NOT_RUN = re.compile(
+    r"^(?:\S*sh|env|timeout|xargs|\S+: (?:line )?\d+): .*"
+    r"(?:not found|permission denied|no such file|is a directory|exec format error|can(?:not|'t) (?:exec|open)).*",
+    re.IGNORECASE | re.MULTILINE,
+)
+"""The line with which a shell, a script or a wrapper reports a command that it could not run. The exit status does
+not show that, because a pipe or a list has the status of its last command, and dash has no `pipefail`."""
 
 Object = Mapping[str, Any]
 
@@ -80,6 +87,8 @@ async def _execute(context: RunContext, kubelet: str, pod: Object, query: _PodQu
 
 def judge(pod: Object, query: _PodQuery, out: str, errors: str, status: int) -> Answer:
     """Returns the answer that a command's output and exit status amount to."""
+    if failure := _NOT_RUN.search(f"{errors}\n{out}" if "2>&1" in query.command else errors):
+        return Answer(pod, None, f"could not run a command: {_excerpt(failure[0])}")
     pattern = re.sub(r"[?[]", r"[\g<0>]", query.line)  # only * is a wildcard
     if found := fnmatch.filter(filter(None, map(str.strip, out.splitlines())), pattern):
         return Answer(pod, True, f"printed {_excerpt(found[0])}")

@@ -81,7 +81,7 @@ class RunLog:
         """Log a fault. Returns its number, for `update_fault` and `end_fault`."""
         number = len(self.faults)
         self.faults.append(replace(fault, id=f"s{number + 1}"))
-        self.report_progress(f"strike s{number + 1}: {fault.name}" + (f": {fault.error}" if fault.error else ""))
+        self.report_progress(f"strike s{number + 1}: {fault.name}" + (": not carried out" if fault.error else ""))
         return number
 
     def update_fault(self, number: int, **changes: Any) -> None:

@@ -22,6 +22,8 @@ SENTENCES = 4
 """Most sentences shown for one check; the report has all."""
 _GROUPS = 8
 """Most lines for single workloads and sites. Those with the smallest share of answers are shown."""
+_SHORT_ERROR = 80
+"""Most characters of an error that is easier to read again than to look up."""
 
 
 def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
@@ -45,7 +47,17 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     # That a check is unknown says nothing new about a run that could not start.
     results = [r for r in verdict.results if r.finding.outcome != "unknown" or not _could_not_start(verdict)]
     first = f"{word}  " + printable(f"{meta.title or meta.scenario}: {_reason(verdict)}")
-    return "\n".join([first, *map(printable, head), *_checks(results, painted), *map(printable, rest)])
+    text = "\n".join([first, *map(printable, head), *_checks(results, painted), *map(printable, rest)])
+    return _each_error_once(text, run)
+
+
+def _each_error_once(text: str, run: Run) -> str:
+    """Shortens the repetitions of a fault's long error, which is also the reason of each unknown check."""
+    errors = {printable(fault.error) for fault in run.strikes if len(fault.error) > _SHORT_ERROR}
+    for error in sorted(errors, key=lambda error: (-len(error), error)):
+        before, first, after = text.partition(error)
+        text = before + first + after.replace(error, "see above")
+    return text
 
 
 def _failed_conditions(run: Run, verdict: Verdict) -> list[str]:

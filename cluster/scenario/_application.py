@@ -119,7 +119,7 @@ def url_options(url: str, namespace: str, objects: Sequence[Object], *, complete
         known = ", ".join(f"http://{name}.{home}" for home, name in services)
         remedy = f"one of {known}" if known else "give its manifest with -f, or use a running cluster with --on"
         raise UsageError(f"the application has no Service {match[1]} in the namespace {where}", remedy=remedy)
-    return {"service": match[1], "namespace": where, **({"port": str(port)} if port else {}), **options}
+    return {"service": match[1], "namespace": where, "port": str(80 if port is None else port), **options}
 
 
 def _hosts(obj: Object) -> list[str]:

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from importlib.util import find_spec
 
 from cluster.scenario._limits import MAX_OWN_CLIENTS
+from cluster.scenario._ready_clients import READY_CLIENTS
 from cluster.scenario.model import Scenario, Workload
-from cluster.scenario.sections import _READY_CLIENTS
 
 TYPES = ("register", "append")
 NOT_SIMULATED = "a client is a real program, and the simulator runs none"
@@ -32,5 +32,5 @@ def problems(workload: Workload, scenario: Scenario) -> Iterator[tuple[str, str]
 
 def missing_extras(scenario: Scenario) -> list[str]:
     """Returns the extras of Capstan that the scenario's ready clients need, and that are not installed."""
-    needed = (_READY_CLIENTS[each.client.use] for each in scenario.workloads if each.client and each.client.use)
-    return sorted({extra for library, extra in needed if find_spec(library) is None})
+    needed = (READY_CLIENTS[each.client.use] for each in scenario.workloads if each.client and each.client.use)
+    return sorted({each.extra for each in needed if find_spec(each.library) is None})

@@ -23,6 +23,8 @@ PRINTS = rf"""prints (?P<line>{_QUOTED}|[^\s"']+)"""
 _WHERE = re.compile(rf"{COMMAND} {PRINTS}(?: (?P<rest>.+))?", re.DOTALL)
 _INERT = re.compile(r"""'[^']*+'|"[^"$`\\]*+"|[-\w\t /.,:=+@%^]""")
 """The parts of a command to which a shell gives no meaning, apart from splitting words and removing quotes."""
+_HIDES_ERRORS = re.compile(r"(?<![\w.])2>(?!&1[\s'\"]*$|=|\s*\d)|&>|\|&")
+"""A redirection of standard error, other than `2>&1` at the very end. It could hide that a command was not found."""
 
 
 def split(text: str, separator: str) -> list[str]:
@@ -65,6 +67,9 @@ def query_of(match: re.Match[str], written: str) -> _PodQuery:
         raise UsageError(f"there is no command to run in {written!r}", remedy=f"such as {EXAMPLE}")
     if len(line.splitlines()) != 1:
         raise UsageError(f"`prints` takes one line that is not empty in {written!r}", remedy=f"such as {EXAMPLE}")
+    if _HIDES_ERRORS.search(command):
+        remedy = "leave the redirection out, since only standard output is compared; `2>&1` may stand at the very end"
+        raise UsageError(f"{command!r} redirects standard error, which would hide a misspelt command", remedy=remedy)
     try:
         shlex.split(command)
     except ValueError:

@@ -13,6 +13,7 @@ from typing import Any
 from cluster import units
 from cluster.errors import UsageError
 from cluster.scenario import condition, target
+from cluster.scenario._ready_clients import READY_CLIENTS
 from cluster.scenario.actions import _LONGEST, FieldSpec
 from cluster.scenario.model import Condition, Target, _OwnClient
 from cluster.scenario.parse_context import ParseContext
@@ -258,7 +259,21 @@ def _client(_: FieldSpec, part: YamlPart, reading: ParseContext) -> _OwnClient:
         raise UsageError("`container` needs `pod`", remedy="such as pod: pods:app=client")
     if "pod" in found and not all(map(target._is_pod, found["pod"].included)):
         raise UsageError(f"{found['pod'].text!r} names no pods", remedy="such as pod:NAME or pods:app=client")
+    if found.get("use") in READY_CLIENTS and found.get("env"):
+        _check_variables(found["use"], given["env"], reading)
     return _OwnClient(**found, folder=str(reading.folder.absolute()) if reading.folder else "")
+
+
+def _check_variables(use: str, env: YamlPart, reading: ParseContext) -> None:
+    """Notes a problem for each variable that the ready client would ignore."""
+    own, of_library = READY_CLIENTS[use].variables, READY_CLIENTS[use].library_variables
+    for name, part in env.fields().items():
+        if name not in (*own, *of_library):
+            # A prefix that is missing or wrong, as in URL or DATABASE_URL, is too much for a search by likeness.
+            ending = [each for each in own if each.rpartition("_")[2] == name.upper().rpartition("_")[2]]
+            known = (*own, *of_library) if name.startswith("PG") else own
+            remedy = suggest(ending[0] if ending else name, known)
+            reading.problems.add(part, f"the client for {use} has no variable {name!r}", remedy)
 
 
 _READERS: Mapping[str, Callable[[FieldSpec, YamlPart, ParseContext], Any]] = {

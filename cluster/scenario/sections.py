@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 
 from cluster.config import ADDONS, ENGINES, PROFILES
 from cluster.scenario._http_options import DEFAULT_STATUS
+from cluster.scenario._ready_clients import READY_CLIENTS
 from cluster.scenario.actions import FieldSpec
 from cluster.scenario.model import WORLDS, ClusterShape, SteadyState, Workload, WorldName, _OwnClient
 
@@ -32,7 +33,7 @@ TOP: Mapping[str, FieldSpec] = {
         "conditions", "conditions that hold before the timeline begins, and again after healing", ()
     ),
     "timeline": FieldSpec("steps", "actions, in order", ()),
-    "duration": FieldSpec("duration", "shortest length of the timeline, which never ends before its entries", 10.0),
+    "duration": FieldSpec("duration", "shortest length of the timeline; no entry may be scheduled after it", 10.0),
     "settle": FieldSpec("duration", "time for which the workload continues after healing", 2.0),
     "checks": FieldSpec("checks", "properties that the run must have", ()),
     "standIns": FieldSpec("words", "images for which a placeholder or a guess of the simulator is good enough", ()),
@@ -80,15 +81,9 @@ WORKLOAD: Mapping[str, FieldSpec] = {
     "client": FieldSpec("client", "a program that performs the operations on your system; for register and append"),
 }
 
-_READY_CLIENTS: Mapping[str, tuple[str, str]] = {
-    "redis": ("redis", "redis"),
-    "postgres": ("psycopg", "postgres"),
-    "etcd": ("etcd3gw", "etcd-client"),
-}
-"""For each ready client, the library that it imports and the extra that installs it."""
 _CLIENT: Mapping[str, FieldSpec] = {
     "command": FieldSpec("command", "the program and its arguments, as a list", ()),
-    "use": FieldSpec("word", "a ready client, instead of `command`", "", choices=tuple(_READY_CLIENTS)),
+    "use": FieldSpec("word", "a ready client, instead of `command`", "", choices=tuple(READY_CLIENTS)),
     "env": FieldSpec("variables", "environment variables of the program", {}),
     "pod": FieldSpec("target", "pods in which the clients run, in turn; default: they run on the machines of `at`"),
     "container": FieldSpec("word", "container of these pods; default: the first", ""),

@@ -18,7 +18,7 @@ workload:
   client:
     use: postgres
     # The client takes the first of these hosts that accepts writes.
-    env: {URL: "postgresql://postgres:not-a-secret@primary,replica/postgres", ISOLATION: serializable}
+    env: {POSTGRES_URL: "postgresql://postgres:not-a-secret@primary,replica/postgres", POSTGRES_ISOLATION: serializable}
 steadyState: {within: 2m, conditions: [statefulset replica is rolled out]}
 duration: 1s
 settle: 0s

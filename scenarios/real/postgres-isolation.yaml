@@ -19,7 +19,7 @@ workloads:
   at: worker-0
   client:
     use: postgres
-    env: {URL: "postgresql://postgres:not-a-secret@primary/postgres", ISOLATION: read committed}
+    env: {POSTGRES_URL: "postgresql://postgres:not-a-secret@primary/postgres", POSTGRES_ISOLATION: read committed}
 - name: serializable
   type: append
   clients: 3
@@ -29,7 +29,7 @@ workloads:
   at: worker-0
   client:
     use: postgres
-    env: {URL: "postgresql://postgres:not-a-secret@primary/postgres", ISOLATION: serializable}
+    env: {POSTGRES_URL: "postgresql://postgres:not-a-secret@primary/postgres", POSTGRES_ISOLATION: serializable}
 steadyState: {within: 2m, conditions: [statefulset primary is rolled out]}
 duration: 1s
 settle: 0s

@@ -40,6 +40,12 @@ def shell(tmp_path_factory):
     probe = {"tcpSocket": {"port": 7000}, "periodSeconds": 1, "timeoutSeconds": 60}
     items = [
         {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "db"}, "spec": service},
+        {
+            "apiVersion": "v1",
+            "kind": "Service",
+            "metadata": {"name": "typo"},
+            "spec": {**service, "selector": {"app": "bd"}},
+        },
         pod("db", "worker-0", "python:3", "python3", "-c", SERVER, readinessProbe=probe),
         pod("client", "worker-0", "bash:5", "sleep", "100000", env=[{"name": "HOST", "value": "db"}]),
     ]
@@ -124,7 +130,10 @@ def test_clients_on_a_machine_outside_and_in_a_pod_are_cut_off_and_go_on(shell):
     [
         ({"command": ["s.yaml"]}, ["No such file or directory: s.yaml", "needs ./ before its name"]),
         (bash("echo one >&2; echo wrong password >&2; exit 5"), ["exited with status 5: wrong password", "| one"]),
-        (bash(RELAY, env={"HOST": "dv"}, within="1s"), ["Services that select pods are: default/db"]),
+        (
+            bash(RELAY, env={"HOST": "dv"}, within="1s"),
+            ["selector are: default/db", "typo selects app=bd, which no pod"],
+        ),
         (bash(f"read -r request; {FOR_EVER}", within="0.5s"), ["within 0.5 s"]),
         (bash(f"echo hello; {FOR_EVER}"), ["line 1 of its output, `hello`, is not a JSON object"]),
         (bash("yes | tr -d '\\n'"), ["line 1 of its output, `yyy", "longer than the limit of 1048576 bytes"]),

@@ -1,10 +1,16 @@
 """Targets and conditions that ask the application, through every entrance, in one cluster of real processes."""
 
+import os
+import re
+import shutil
+import subprocess
+
 import pytest
 
 import capstan
 from cluster.errors import UsageError
 from cluster.experiments import _pod_answers
+from cluster.scenario import _pod_query
 from tests.proc.harness import PATIENCE, running
 
 pytestmark = pytest.mark.proc
@@ -85,6 +91,8 @@ def test_a_pod_is_asked_while_it_and_its_machine_are_cut_off(shell, cluster):
 def test_a_pod_without_an_answer_leaves_a_count_open(cluster, monkeypatch):
     half = 'pods app=db where "test $ROLE = master && echo yes" prints yes'
     cluster.wait(f"{half} >= 1", PATIENCE)
+    piped = 'pods app=db where "redis-clj role | cat" prints master = 0'
+    assert re.search("db-0 could not run a command: .*redis-clj.*not found", reason(cluster, piped))
     for condition in (f"{half} = 1", f"not {half} = 1", 'pods app=db where "redis-clj role" prints master = 0'):
         assert "pod default/db-0 exited with status" in reason(cluster, condition)
     monkeypatch.setattr(_pod_answers, "CONDITION_TIMEOUT", 0.1)
@@ -103,4 +111,28 @@ def test_a_container_that_does_not_run_prints_nothing(shell, cluster):
 def test_a_run_names_the_pod_it_chose_and_is_unknown_if_there_is_none(shell, cluster):
     text = shell.run("run", shell.file("ask.yaml", SCENARIO), "--on", "dev", status=2)
     assert "prints master: found pod/default/db-1 on worker-1" in text
-    assert "no pod prints that line: pod default/db-0 printed 'replica'; pod default/db-1 printed 'master'" in text
+    error = "no pod prints that line: pod default/db-0 printed 'replica'; pod default/db-1 printed 'master'"
+    assert text.count(error) == 2  # when it happens, and in the verdict
+
+
+@pytest.mark.parametrize("name", ["dash", "busybox", "bash"])
+def test_a_command_that_the_shell_could_not_run_is_no_answer(name, tmp_path):
+    if not (program := shutil.which(name)):
+        pytest.skip(f"{name} is not installed")
+    (tmp_path / "plain").touch()
+    missing = ["prel | cat", "prel; true", "echo $(prel)", "prel | wc -l", "prel || true", "(prel | cat) 2>&1"]
+    unusable = ["./prel | cat", "./plain | cat", "/ | cat", "env prel | cat", "cat <prel | cat"]
+    expected = dict.fromkeys([*missing, *unusable]) | {
+        "echo 0 | grep 0": True,
+        "echo 1 | grep 0 || true": False,
+        "echo key: not found >&2; echo 0": True,
+        "echo sh: x: not found | cat": False,
+    }
+    for command, prints in expected.items():
+        _, query, _ = _pod_query.take(f'pods where "{command}" prints 0', "")
+        done = subprocess.run(
+            _pod_query.argv(query), executable=program, cwd=tmp_path, env={"PATH": os.defpath}, capture_output=True
+        )
+        answer = _pod_answers.judge({}, query, done.stdout.decode(), done.stderr.decode(), done.returncode)
+        assert answer.prints is prints, command
+        assert command not in missing or re.search("prel: (command )?not found", answer.seen)

@@ -110,7 +110,7 @@ def test_the_program_answers_every_kind_of_operation(url, admin):
         ({"f": "txn", "value": [["append", key, 5], ["r", key, None]]}, [["append", key, 5], ["r", key, [7, 5]]]),
     ]
     lines = "".join(json.dumps({"id": id, "key": key, **request}) + "\n" for id, (request, _) in enumerate(script))
-    environment = {"URL": f"{url} connect_timeout={PATIENCE:g}", "CAPSTAN_TIMEOUT": str(PATIENCE)}
+    environment = {"POSTGRES_URL": f"{url} connect_timeout={PATIENCE:g}", "CAPSTAN_TIMEOUT": str(PATIENCE)}
     words = [sys.executable, "-m", postgres_client.__name__]
     printed = subprocess.check_output(words, input=lines, text=True, env=environment)
     expected = [{"id": id, "type": "ok", "value": value} for id, (_, value) in enumerate(script)]
@@ -174,9 +174,9 @@ def test_it_takes_the_first_host_that_accepts_writes(client, url):
 @pytest.mark.parametrize(
     ("more", "isolation", "message"),
     [
-        ("password=wrong", "serializable", "authentication failed.*check URL"),
-        ("dbname=shpo", "serializable", 'database "shpo" does not exist.*check URL'),
-        ("host=''", "serializable", "needs a URL with a host"),
+        ("password=wrong", "serializable", "authentication failed.*check POSTGRES_URL"),
+        ("dbname=shpo", "serializable", 'database "shpo" does not exist.*check POSTGRES_URL'),
+        ("host=''", "serializable", "needs POSTGRES_URL with a host"),
         ("hots=db", "serializable", "is no connection string"),
         ("", "snapshot", "write one of read committed, repeatable read, serializable"),
     ],

@@ -112,6 +112,7 @@ def test_a_mistake_in_the_settings_ends_the_client_with_the_remedy(tmp_path):
     [port] = free_ports(1)
     mistakes = {
         "needs REDIS_URL": {},
+        "no effect without REDIS_SENTINELS": {"REDIS_URL": f"redis://127.0.0.1:{port}", "REDIS_MASTER": "shop"},
         "is redis://HOST:PORT": {"REDIS_URL": f"127.0.0.1:{port}"},
         "takes the password": {"REDIS_URL": f"redis://127.0.0.1:{port}"},
         "no serializable reads": {"REDIS_URL": f"redis://127.0.0.1:{port}", "CAPSTAN_READS": "serializable"},

@@ -62,7 +62,12 @@ async def _prepare(client: WorkloadClient) -> None:
         text = f"{client.workload.place}: {error.message}"
         if target.service is None:
             names = [name_of(each) for each in (await api.list("Service", target.namespace))["items"]]
-            text += f"; the namespace has {', '.join(names[:8]) or 'none'}"
+            spaces = [] if names else [name_of(each) for each in await _all(api, "Namespace")]
+            if spaces and target.namespace not in spaces:
+                text += f"; there is no namespace {target.namespace} either, only {', '.join(spaces[:8])}"
+                text += ", ..." * (len(spaces) > 8)
+            else:
+                text += f"; the namespace has {', '.join(names[:8]) or 'none'}"
         raise StatusError("NotFound", text) from None
     if address[0].startswith("127."):
         await _wait_for_route(client, target, address)

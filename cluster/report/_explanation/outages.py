@@ -187,8 +187,7 @@ def _from_the_start(
     run: Run, outage: Outage, never: Sequence[str], histories: Sequence[ServiceHistory]
 ) -> Iterator[str]:
     if never:
-        own = [history.key for history in histories if not history.key.startswith("kube-system/")]
-        there = f"The Services that select pods are: {some_of(own)}." if own else "No Service selects pods."
+        there = services.listing(histories)
         yield (
             f"Workload {some_of(never)} got no good answer in the whole run, with or without faults. "
             f"Check the Service or host, the namespace, the port and the path that it asks for. {there}"

@@ -19,6 +19,7 @@ from cluster.report.templates import some_of
 AROUND = 5.0
 """Seconds before and after the operations of a violation in which faults and logs are shown."""
 MAX_FAULTS = 4
+MAX_MISTAKES = 4
 
 
 def client_problems(run: Run) -> Iterator[Section]:
@@ -33,12 +34,19 @@ def client_problems(run: Run) -> Iterator[Section]:
             continue
         sentences = [f"{why if report['problem'] else why[0].upper() + why[1:]}."]
         if not any(o.outcome == "ok" and o.workload == workload for o in run.operations):
-            known = [each.key for each in services.histories(list(observer_events(run)))]
-            own = [key for key in known if not key.startswith("kube-system/")]
-            there = f"The Services that select pods are: {some_of(own)}." if own else "No Service selects pods."
-            sentences.append(f"Check the client's command, and the host, port and password that it uses. {there}")
+            sentences += _ways_to_the_system(run)
         end = run.meta.seconds
         yield section(f"The clients of the workload {workload}", end, end, sentences, error_logs(run, workload))
+
+
+def _ways_to_the_system(run: Run) -> list[str]:
+    """Returns the mistakes of all Services, since only the client's program knows which of them it asks."""
+    events = list(observer_events(run))
+    known, objects = services.histories(events), pods.objects_at(events, run.meta.seconds)
+    own = [each for key, each in sorted(objects.by_kind("Service").items()) if not key.startswith("kube-system/")]
+    mistakes = [sentence for service in own for sentence in services.mistakes(service, objects)]
+    advice = f"Check the client's command, and the host, port and password that it uses. {services.listing(known)}"
+    return [advice, *mistakes[:MAX_MISTAKES]]
 
 
 def error_logs(run: Run, workload: str, since: float = -math.inf, until: float = math.inf) -> list[Excerpt]:

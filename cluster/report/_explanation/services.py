@@ -52,7 +52,7 @@ class ServiceHistory:
 
 
 def histories(events: Iterable[ObjectEvent]) -> list[ServiceHistory]:
-    """Returns one for each Service that selects pods."""
+    """Returns one for each Service that has a selector."""
     found: dict[str, ServiceHistory] = {}
     exists: dict[str, bool] = {}
     slices: dict[str, dict[str, frozenset[str]]] = {}
@@ -70,6 +70,12 @@ def histories(events: Iterable[ObjectEvent]) -> list[ServiceHistory]:
             pods = frozenset[str]().union(*slices.get(key, {}).values()) if exists[key] else frozenset[str]()
             found.setdefault(key, ServiceHistory(key)).note(event.time, pods, exists[key])
     return [found[key] for key in sorted(found)]
+
+
+def listing(known: Iterable[ServiceHistory]) -> str:
+    """Returns a sentence that names the application's Services, whether or not their selectors match a pod."""
+    own = [history.key for history in known if not history.key.startswith("kube-system/")]
+    return f"The Services with a selector are: {some_of(own)}." if own else "There is no Service with a selector."
 
 
 def _ready(endpoint_slice: Object) -> Iterator[str]:

@@ -147,11 +147,17 @@ def run_with(tmp_path, chaos, *more, service=SERVICE):
     return main(["run", *files, "--world", "sim", "--no-report", *more])
 
 
-def test_a_url_that_never_answers_could_not_start(tmp_path, capsys):
-    wrong = {**SERVICE, "spec": {**SERVICE["spec"], "ports": [{"port": 80, "targetPort": 81}]}}
+@pytest.mark.parametrize(
+    ("port", "said"),
+    [({"port": 80, "targetPort": 81}, "never answered"), ({"port": 8080, "targetPort": 80}, "port 80; it has 8080")],
+)
+def test_a_url_that_never_answers_could_not_start(port, said, tmp_path, capsys):
+    wrong = {**SERVICE, "spec": {**SERVICE["spec"], "ports": [port]}}
     chaos = resource("PodChaos", {**ONE, "action": "pod-kill"})
     assert run_with(tmp_path, chaos, "--url", "http://web/", service=wrong) == 2
-    assert "COULD NOT START" in capsys.readouterr().out
+    printed = capsys.readouterr().out
+    assert "COULD NOT START" in printed
+    assert said in printed
 
 
 @pytest.mark.parametrize("url", ["http://api.example.com/", "https://example.com/", "http://10.0.0.1/\x1b[2J"])

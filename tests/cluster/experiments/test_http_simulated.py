@@ -128,6 +128,7 @@ def test_a_guess_makes_the_verdict_unknown_until_it_is_accepted(image, options):
 @pytest.mark.parametrize(
     ("workload", "words"),
     [("{type: http, options: {service: wbe}}", "no Service default/wbe; the namespace has kubernetes, web"),
+     ("{type: http, options: {service: web, namespace: shop}}", "there is no namespace shop either, only default"),
      (clients("port: 8080"), "has no TCP port 8080; it has 80, 81")],
 )  # fmt: skip
 def test_a_run_cannot_start_without_its_service(workload, words):

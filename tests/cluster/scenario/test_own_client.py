@@ -1,14 +1,20 @@
 """The field `client` of a workload: what the reader refuses, and that the writer and the schema agree with it."""
 
+import re
+from pathlib import Path
+
 import jsonschema
 import pytest
 import yaml
 
 from cluster.checkers.registry import CHECKS
 from cluster.errors import UsageError
+from cluster.experiments.context import SIM, cluster_spec
 from cluster.experiments.runner import simulate
+from cluster.experiments.workloads import _own_process
 from cluster.experiments.workloads.registry import find_workload
 from cluster.scenario import _own_client
+from cluster.scenario._ready_clients import READY_CLIENTS
 from cluster.scenario.generated.json_schema import schema
 from cluster.scenario.reader import read
 from cluster.scenario.semantics import possible_worlds
@@ -22,7 +28,7 @@ def scenario(workload, more="", folder=None):
 @pytest.mark.parametrize(
     "client",
     [
-        "{use: redis, env: {PORT: 6379, EMPTY: '', FLAG: yes}, within: 5s}",
+        "{use: postgres, env: {PGPORT: 5432, POSTGRES_URL: '', PGPASSWORD: yes}, within: 5s}",
         "{command: [python3, 'my client.py', 007], pod: 'pods:app=c', container: main}",
     ],
 )
@@ -30,7 +36,7 @@ def test_it_is_written_as_it_was_read(client, tmp_path):
     first = scenario(f"{{type: append, client: {client}}}", folder=tmp_path)
     own = first.workloads[0].client
     assert own.folder == str(tmp_path)
-    assert own.command[2:] == ("007",) or own.env == {"PORT": "6379", "EMPTY": "", "FLAG": "yes"}
+    assert own.command[2:] == ("007",) or own.env == {"PGPORT": "5432", "POSTGRES_URL": "", "PGPASSWORD": "yes"}
     assert read(dump(first), "s.yaml", None, CHECKS).workloads[0].client == own
     jsonschema.validate(yaml.safe_load(dump(first)), schema(CHECKS))
 
@@ -48,6 +54,12 @@ def test_it_is_written_as_it_was_read(client, tmp_path):
         ("client: {command: [x], env: [A=b]}", "", "such as {HOST: db}"),
         ("client: {command: [x], env: {A: [b]}}", "", "put it in quotes"),
         ("client: {command: [x], env: {CAPSTAN_CLIENT: 1}}", "", "set by Capstan"),
+        ("client: {use: postgres, env: {ISOLATON: a}}", "", "did you mean 'POSTGRES_ISOLATION'?"),
+        ("client: {use: postgres, env: {URL: a}}", "", "did you mean 'POSTGRES_URL'?"),
+        ("client: {use: postgres, env: {PGPASWORD: a}}", "", "did you mean 'PGPASSWORD'?"),
+        ("client: {use: redis, env: {REDIS_SENTINEL: a}}", "", "did you mean 'REDIS_SENTINELS'?"),
+        ("client: {use: redis, env: {PGPASSWORD: a}}", "", "one of REDIS_URL, REDIS_SENTINELS, REDIS_MASTER"),
+        ("client: {use: redis, env: [a]}", "", "such as {HOST: db}"),
         ("client: {command: [x], environment: {}}", "", "environment"),
         ("client: {command: [x], container: main}", "", "`container` needs `pod`"),
         ("client: {command: [x], pod: worker-0}", "", "names no pods"),
@@ -83,3 +95,17 @@ def test_a_missing_library_names_its_extra(monkeypatch):
     own = scenario("{type: register, client: {use: etcd}}")
     with pytest.raises(UsageError, match=r"pip install 'capstan\[etcd-client\]'"):
         find_workload(own.workloads[0], own, "proc")
+
+
+@pytest.mark.parametrize("use", READY_CLIENTS)
+def test_the_listed_variables_are_those_that_the_client_reads(use):
+    source = Path(_own_process.__file__).with_name("_clients").joinpath(f"{use}_client.py").read_text()
+    assert set(re.findall(r'environ\.get\("(\w+)"', source)) == set(READY_CLIENTS[use].variables)
+
+
+def test_a_ready_client_does_not_inherit_its_variables(monkeypatch):
+    monkeypatch.setenv("REDIS_URL", "redis://production")
+    for client, inherited in (("{use: redis}", None), ("{command: [x]}", "redis://production")):
+        own = scenario(f"{{type: register, client: {client}}}")
+        request = _own_process.on_machine(own.workloads[0].client, cluster_spec(own, SIM), "", {"REDIS_MASTER": "a"})
+        assert (request["env"].get("REDIS_URL"), request["env"]["REDIS_MASTER"]) == (inherited, "a")

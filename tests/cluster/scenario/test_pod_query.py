@@ -104,6 +104,14 @@ def test_prints_means_a_whole_line_of_standard_output(out, errors, status, print
     assert judge({}, ROLE, out, errors, status).prints is prints
 
 
+def test_standard_error_cannot_be_hidden():
+    for command in ("a 2>/dev/null | b", "a 2>&1 | b", "a 2> log; b", "a &>log; b", "sh -c 'a 2>&- | b'"):
+        with pytest.raises(UsageError, match="redirects standard error"):
+            _pod_query.take(f'pods where "{command}" prints 0', "")
+    for command in ("a 2>&1", "sh -c 'a 2>&1'", "psql -c 'select 2>1, 2>=n, a2>b'"):
+        assert _pod_query.take(f'pods where "{command}" prints 0', "")[1].command == command
+
+
 def test_a_star_is_the_only_wildcard():
     matches = {"*, true, *": True, "a[1]?, *": True, ", true,": False, "a[1]?, ?rue, 2": False, "a1*": False}
     for line, prints in matches.items():

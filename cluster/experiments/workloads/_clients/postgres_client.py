@@ -1,6 +1,7 @@
 """The ready client for PostgreSQL, on psycopg 3.
 
-URL is a connection string of libpq, and may name several hosts. ISOLATION is the level of every transaction.
+POSTGRES_URL is a connection string of libpq, and may name several hosts. POSTGRES_ISOLATION is the level of every
+transaction.
 
 Each operation is one transaction with a COMMIT of its own. An error before that COMMIT therefore means that the
 operation had no effect, whatever became of the connection.
@@ -27,7 +28,7 @@ LEVELS = {
     "serializable": psycopg.IsolationLevel.SERIALIZABLE,
 }
 DEFAULTS = {"target_session_attrs": "read-write", "connect_timeout": "2", "application_name": "capstan"}
-"""The parameters of a connection unless URL has others. libpq allows no shorter timeout."""
+"""The parameters of a connection unless POSTGRES_URL has others. libpq allows no shorter timeout."""
 TABLES = {"capstan_registers": "value bigint", "capstan_lists": "elements bigint[]"}
 WRITE = "INSERT INTO capstan_registers VALUES (%s, %s) ON CONFLICT (key) DO UPDATE SET value = excluded.value"
 APPEND = """INSERT INTO capstan_lists AS old VALUES (%s, ARRAY[%s::bigint])
@@ -44,11 +45,11 @@ class PostgresClient(Client):
         try:
             self._parameters: dict[str, Any] = {**DEFAULTS, **conninfo_to_dict(url)}
         except psycopg.Error:
-            raise SystemExit(f"URL in the client's env is no connection string, {example}") from None
+            raise SystemExit(f"POSTGRES_URL is no connection string, {example}") from None
         if not self._parameters.get("host"):  # libpq would take the server of this machine
-            raise SystemExit(f"the client's env needs a URL with a host, {example}")
+            raise SystemExit(f"the client's env needs POSTGRES_URL with a host, {example}")
         if (level := LEVELS.get(re.sub("[-_]", " ", isolation.lower()))) is None:
-            raise SystemExit(f"ISOLATION in the client's env is {isolation!r}; write one of {', '.join(LEVELS)}")
+            raise SystemExit(f"POSTGRES_ISOLATION is {isolation!r}; write one of {', '.join(LEVELS)}")
         self._level = level
         self._connection: Connection | None = None
 
@@ -57,7 +58,7 @@ class PostgresClient(Client):
             self._connected()
         except psycopg.Error as error:
             if WRONG_LOGIN.search(str(error)) or isinstance(error, psycopg.errors.InsufficientPrivilege):
-                raise SystemExit(f"{_text(error)}; check URL in the client's env") from None
+                raise SystemExit(f"{_text(error)}; check POSTGRES_URL in the client's env") from None
             raise Failed(_text(error)) from None
 
     def read(self, key: str) -> int | None:
@@ -149,5 +150,5 @@ def _text(error: psycopg.Error) -> str:
 
 if __name__ == "__main__":
     if READS != "linearizable":
-        raise SystemExit(f"the client for PostgreSQL has no `reads: {READS}`; leave it out, and set ISOLATION in env")
-    serve(PostgresClient(os.environ.get("URL", ""), os.environ.get("ISOLATION", "serializable")))
+        raise SystemExit(f"the client for PostgreSQL has no `reads: {READS}`; set POSTGRES_ISOLATION instead")
+    serve(PostgresClient(os.environ.get("POSTGRES_URL", ""), os.environ.get("POSTGRES_ISOLATION", "serializable")))

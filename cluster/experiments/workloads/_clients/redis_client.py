@@ -121,6 +121,8 @@ def main() -> None:
     url, sentinels = os.environ.get("REDIS_URL", ""), os.environ.get("REDIS_SENTINELS", "")
     if not url and not sentinels:
         raise SystemExit("client.env needs REDIS_URL, such as redis://redis:6379, or REDIS_SENTINELS")
+    if "REDIS_MASTER" in os.environ and not sentinels:
+        raise SystemExit("REDIS_MASTER has no effect without REDIS_SENTINELS: name the sentinels, or leave it out")
     try:
         client = RedisClient(url or "redis://", _sentinels(sentinels), os.environ.get("REDIS_MASTER", "mymaster"))
     except ValueError as error:
