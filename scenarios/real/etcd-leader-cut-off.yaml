@@ -23,7 +23,7 @@ workloads:
   options: {reads: 0%, writes: 50%, swaps: 50%}    # each compare-and-set follows a linearizable read
   client:
     use: etcd
-    env: {ENDPOINTS: "etcd-0.etcd:2379,etcd-1.etcd:2379,etcd-2.etcd:2379"}
+    env: {ETCD_ENDPOINTS: "etcd-0.etcd:2379,etcd-1.etcd:2379,etcd-2.etcd:2379"}
 - type: register
   name: readers
   rate: 10
@@ -33,7 +33,7 @@ workloads:
   options: {reads: 100%, writes: 0%, swaps: 0%, keysOf: writers}
   client:
     use: etcd
-    env: {ENDPOINTS: "etcd-0.etcd:2379,etcd-1.etcd:2379,etcd-2.etcd:2379"}
+    env: {ETCD_ENDPOINTS: "etcd-0.etcd:2379,etcd-1.etcd:2379,etcd-2.etcd:2379"}
 steadyState:
 - pods app=etcd ready = 3
 duration: 1s

@@ -97,7 +97,9 @@ def program(requests, **env):
 
 def test_the_program_takes_the_member_of_its_number_and_no_proxy(url):
     requests = [{"id": 0, "f": "open"}, {"id": 1, "f": "cas", "key": "p", "value": [None, 7]}]
-    done = program(requests, ENDPOINTS=f"ftp://first, {url}", CAPSTAN_CLIENT="3", http_proxy="none://", no_proxy="")
+    done = program(
+        requests, ETCD_ENDPOINTS=f"ftp://first, {url}", CAPSTAN_CLIENT="3", http_proxy="none://", no_proxy=""
+    )
     answers = [json.loads(line) for line in done.stdout.splitlines()]
     assert answers == [{"id": 0, "type": "ok", "value": None}, {"id": 1, "type": "ok", "value": True}], done.stderr
 

@@ -1,6 +1,6 @@
 """The ready client for etcd 3.4 and later, on etcd3gw, which speaks to the JSON gateway on etcd's client port.
 
-ENDPOINTS has the members' URLs with commas between them. Client N talks only to the member at position N modulo their
+ETCD_ENDPOINTS lists the members' URLs, with commas. Client N talks only to the member at position N modulo their
 number, so a partition that cuts that member off is not hidden by a change to another one.
 """
 
@@ -129,13 +129,13 @@ def _address(endpoint: str) -> tuple[str, int]:
             return url.hostname, url.port or 2379
     except ValueError:
         pass
-    raise SystemExit(f"ENDPOINTS has {endpoint!r}: write http://HOST:PORT; this client has neither TLS nor logins")
+    raise SystemExit(f"ETCD_ENDPOINTS has {endpoint!r}: write http://HOST:PORT; this client has neither TLS nor logins")
 
 
 def main() -> None:
     if READS not in ("linearizable", "serializable"):
         raise SystemExit(f"etcd has no {READS} reads: give the workload `reads: linearizable` or `reads: serializable`")
-    endpoints = os.environ.get("ENDPOINTS", "http://etcd:2379").split(",")
+    endpoints = os.environ.get("ETCD_ENDPOINTS", "http://etcd:2379").split(",")
     serve(EtcdClient(endpoints[NUMBER % len(endpoints)].strip()))
 
 
