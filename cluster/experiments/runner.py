@@ -54,6 +54,7 @@ class Runner:
         self.workloads = WorkloadRunner(self.context, self._observer)
         self._timeline = Timeline(self.context, self._observer)
         self._timeline._before_first_fault = self.workloads._await_first_answers
+        self._timeline._abort = self.workloads._abort
         self._machines: dict[Address, str] = {}
         self._complete = False
         self._container_logs: list[_ContainerLog] = []

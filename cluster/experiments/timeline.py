@@ -22,6 +22,7 @@ from cluster.experiments.targets import TargetResolver, _Drawn
 from cluster.history.run import InjectedFault, LinkCount
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import Condition, Step
+from cluster.scenario.semantics import walk_steps
 
 NON_FAULT_GROUPS = ("objects", "control")
 """Groups of actions that are not faults: the run records them as events of the timeline. `delete` is a fault."""
@@ -53,6 +54,8 @@ class Timeline:
         self._repeating: set[asyncio.Task[None]] = set()
         self._began = 0.0
         self._before_first_fault: Callable[[], Awaitable[None]] | None = None
+        self._abort: Callable[[], None] | None = None
+        """Ends the timeline of a run that could not start. It is None from the first fault on."""
         self._drawn: dict[str, _Drawn] = {}
         """The targets that each entry drew when it last acted, by the entry's path."""
         self._changes = [
@@ -156,8 +159,9 @@ class Timeline:
             case "parallel":
                 await asyncio.gather(*(self._run_sequence((s,), f"{path}/{i}") for i, s in enumerate(step.steps)))
             case _:
-                if ACTIONS[step.action].group not in NON_FAULT_GROUPS or step.action == "delete":
+                if _is_fault(step):
                     await self._hold_first_fault()
+                    self._abort = None
                 act = ActionContext(self.context, self.resolver, self.observer, step, rng)
                 parent, _, last = path.rpartition("/")
                 number = int(last.partition("#")[0])
@@ -179,7 +183,11 @@ class Timeline:
         condition: Condition = step.args["condition"]
         never = step.args.get("expect", "yes") == "never"
         text = f"await {condition.text} ({'never ' if never else ''}within {step.within:g} s)"
-        await self.conditions._expect(condition, step.within, text, step.place, never=never)
+        outcome = await self.conditions._expect(condition, step.within, text, step.place, never=never)
+        # In a timeline without faults, the condition is what the scenario tests, and its failure is a violation.
+        if outcome == "violated" and self._abort and any(map(_is_fault, walk_steps(self.context.scenario.timeline))):
+            self._log.problem = self._log.problem or f"{step.place}: {self._log.timeline_events[-1].text}"
+            self._abort()
 
     async def _run_action(self, step: Step, act: ActionContext, path: str) -> None:
         action = ACTIONS[step.action]
@@ -195,7 +203,7 @@ class Timeline:
             error = str(problem)
         if error:
             result = act._half_done or ActionResult(f"{step.action}", args=act.plain_args())
-        if action.group in NON_FAULT_GROUPS and step.action != "delete":
+        if not _is_fault(step):
             self._log_write(step, result, error)
             return
         if error:
@@ -276,6 +284,10 @@ class Timeline:
         for last_try in (False, True):
             for fault in reversed(list(self._active_faults)):
                 await self._undo(fault, last_try)
+
+
+def _is_fault(step: Step) -> bool:
+    return ACTIONS[step.action].group not in NON_FAULT_GROUPS or step.action == "delete"
 
 
 def _conditions(steps: Sequence[Step]) -> list[Condition]:

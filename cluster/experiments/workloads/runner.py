@@ -108,7 +108,7 @@ class WorkloadRunner:
         return self._own[-1]
 
     async def _unless_aborted(self, timeline: Awaitable[None]) -> None:
-        """Awaits the timeline. Raises TimeoutError as soon as an own client has broken the protocol."""
+        """Awaits the timeline. Raises TimeoutError as soon as `_abort` is called, as after a protocol error."""
         try:
             async with asyncio.timeout(None) as self._limit:
                 await timeline

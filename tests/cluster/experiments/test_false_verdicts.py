@@ -96,13 +96,16 @@ def test_a_wait_that_fails_says_what_it_saw():
     [
         "steadyState: {within: 1s, conditions: [deployment nginx ready = 9]}\ntimeline:\n",
         "timeline:\n- {await: deployment nginx ready = 9, within: 1s}\n",
+        "timeline:\n- parallel: [{await: deployment nginx ready = 9, within: 1s}, {kill: kubelet-1, after: 1500ms}]\n",
     ],
 )
 def test_a_run_that_fails_before_its_first_fault_could_not_start(text):
     head = f"capstan: 1\n{NGINX.partition('steadyState')[0]}duration: 2s\nchecks: [bound-once]\n"
     scenario = read(f"{head}{text}- {{kill: kubelet-0, for: 1s}}\n", "s.yaml", None, CHECKS)
-    verdict = evaluate(simulate(scenario, 1), scenario.checks)
+    run = simulate(scenario, 1)
+    verdict = evaluate(run, scenario.checks)
     assert (verdict.status, verdict.reason.startswith("could not start: ")) == (2, True)
+    assert (run.strikes, "settle" in run.meta.phases) == ((), False)
     assert verdict.reason.endswith("seen: 2")
 
 

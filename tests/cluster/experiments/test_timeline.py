@@ -42,6 +42,7 @@ def test_an_entry_is_repeated_by_count_until_a_condition_holds_or_to_the_end() -
 def test_await_is_violated_by_a_condition_that_does_not_hold_or_never_should() -> None:
     run = simulated(
         make_scenario(
+            step("restart", {"targets": "store-2"}),  # before the first fault, a failed await would end the run
             step("await", {"condition": "store-1 is down"}, within=0.5),
             step("await", {"condition": "store-1 is down", "expect": "never"}, within=0.5),
             step("kill", {"targets": "store-1"}),
