@@ -8,7 +8,7 @@ from typing import Any, Literal
 
 from cluster.api import meta
 from nodes.kubelet.probes import Health
-from nodes.kubelet.runtime import Container, ContainerKey
+from nodes.kubelet.runtime import _LOST_MESSAGE, _LOST_REASON, Container, ContainerKey
 
 Object = dict[str, Any]
 
@@ -199,6 +199,8 @@ def recover_facts(pod: Mapping[str, Any], found: Sequence[Container], now: Insta
     for name in container_names(pod):
         mine = sorted((c for c in found if c.key.name == name), key=lambda c: c.key.attempt)
         entry = written.get(name) or {}
+        if mine and mine[-1].reason == _LOST_REASON and (entry.get("state") or {}).keys() & {"running", "terminated"}:
+            mine.pop()  # the runtime knows only that it was started, and the status knows more
         # After a power-off the runtime may know how an earlier incarnation ended, and nothing of the one that ran.
         current = bool(mine) and (mine[-1].state == "running" or mine[-1].key.attempt >= entry.get("restartCount", 0))
         facts = _from_runtime(mine, now) if current else _from_status(entry, now)
@@ -251,8 +253,8 @@ def _from_status(entry: Mapping[str, Any], now: Instant) -> ContainerFacts | Non
             meta.parse_time(started) if started else now.wall,
             now.wall,
             9,
-            "ContainerStatusUnknown",
-            "The container could not be located when the pod's node came back",
+            _LOST_REASON,
+            _LOST_MESSAGE,
         )
     else:  # it waited for its first or its next incarnation
         ended = _ended(attempt, (entry.get("lastState") or {}).get("terminated"), now)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Literal, Protocol
 
 from cluster._simulated.manifest import Manifest
@@ -105,8 +105,8 @@ class ContainerSpec:
     """What its probes and hooks will run in it, by their names: "livenessProbe", "preStop hook"."""
     isolation: _Isolation = _Isolation()
     once: bool = False
-    """Whether the container is never restarted. If its program cannot start, it then ends with the reason
-    StartError."""
+    """Whether the container is never restarted. If its program cannot start, it then ends with the reason StartError.
+    After a power-off the runtime still knows of it, as `_lost`."""
     simulated: Manifest | None = None
     """What a simulated runtime concludes the container's behaviour from. Without it, only image and command count."""
 
@@ -132,6 +132,16 @@ class Container:
     before_boot: bool = False
     """Whether the container was started before its machine last went off, so that its pod's sandbox is gone. Only
     `Runtime.open` sets this."""
+
+
+_LOST_REASON = "ContainerStatusUnknown"
+_LOST_MESSAGE = "The container could not be located when the pod's node came back"
+
+
+def _lost(container: Container) -> Container:
+    """Returns a running container as it is reported after its machine has lost power. The time of that is not known."""
+    ended = replace(container, state="exited", finished_at=container.started_at, exit_code=137, signal=9)
+    return replace(ended, reason=_LOST_REASON, message=_LOST_MESSAGE, before_boot=True)
 
 
 @dataclass(frozen=True, slots=True)

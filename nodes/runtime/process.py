@@ -48,7 +48,7 @@ from nodes.kubelet.runtime import (
 )
 from nodes.runtime import accounting
 from nodes.runtime._absent_image import why_not_found
-from nodes.runtime._exits import keep_exit, kept_exits
+from nodes.runtime._exits import keep_exit, keep_start, kept_exits
 from nodes.runtime._mount_guard import refuse_machine_paths
 from nodes.runtime.attachment import Attachment
 from nodes.runtime.container_files import ContainerFiles, path_inside
@@ -172,6 +172,8 @@ class ProcessRuntime:
             raise RuntimeFailure("RunContainerError", text) from failure
         container = Container(spec.key, "running", answer["started"], spec.image, id, spec.ip, message=warning)
         container = self._containers.setdefault(spec.key, container)
+        if spec.once:
+            keep_start(self._files, container)
         if chosen.builtin in BUILTINS.values():
             await self._first_line(spec.key)
         return container

@@ -31,6 +31,7 @@ from nodes.kubelet.runtime import (
     ResourceUsage,
     RuntimeFailure,
     Session,
+    _lost,
 )
 from nodes.runtime._simulated_faults import FaultState, SimulatedFaults
 from nodes.runtime._simulated_program import ScriptLog, SimulatedProgram, manifest_from_data, program_of
@@ -54,6 +55,9 @@ AGENT_CPU, AGENT_MEMORY = 0.01, 50_000_000
 """Cores and bytes that a simulated kubelet uses."""
 LONGEST_ANSWER = 3600.0
 """Most seconds for an interactive command."""
+_STARTS = "starts/"
+"""The records of containers that must not be started a second time, even if the power goes before their status is
+written."""
 _EXITS = "exits/"
 """The prefix of the records that survive a power-off."""
 
@@ -76,6 +80,8 @@ class _Record:
     waiters: list[asyncio.Future[None]] = field(default_factory=list)
     lasting: bool = False
     """It is on the disk under `_EXITS` too."""
+    once: bool = False
+    """It is on the disk under `_STARTS` too."""
     env: Mapping[str, str] | None = None
     """Its whole environment, for `exec`. After a restart of the kubelet only the manifest's part is left."""
     log: ScriptLog | None = None
@@ -127,7 +133,8 @@ class SimulatedRuntime:
     async def open(self, on_exit: OnExit) -> list[Container]:
         self._on_exit = on_exit
         of_this_boot = dict.fromkeys(self._host.disk.names(VOLATILE))
-        for name in (*self._host.disk.names(_EXITS), *of_this_boot):
+        starts = dict.fromkeys(self._host.disk.names(_STARTS))
+        for name in (*self._host.disk.names(_EXITS), *of_this_boot, *starts):
             try:
                 id, image, argv, ip, started, termed, killed, *more = unpack(self._host.disk.read(name))
             except WireError:  # torn by a real loss of power, which no container outlives
@@ -143,7 +150,10 @@ class SimulatedRuntime:
             self._own_images |= {image} if manifest.own_image else set()
             end = record.life().ends_at
             record.lasting = name.startswith(_EXITS)
-            if record.lasting or (end is not None and end <= self._host.clock.now()):
+            record.once = _STARTS + id in starts
+            if name in starts:
+                record.ended = _lost(self._container(record))
+            elif record.lasting or (end is not None and end <= self._host.clock.now()):
                 ended = self._container(record, over=True)
                 record.ended = replace(ended, before_boot=VOLATILE + id not in of_this_boot)
                 if not self._is_exit_settled(record):
@@ -183,6 +193,9 @@ class SimulatedRuntime:
                 known.awaits_session = spec.stdin and spec.stdin_once
                 known.faults = FaultState(pod, spec.limits.get("memory", 0))
                 self._records[spec.key] = known
+                known.once = spec.once
+                if spec.once and not replace_instantly(self._host.disk, _STARTS + spec.key.id, known.data()):
+                    await self._host.disk.replace(_STARTS + spec.key.id, known.data())
                 await self._save(known)
                 self._schedule_end(known)
         return self._container(known)
@@ -298,8 +311,9 @@ class SimulatedRuntime:
             self._cancel_end(record)
             self._wake(record)
             await self._host.disk.remove(VOLATILE + key.id)
-            if record.lasting and not replace_instantly(self._host.disk, _EXITS + key.id, None):
-                await self._host.disk.remove(_EXITS + key.id)
+            for name, is_there in ((_STARTS + key.id, record.once), (_EXITS + key.id, record.lasting)):
+                if is_there and not replace_instantly(self._host.disk, name, None):
+                    await self._host.disk.remove(name)
 
     async def remove_pod(self, pod: str) -> None:
         for key in [key for key in self._records if key.pod == pod]:

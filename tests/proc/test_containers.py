@@ -275,6 +275,20 @@ def test_an_exit_outlives_the_fork_servers_memory(tree: Path) -> None:
     play(tree, "worker-24", scenario)
 
 
+def test_a_container_that_runs_once_is_known_after_the_fork_server_has_lost_it(tree: Path) -> None:
+    async def scenario(bench: Bench) -> None:
+        for name in ("once", "again"):
+            key = await bench.start(name, "busybox", "sleep", "900", once=name == "once")
+            await bench.runtime.signal(key, "KILL")
+            await bench.ended(key)
+            await bench.runtime._forget(key)  # as after a power-off
+        (lost,) = await bench.runtime.open(lambda container: None)
+        assert (lost.key.pod, lost.exit_code, lost.reason) == ("uid-worker-24-once", 137, "ContainerStatusUnknown")
+        await bench.runtime.remove_pod(lost.key.pod)
+
+    play(tree, "worker-24", scenario)
+
+
 def test_redis_answers(tree: Path) -> None:
     async def scenario(bench: Bench) -> None:
         key = await bench.start("kv", "redis:7")

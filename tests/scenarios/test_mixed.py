@@ -28,3 +28,17 @@ def test_a_job_goes_on_after_a_pod_was_deleted_before_it_had_a_node():
         checks="job-pods-counted-once",
     )
     assert verdict.outcome == "holds", verdict.reason
+
+
+def test_a_container_is_not_started_again_if_the_power_went_before_its_status_was_written():
+    """Seed 627 found this."""
+    spec = mixed.template("once", "sleep", "60", restartPolicy="Never", nodeName="worker-0")["spec"]
+    _, verdict = play(
+        "cluster: {masters: 1, workers: 1}\n",
+        "{loss: 100%, from: worker-0, kinds: pod.*status*, for: 1s}",
+        f"apply: {json.dumps(mixed.resource('Pod', 'once', spec, 'v1'))}",
+        "{poweroff: worker-0, after: 500ms, for: 1s}",
+        "{await: pod once is Failed, within: 10s}",
+        checks="one-incarnation",
+    )
+    assert verdict.outcome == "holds", verdict.reason
