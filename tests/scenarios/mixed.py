@@ -16,20 +16,13 @@ from cluster.scenario.reader import read
 
 SAFETY = """one-running-pod-per-identity one-writer-per-volume claims-keep-volumes cronjob-runs-once one-incarnation
 addresses-distinct own-status restart-policy created-once finalizers-held bound-once no-overcommit status-apart
-crash-backoff job-pods-counted-once""".split()
+crash-backoff job-pods-counted-once statefulset-in-order statefulset-partition evicted-by-the-rules
+one-holder-per-lease""".split()
 AFTER_HEALING = """steady-state terminating-explained replicas-reached volumes-settle ready-again garbage-collected
 daemonset-coverage scheduled-if-it-fits""".split()
-IN_TIME = {
-    "statefulset-in-order": "slack",
-    "statefulset-partition": "slack",
-    "evicted-by-the-rules": "slack",
-    "one-holder-per-lease": "slack",
-    "ended-with-their-pods": "within",
-    "deleted-pods-end": "within",
-    "no-dead-endpoints": "within",
-    "proxies-follow": "within",
-}
-"""Checks that bound how long a component takes, with their option for that. A component that is down takes longer."""
+IN_TIME = "ended-with-their-pods deleted-pods-end no-dead-endpoints proxies-follow".split()
+"""Checks that bound how long a change takes to arrive. It rightly takes longer while the control plane is down or
+stale, so these get the time of the faults."""
 
 
 def resource(kind, name, spec, group="apps/v1"):
@@ -180,7 +173,7 @@ def scenario_text(seed):
             {"await": "operations answering >= 2", "within": 120},
         ],
         "settle": 9,
-        "checks": [*SAFETY, *AFTER_HEALING, *({name: {option: round(patience)}} for name, option in IN_TIME.items())],
+        "checks": [*SAFETY, *AFTER_HEALING, *({name: {"within": round(patience)}} for name in IN_TIME)],
     }
     return yaml.safe_dump(data, sort_keys=False, default_flow_style=None, width=160)
 
