@@ -16,6 +16,7 @@ from cluster.api.meta import revision_of
 from cluster.client.client import Client
 from cluster.config import PROFILES, ClusterSpec, default_pack
 from cluster.errors import UsageError
+from cluster.experiments._holds import Holds
 from cluster.experiments.run_log import RunLog
 from cluster.rpc import Rpc
 from cluster.scenario.model import ClusterShape, Scenario
@@ -116,6 +117,7 @@ class RunContext:
     """By kind: the revision of the run's latest own write. Conditions are not judged on an older view."""
     _switched_off: set[str] = field(default_factory=set)
     """Machines without power. The clients on them do not run."""
+    _holds: Holds = field(default_factory=Holds)
     _on_power: list[Callable[[], None]] = field(default_factory=list)
 
     def _switch(self, machines: Iterable[str], *, on: bool) -> None:

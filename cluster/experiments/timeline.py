@@ -232,7 +232,7 @@ class Timeline:
             self._active_faults.append(fault)
             if step.lasting > 0:
                 fault.expires = max(since, act.since) + step.lasting
-                self._spawn(self._undo_at(fault, since + step.lasting), self._tasks, path)
+                self._spawn(self._undo_at(fault, fault.expires), self._tasks, path)
 
     def _log_write(self, step: Step, result: ActionResult, error: str) -> None:
         """A write that changed nothing leaves the run unknown, as a fault that hit nothing does."""

@@ -16,20 +16,27 @@ POLL_INTERVAL = 0.1
 
 
 async def poweroff(act: ActionContext) -> ActionResult:
-    machines, world = await act.targets("machines"), act.context.world
-    hosts = tuple(h for h, s in (await world.host_statuses()).items() if s.machine in machines)
+    machines, world, holds = await act.targets("machines"), act.context.world, act.context._holds
+    machine_of = {h: s.machine for h, s in (await world.host_statuses()).items() if s.machine in machines}
+    hosts = tuple(machine_of)
     hits = await act.hosts_in(hosts, ("running", "paused"), "ended")
+    holds.forget(name for host, _, was_up, _ in hits if was_up for name in (host, machine_of[host]))
+    hold = holds.take((*machines, *hosts))
     act.since = act.context.log.now()  # or a request that left while the targets were looked up would count as in it
     act.context._switch(machines, on=False)
     for machine in machines:
         await world.poweroff(machine)
 
     async def undo() -> None:
+        holds.release(hold)
         existing = await act.machines()
-        for machine in machines:
-            if machine in existing:
-                await world.poweron(machine)
-        act.context._switch((machine for machine in machines if machine in existing), on=True)
+        free = [machine for machine in machines if machine in existing and machine not in holds]
+        for machine in free:
+            await world.poweron(machine)
+        for host in hosts:
+            if machine_of[host] in free and host in holds:
+                await world.crash(host)
+        act.context._switch(free, on=True)
 
     return ActionResult(
         f"power off {join_names(machines)}",
@@ -45,6 +52,7 @@ async def poweroff(act: ActionContext) -> ActionResult:
 async def poweron(act: ActionContext) -> ActionResult:
     machines, world = await act.targets("machines"), act.context.world
     down = tuple(h for h, s in (await world.host_statuses()).items() if s.machine in machines and s.state == "down")
+    act.context._holds.forget((*machines, *down))
     for machine in machines:
         await world.poweron(machine)
     act.context._switch(machines, on=True)

@@ -14,10 +14,13 @@ from cluster.world.faults import KillAfter
 async def kill(act: ActionContext) -> ActionResult:
     targets, wipe = await act.targets("hosts"), act.arg("disk") == "wipe"
     hits = await act.hosts_in(targets, ("running", "paused"), "ended")
+    act.context._holds.forget(host for host, _, was_up, _ in hits if was_up)
+    hold = act.context._holds.take(targets)
     for host in targets:
         await act.context.world.crash(host)
 
     async def undo() -> None:
+        act.context._holds.release(hold)
         await restart_stopped(act.context, targets, wipe=wipe)
 
     wiped = " (its disk is lost)" if wipe else ""
@@ -27,11 +30,14 @@ async def kill(act: ActionContext) -> ActionResult:
 
 
 async def restart_stopped(context: RunContext, hosts: Sequence[str], *, wipe: bool = False) -> None:
-    """Boot those of the hosts that are down. Hosts that were removed meanwhile are left out."""
+    """Boot those of the hosts that are down. Hosts that were removed meanwhile are left out, and those that another
+    fault holds stay down."""
     statuses = await context.world.host_statuses()
     for host in hosts:
-        if host in statuses and statuses[host].state == "down":
+        if host in statuses and statuses[host].state == "down" and (wipe or host not in context._holds):
             await context.world.restart(host, wipe=wipe)
+            if host in context._holds:  # only a boot can wipe its disk
+                await context.world.crash(host)
 
 
 async def pause(act: ActionContext) -> ActionResult:
@@ -62,6 +68,7 @@ async def resume(act: ActionContext) -> ActionResult:
 
 async def restart(act: ActionContext) -> ActionResult:
     targets, wipe = await act.targets("hosts"), act.arg("disk") == "wipe"
+    act.context._holds.forget(targets)
     for host in targets:
         await act.context.world.restart(host, wipe=wipe)
     wiped = " with an empty disk" if wipe else ""
@@ -74,11 +81,13 @@ async def crash_loop(act: ActionContext) -> ActionResult:
 
     async def loop(host: str) -> None:
         while True:
-            await world.crash(host)
-            await world.restart(host)
+            if host not in act.context._holds:
+                await world.crash(host)
+                await world.restart(host)
             await asyncio.sleep(up)
 
     hits = await act.hosts_in(targets, ("running", "paused"), "ended")
+    act.context._holds.forget(host for host, _, was_up, _ in hits if was_up)
     for host in targets:
         await world.crash(host)
     tasks = [asyncio.get_running_loop().create_task(loop(host)) for host in targets]

@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+import asyncio
+from itertools import pairwise
+
 import pytest
 
+from cluster.checkers.object_checks import journal_events
 from cluster.errors import UsageError
 from cluster.experiments.runner import simulate
+from cluster.experiments.targets import TargetResolver
 from cluster.scenario.condition import parse as condition
 from cluster.scenario.model import SteadyState
 from tests.cluster.experiments.scenarios import STORE, make_scenario, simulated, step, strikes
@@ -99,6 +104,35 @@ def test_heal_undoes_a_named_fault_or_all() -> None:
     ends = {s.name: round((s.until or 0.0) - began, 2) for s in run.strikes}
     assert ends == {"nap": 1.0, "noise": 2.0}
     assert [m.outcome for m in run.moments if "heal unknown" in m.text] == ["unknown"]
+
+
+@pytest.mark.parametrize("second", ["kill", "poweroff"])
+@pytest.mark.parametrize("first", ["kill", "poweroff"])
+@pytest.mark.parametrize(("lasting", "end"), [(0.5, 2.0), (2.0, 3.0)])
+def test_a_host_stays_down_until_the_last_of_overlapping_faults_ends(first, second, lasting, end):
+    faults = (
+        step(first, {"targets": "store-1"}, lasting=2.0),
+        step(second, {"targets": "store-1"}, after=1.0, lasting=lasting),
+    )
+    run = simulated(make_scenario(*faults, step("wait", {"for": 3.0})))
+    began = run.meta.phases["timeline"][0]
+    lives = [
+        (time - began, event) for time, host, _, event in journal_events(run, "boot", "crash") if host == "store-1"
+    ]
+    stays = [since for (since, event), (until, _) in pairwise([*lives, (9, "")]) if event == "boot" and since < until]
+    assert stays[1:] == [pytest.approx(end, abs=0.01)]
+
+
+def test_a_fault_lasts_as_long_as_written_though_its_target_is_slow_to_find(monkeypatch):
+    resolve = TargetResolver.resolve
+
+    async def slowly(*args, **options):
+        await asyncio.sleep(0.25)
+        return await resolve(*args, **options)
+
+    monkeypatch.setattr(TargetResolver, "resolve", slowly)
+    run = simulated(make_scenario(step("pause", {"targets": "store-1"}, lasting=0.3), step("wait", {"for": 1.0})))
+    assert run.strikes[0].until - run.strikes[0].since == pytest.approx(0.3)
 
 
 def test_the_seed_determines_what_is_left_out_by_chance() -> None:
