@@ -202,7 +202,7 @@ def test_exec_runs_inside_and_is_bounded_in_time_and_size(tree: Path) -> None:
         with pytest.raises(RuntimeFailure) as caught:
             await bench.runtime.execute(key, ("sh", "-c", "sleep 987 & sleep 987"), 0.3)
         assert caught.value.reason == "DeadlineExceeded"
-        assert processes("sleep\x00987") == []
+        await eventually(lambda: not processes("sleep\x00987"), within=PATIENCE)  # SIGKILL takes effect when it runs
         assert (await bench.runtime.execute(key, ("nothing-of-that-name",), 1.0)).exit_code == 127
         await bench.runtime.signal(key, "KILL")
         assert (await bench.ended(key)).exit_code == 137
