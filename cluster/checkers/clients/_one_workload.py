@@ -23,9 +23,10 @@ def for_one_workload(check: Check) -> Check:
         numbers = [n for n, o in enumerate(run.operations) if not keys.isdisjoint(_keys(o))]
         operations = tuple(run.operations[n] for n in numbers)
         conflicts = [row for row in run.finals.get("conflicts") or () if row.get("key") in keys]
+        present = {name, *map(workload_of, operations)}  # with `keysOf`, several workloads share keys
         part = replace(
             run,
-            meta=replace(run.meta, own_clients={k: v for k, v in run.meta.own_clients.items() if k == name}),
+            meta=replace(run.meta, own_clients={k: v for k, v in run.meta.own_clients.items() if k in present}),
             operations=operations,
             finals={**run.finals, "conflicts": conflicts},
         )

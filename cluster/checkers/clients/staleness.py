@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_left, bisect_right
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from typing import Any
@@ -70,24 +70,33 @@ def measure_staleness(history: Sequence[Operation]) -> list[ReadStaleness]:
         if _is_write(o):
             by_key.setdefault(o.key, []).append(number)
     writes = {key: _Writes(history, numbers) for key, numbers in by_key.items()}
-    found = []
-    for number, o in enumerate(history):
-        if o.kind == "read" and o.outcome == "ok":
-            staleness = _staleness(history, number, o, writes.get(o.key))
-            if staleness is not None:
-                found.append(staleness)
+    reads = [(number, o) for number, o in enumerate(history) if o.kind == "read" and o.outcome == "ok"]
+    seen_by = _first_seen(history, (read for _, read in reads), writes)
+    found = (_staleness(history, number, read, writes.get(read.key), seen_by) for number, read in reads)
+    return [staleness for staleness in found if staleness is not None]
+
+
+def _first_seen(
+    history: Sequence[Operation], reads: Iterable[Operation], writes: Mapping[str, _Writes]
+) -> dict[int, float]:
+    """Returns, for each write of unknown outcome whose value was read, the time by which it had taken effect."""
+    found: dict[int, float] = {}
+    for read in reads:
+        makers = writes[read.key].values.get(read.result, ()) if read.key in writes and read.result is not None else ()
+        if len(makers) == 1 and history[makers[0]].outcome == "unknown" and history[makers[0]].start <= read.end:
+            found[makers[0]] = min(found.get(makers[0], math.inf), read.end)
     return found
 
 
 def _staleness(
-    history: Sequence[Operation], number: int, read: Operation, writes: _Writes | None
+    history: Sequence[Operation], number: int, read: Operation, writes: _Writes | None, seen_by: Mapping[int, float]
 ) -> ReadStaleness | None:
     if writes is None:
         return ReadStaleness(number, 0.0, 0) if read.result is None else None
     makers = [n for n in writes.values.get(read.result, ()) if history[n].start <= read.end]
     if not makers and read.result is not None:
         return None
-    since = max((history[n].end for n in makers), default=-math.inf)
+    since = max((seen_by.get(n, history[n].end) for n in makers), default=-math.inf)
     place = bisect_right(writes.starts, since)
     if place >= len(writes.numbers) or writes.soonest[place][0] >= read.start:
         return ReadStaleness(number, 0.0, 0)

@@ -71,6 +71,12 @@ def test_a_key_without_a_final_read_leaves_lost_writes_unknown(most):
     )
 
 
+def test_keys_that_two_workloads_share_need_final_reads_whichever_workload_is_named():
+    case = own("register", write(1, 1, 2, **OWN), read(1, 3, 4, workload="readers"))
+    case = replace(case, meta=replace(case.meta, own_clients={"db": "register", "readers": "register"}))
+    assert run_check("lost-writes", case, workload="readers").summary.startswith("no final read was answered")
+
+
 def test_final_reads_are_no_requests():
     case = own("register", write(1, 1, 2, **OWN), read(None, 9, 10, outcome="fail", error="LOADING", **FINAL))
     assert run_check("availability", case, atLeast="100%").outcome == "ok"

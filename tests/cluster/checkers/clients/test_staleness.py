@@ -29,6 +29,9 @@ def slow_ages(history: list[Operation]) -> list[tuple[int, float, int]]:
         if not makers and o.result is not None:
             continue
         since = max((w.end for w in makers), default=-1.0)
+        if [w.outcome for w in writes if w.value == o.result] == ["unknown"]:
+            same = [r for r in history if r.kind == "read" and r.result == o.result]
+            since = min(r.end for r in same if r.end >= makers[0].start)
         missed = [w for w in writes if w.outcome == "ok" and w.start > since and w.end < o.start]
         found.append((number, o.start - min(w.end for w in missed) if missed else 0.0, len(missed)))
     return found
@@ -47,6 +50,11 @@ def registers(draw: st.DrawFn) -> Operation:
 @given(st.lists(registers(), max_size=14))
 def test_staleness_agrees_with_a_slow_search(history: list[Operation]) -> None:
     assert [(a.number, a.seconds, a.versions) for a in measure_staleness(history)] == slow_ages(history)
+
+
+def test_the_value_of_a_write_that_was_never_acknowledged_goes_stale_too() -> None:
+    history = [write(1, 0, 1, outcome="unknown"), read(1, 1, 2), write(2, 3, 4), read(1, 9, 10)]
+    assert [(each.seconds, each.versions) for each in measure_staleness(history)] == [(0, 0), (5, 1)]
 
 
 def test_staleness_is_compared_with_its_limits() -> None:
