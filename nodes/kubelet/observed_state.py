@@ -199,7 +199,8 @@ def recover_facts(pod: Mapping[str, Any], found: Sequence[Container], now: Insta
     for name in container_names(pod):
         mine = sorted((c for c in found if c.key.name == name), key=lambda c: c.key.attempt)
         entry = written.get(name) or {}
-        if mine and mine[-1].reason == _LOST_REASON and (entry.get("state") or {}).keys() & {"running", "terminated"}:
+        has_run = (entry.get("state") or {}).keys() & {"running", "terminated"}
+        if has_run and mine and (mine[-1].reason, mine[-1].key.attempt) == (_LOST_REASON, entry.get("restartCount", 0)):
             mine.pop()  # the runtime knows only that it was started, and the status knows more
         # After a power-off the runtime may know how an earlier incarnation ended, and nothing of the one that ran.
         current = bool(mine) and (mine[-1].state == "running" or mine[-1].key.attempt >= entry.get("restartCount", 0))

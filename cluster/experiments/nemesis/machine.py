@@ -9,6 +9,7 @@ from cluster.client.client import Client
 from cluster.errors import StatusError
 from cluster.experiments import _membership
 from cluster.experiments.nemesis.action import ActionContext, ActionResult, Undo, change, join_names
+from cluster.experiments.nemesis.process import restart_stopped
 
 EVICTION_TIMEOUT = 30.0
 """Seconds after which a drain gives up on pods that are still there."""
@@ -32,10 +33,11 @@ async def poweroff(act: ActionContext) -> ActionResult:
         existing = await act.machines()
         free = [machine for machine in machines if machine in existing and machine not in holds]
         for machine in free:
-            await world.poweron(machine)
-        for host in hosts:
-            if machine_of[host] in free and host in holds:
-                await world.crash(host)
+            here = [host for host in hosts if machine_of[host] == machine]
+            if any(host in holds for host in here):
+                await restart_stopped(act.context, here)
+            else:
+                await world.poweron(machine)
         act.context._switch(free, on=True)
 
     return ActionResult(

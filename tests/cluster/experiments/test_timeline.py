@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from itertools import pairwise
 
 import pytest
 
@@ -116,11 +115,8 @@ def test_a_host_stays_down_until_the_last_of_overlapping_faults_ends(first, seco
     )
     run = simulated(make_scenario(*faults, step("wait", {"for": 3.0})))
     began = run.meta.phases["timeline"][0]
-    lives = [
-        (time - began, event) for time, host, _, event in journal_events(run, "boot", "crash") if host == "store-1"
-    ]
-    stays = [since for (since, event), (until, _) in pairwise([*lives, (9, "")]) if event == "boot" and since < until]
-    assert stays[1:] == [pytest.approx(end, abs=0.01)]
+    boots = [time - began for time, host, _, _ in journal_events(run, "boot") if host == "store-1"]
+    assert boots[1:] == [pytest.approx(end, abs=0.01)]
 
 
 def test_a_fault_lasts_as_long_as_written_though_its_target_is_slow_to_find(monkeypatch):
