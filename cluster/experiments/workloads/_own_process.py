@@ -65,7 +65,7 @@ def on_machine(client: _OwnClient, spec: ClusterSpec, machine: str, env: Mapping
     folder, names = client.folder or os.getcwd(), _SEARCH_LIKE_A_POD if spec.dns else {}
     # The request holds text only, so bytes that are no UTF-8 are replaced.
     ours = {name.decode(errors="replace"): value.decode(errors="replace") for name, value in os.environb.items()}
-    for name in READY_CLIENTS[client.use].variables if client.use else ():
+    for name in (*READY_CLIENTS[client.use].variables, "PGHOSTADDR", "PGPORT", "PGSERVICE") if client.use else ():
         ours.pop(name, None)  # a REDIS_URL in the user's shell may name a server that matters
     env = {**ours, **names, "PWD": folder, **env}
     return {"argv": list(client.command or ready), "env": env, "cwd": folder, "origin": asdict(origin)}
