@@ -19,20 +19,22 @@ workloads:
   name: writers
   rate: 10
   keys: 1
-  timeout: 3s
+  timeout: 5s
   options: {reads: 0%, writes: 50%, swaps: 50%}    # each compare-and-set follows a linearizable read
   client:
     use: etcd
+    within: 1m
     env: {ETCD_ENDPOINTS: "etcd-0.etcd:2379,etcd-1.etcd:2379,etcd-2.etcd:2379"}
 - type: register
   name: readers
   rate: 10
   keys: 1
-  timeout: 3s
+  timeout: 5s
   reads: serializable
   options: {reads: 100%, writes: 0%, swaps: 0%, keysOf: writers}
   client:
     use: etcd
+    within: 1m
     env: {ETCD_ENDPOINTS: "etcd-0.etcd:2379,etcd-1.etcd:2379,etcd-2.etcd:2379"}
 steadyState:
 - pods app=etcd ready = 3
@@ -44,8 +46,10 @@ timeline:
   name: cut
 - say: The other two members have to elect a leader before they can overwrite the key.
 - await: operations of writers answering >= 10
+  within: 2m
 - say: The old leader's copy is out of date now, and its reader goes on asking.
 - await: operations of readers answering >= 120
+  within: 2m
 - heal: cut
 - await: pods app=etcd ready = 3
 - await: operations of writers answering >= 30

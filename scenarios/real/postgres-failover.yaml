@@ -17,6 +17,7 @@ workload:
   timeout: 10s
   client:
     use: postgres
+    within: 1m
     # The client takes the first of these hosts that accepts writes.
     env: {POSTGRES_URL: "postgresql://postgres:not-a-secret@primary,replica/postgres", POSTGRES_ISOLATION: serializable}
 steadyState: {within: 2m, conditions: [statefulset replica is rolled out]}

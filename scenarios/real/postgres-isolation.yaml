@@ -19,6 +19,7 @@ workloads:
   at: worker-0
   client:
     use: postgres
+    within: 1m
     env: {POSTGRES_URL: "postgresql://postgres:not-a-secret@primary/postgres", POSTGRES_ISOLATION: read committed}
 - name: serializable
   type: append
@@ -29,6 +30,7 @@ workloads:
   at: worker-0
   client:
     use: postgres
+    within: 1m
     env: {POSTGRES_URL: "postgresql://postgres:not-a-secret@primary/postgres", POSTGRES_ISOLATION: serializable}
 steadyState: {within: 2m, conditions: [statefulset primary is rolled out]}
 duration: 1s
@@ -36,7 +38,9 @@ settle: 0s
 timeline:
 - {delay: 10ms, from: "pods:app=primary"}
 - await: operations of read-committed ok >= 300
+  within: 2m
 - await: operations of serializable ok >= 150
+  within: 2m
 checks:
 - list-append: {workload: read-committed, model: serializable}
   expect: violated

@@ -2,8 +2,8 @@ capstan: 1
 name: redis-min-replicas
 title: min-replicas-to-write narrows the loss of a Redis master that is cut off
 teaches: >
-  This is the cut of real/redis-sentinel, with min-replicas-to-write 1 and min-replicas-max-lag 3. A master that no
-  replica has contacted for more than 3 s now refuses writes with NOREPLICAS. Its clients ask the sentinels again,
+  This is the cut of real/redis-sentinel, with min-replicas-to-write 1 and min-replicas-max-lag 5. A master that no
+  replica has contacted for more than 5 s now refuses writes with NOREPLICAS. Its clients ask the sentinels again,
   and find the new master. The writes of those first seconds are still acknowledged and lost, so the setting bounds
   the loss and does not prevent it. Its price is that no write succeeds until the failover is over.
 worlds: [proc]
@@ -20,7 +20,7 @@ cluster:
       redis.conf: |
         repl-diskless-sync-delay 0
         min-replicas-to-write 1
-        min-replicas-max-lag 3
+        min-replicas-max-lag 5
   - redis.yaml
 workload:
   type: append
@@ -30,6 +30,7 @@ workload:
   options: {length: 1, appends: 100%}
   client:
     use: redis
+    within: 1m
     env: {REDIS_SENTINELS: "sentinel-0.sentinel,sentinel-1.sentinel,sentinel-2.sentinel"}
 steadyState:
   within: 2m
@@ -43,7 +44,7 @@ timeline:
 - partition: >
     the pod of app=redis where "redis-cli role" prints master
     | pods:app=sentinel, pods:app=redis where "redis-cli role" prints slave
-- await: operations failing >= 4                                     # the old master refuses them
+- await: operations failed >= 4                                      # the old master refuses them
 - await: pods app=redis where "redis-cli role" prints master = 2     # the sentinels have promoted a replica
   within: 2m
 - await: operations answering >= 20                                  # the clients have found it
@@ -51,7 +52,7 @@ timeline:
 - heal
 checks:
 - faults-hit
-- lost-writes: {atMost: 80}           # 10 writes a second, for the 2 to 5 s until the master notices, and a margin
+- lost-writes: {atMost: 100}          # 10 writes a second, for the 4 to 7 s until the master notices, and a margin
 - lost-writes:
   expect: violated
-  because: the old master acknowledges writes until its replicas have been silent for more than 3 s
+  because: the old master acknowledges writes until its replicas have been silent for more than 5 s

@@ -28,6 +28,7 @@ workload:
   options: {length: 1, appends: 100%}
   client:
     use: redis
+    within: 1m
     env: {REDIS_SENTINELS: "sentinel-0.sentinel,sentinel-1.sentinel,sentinel-2.sentinel"}
 steadyState:
   within: 2m
@@ -41,7 +42,7 @@ timeline:
 - partition: >
     the pod of app=redis where "redis-cli role" prints master
     | pods:app=sentinel, pods:app=redis where "redis-cli role" prints slave
-- await: operations answering >= 100                                 # the old master acknowledges them all
+- await: operations answering >= 120                                 # the old master acknowledges them all
 - await: pods app=redis where "redis-cli role" prints master = 2     # the sentinels have promoted a replica
   within: 2m
 - await: pods app=redis where "redis-cli info replication" prints connected_slaves:1 >= 1     # the other follows it
@@ -50,6 +51,6 @@ timeline:
 checks:
 - faults-hit
 - availability: {during: partition, atLeast: 99%}
-- lost-writes: {atMost: 80}
+- lost-writes: {atMost: 100}
   expect: violated
   because: the old master acknowledges writes for as long as the cut lasts, and discards them all afterwards

@@ -21,12 +21,12 @@ def test_a_master_that_is_cut_off_loses_every_write_that_it_acknowledges(tmp_pat
     assert outcomes == ["ok", "ok", "violated"]
     during = [each.outcome for each in operations if cut.since + cut.installing < each.start < cut.until - cut.healing]
     assert set(during) == {"ok"}
-    assert lost >= len(during) > 80
+    assert lost >= len(during) > 100
 
 
 def test_min_replicas_to_write_narrows_the_loss(tmp_path):
     outcomes, lost, cut, operations = play(tmp_path, "real/redis-min-replicas")
     assert outcomes == ["ok", "ok", "violated"]
-    assert 0 < lost <= 80
+    assert 0 < lost <= 100
     refused = [each.start for each in operations if each.outcome == "fail" and "NOREPLICAS" in each.error]
     assert any(cut.since < start < cut.until for start in refused)
