@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib.util
 import os
+import signal
 import subprocess
 import sys
 from collections import Counter
@@ -115,7 +116,7 @@ def test_every_seed_has_one_result_though_a_worker_is_killed_in_the_middle(tmp_p
             tally = Campaign(range(200), frozenset({3, 150}), pool.size).run(pool)
         finally:
             pool.close()
-        assert cluster.processes[1].poll() is not None
+        assert cluster.processes[1].wait(PATIENCE) == -signal.SIGKILL
     assert counts == dict.fromkeys(range(200), 1)
     assert tally.outcomes == {"holds": 199, "violated": 1}
     assert (tally.repeated_seeds, tally.divergences, tally.lost) == (2, [], [])

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 import signal
-import time
 from pathlib import Path
 
 import pytest
@@ -15,7 +14,7 @@ from cluster.campaign.pool import WorkerPool
 from cluster.campaign.statistics import CampaignStatistics
 from cluster.errors import UsageError
 from tests.cluster.campaign.jobs import job
-from tests.proc.harness import Command, Shell
+from tests.proc.harness import Command, Shell, until
 
 pytestmark = pytest.mark.proc
 
@@ -126,9 +125,15 @@ def test_invalid_arguments_give_one_line(tmp_path: Path, words: tuple[str, ...],
 def test_ctrl_c_gives_the_summary_so_far_and_leaves_no_process(tmp_path: Path) -> None:
     process = launch(tmp_path, "--seeds", "100000", "--jobs", "2")
     children: list[int] = []
-    while len(children) < 2 and process.poll() is None:
-        children = [int(word) for word in Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()]
-        time.sleep(0.05)
+
+    def both_have_started() -> bool:
+        """Returns whether both workers ignore Ctrl-C. A child that has only been forked is not in the pool yet."""
+        assert process.poll() is None, process.wait().text
+        children[:] = map(int, Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split())
+        masks = [Path(f"/proc/{child}/status").read_text().partition("SigIgn:")[2].split()[0] for child in children]
+        return sum(int(mask, 16) >> (signal.SIGINT - 1) & 1 for mask in masks) == 2
+
+    until(both_have_started)
     os.kill(process.pid, signal.SIGINT)
     status, out, err = process.wait()
     assert "of 100000 seeds, interrupted" in out, err

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.proc.harness import PATIENCE, Shell, running
+from tests.proc.harness import PATIENCE, Shell, running, until
 from tests.subnets import OTHER_SUBNET, SUBNET
 
 pytestmark = pytest.mark.proc
@@ -55,9 +55,8 @@ def test_a_deployment_from_apply_to_delete(shell: Shell) -> None:
     assert table.count("app=web,pod-template-hash=") == 3  # the LABELS of the pods
     whole = json.loads(shell.run("get", "deploy", "web", "-o", "json"))
     assert (whole["kind"], whole["spec"]["replicas"]) == ("Deployment", 3)
-    described = shell.run("describe", "deployment", "web")
+    described = shell.shows("ScalingReplicaSet", "describe", "deployment", "web")
     assert "3 desired | 3 updated | 3 total | 3 available" in described
-    assert "ScalingReplicaSet" in described
     assert shell.run("scale", "deploy/web", "--replicas=1") == "deployment.apps/web scaled\n"
     assert shell.run("rollout", "restart", "deploy/web") == "deployment.apps/web restarted\n"
     shell.run("rollout", "status", "deploy/web", TIMEOUT)
@@ -126,7 +125,7 @@ def test_a_custom_resource_and_metrics(shell: Shell) -> None:
     assert shell.run("get", "ki").splitlines()[1].split() == ["red", "7"]
     assert 'kite.example.com "red" deleted\n' in shell.run("delete", "-f", file)
     assert "resource type 'ki'" in shell.run("get", "ki", status=2)
-    name, cpu, _, memory, _ = shell.run("top", "node", "worker-0", "--no-headers").split()
+    name, cpu, _, memory, _ = until(lambda: shell.attempt("top", "node", "worker-0", "--no-headers").out).split()
     assert (name, cpu[-1:], int(memory.removesuffix("Mi")) > 0) == ("worker-0", "m", True)
 
 

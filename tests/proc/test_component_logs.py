@@ -11,6 +11,7 @@ from cluster.world.faults import Partition
 from cluster.world.interface import Spec
 from cluster.world.proc.launch import down, launch
 from cluster.world.proc.world import ProcWorld
+from tests.proc.harness import PATIENCE, until
 from tests.proc.trees import play
 from tests.subnets import SUBNET
 
@@ -35,7 +36,7 @@ def test_following_a_log_until_the_cluster_is_down(tmp_path):
         play(where, scenario)
     finally:
         down(where)
-        out, _ = reader.communicate(timeout=20)
+        out, _ = reader.communicate(timeout=PATIENCE)
     words = [line.split(" ", 2)[2].strip() for line in out.splitlines()]
     assert reader.returncode == 0
     assert [word.partition(" (")[0] for word in words][:5] == [
@@ -52,6 +53,7 @@ def test_levels(tmp_path, level, lines):
     world = launch(tmp_path, {"subnet": SUBNET, "log_level": level})
     try:
         play(tmp_path, lambda world: world.start("p", "m", PROBE))
+        until(lambda: world.layout.log("p").read_text().count("\n") >= lines)
         assert len(world.layout.log("p").read_text().splitlines()) == lines
     finally:
         down(tmp_path, wipe=True)

@@ -26,6 +26,7 @@ from nodes.kubelet.runtime import Container, ContainerKey, ContainerSpec, LogQue
 from nodes.runtime.image_pull import ImageSource
 from nodes.runtime.process import ProcessRuntime
 from tests.proc.harness import PATIENCE
+from tests.proc.test_container_protocol import line as connect
 from tests.subnets import OTHER_SUBNET, SUBNET
 
 pytestmark = pytest.mark.proc
@@ -216,9 +217,16 @@ def test_exec_runs_inside_and_is_bounded_in_time_and_size(tree: Path) -> None:
 def test_containers_survive_their_kubelet_and_are_not_started_twice(tree: Path) -> None:
     async def scenario(bench: Bench) -> None:
         key = await bench.start("stay", "busybox", "sh", "-c", "echo started; sleep 1000")
-        short = await bench.start("short", "busybox", "sh", "-c", "sleep 0.2; exit 5")
+        short = await bench.start("short", "busybox", "sh", "-c", "until [ -e go ]; do sleep 0.05; done; exit 5")
+        await eventually(partial(_says, bench, key, "started"), within=PATIENCE)
         await bench.runtime.close()
-        await asyncio.sleep(0.5)
+        (bench.root / short.id / "home" / "go").touch()
+
+        def one_has_ended() -> bool:
+            with connect(tree) as it:
+                return any(entry.get("exit") for entry in it.call("list", machine=bench.machine)["containers"])
+
+        await eventually(one_has_ended, within=PATIENCE)
         found = {container.key: container for container in await bench.boot()}
         assert (found[key].state, found[key].image, found[key].ip) == ("running", "busybox", IP)
         assert (found[short].state, found[short].exit_code) == ("exited", 5)
@@ -244,10 +252,13 @@ def test_removing_a_pod_leaves_nothing(tree: Path) -> None:
 
 def test_logs_tail_and_follow(tree: Path) -> None:
     async def scenario(bench: Bench) -> None:
-        key = await bench.start("log", "busybox", "sh", "-c", "echo a; echo b; echo c; sleep 0.4; echo d")
-        await asyncio.sleep(0.2)
+        key = await bench.start("log", "busybox", "sh", "-c", "mkfifo go; echo a; echo b; echo c; cat go; echo d")
+        await eventually(partial(_says, bench, key, "c\n"), within=PATIENCE)
         assert await bench.log(key, tail=2) == "b\nc\n"
-        assert await bench.log(key, tail=1, follow=True) == "c\nd\n"
+        chunks = bench.runtime.logs(key, LogQuery(tail=1, follow=True))
+        assert await anext(chunks) == b"c\n"
+        await bench.runtime.execute(key, ("sh", "-c", ": > go"), PATIENCE)
+        assert b"".join([chunk async for chunk in chunks]) == b"d\n"
 
     play(tree, "worker-8", scenario)
 

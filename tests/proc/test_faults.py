@@ -189,7 +189,11 @@ def test_faults_expire_in_every_process_without_the_supervisor() -> None:
             finally:
                 os.kill(supervisor, signal.SIGCONT)
             await eventually(lambda: world.running("a-0"), within=PATIENCE)
-            assert (await world.status())["rules"] == []
+
+            async def expired() -> bool:
+                return (await world.status())["rules"] == []
+
+            await eventually(expired, within=PATIENCE)
 
         play(directory, scenario)
         asked, acknowledged, end = times

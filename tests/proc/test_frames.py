@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import socket
 import struct
@@ -20,7 +19,7 @@ from cluster.world.interface import Spec
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.supervisor.control_protocol import call_blocking
 from cluster.world.proc.world import ProcWorld
-from tests.proc.harness import PATIENCE
+from tests.proc.harness import PATIENCE, until
 from tests.proc.trees import journal, pids, play, tree
 
 pytestmark = pytest.mark.proc
@@ -103,19 +102,18 @@ def test_dropped_frames_are_recorded_once_for_each_reason(directory: Path) -> No
     unknown_sender = encode("k", "unknown", "p", 1, 1, 0, 0.0, 1, None)
     misled = encode("k", "p", "q", 1, 1, 0, 0.0, 1, None)
     with zmq.Context() as context, context.socket(zmq.DEALER) as sock:
-        sock.setsockopt(zmq.LINGER, 1000)
+        sock.setsockopt(zmq.LINGER, int(1000 * PATIENCE))
         sock.connect(f"tcp://{ip}:{port}")
         for _ in range(3):
             for data in (b"rubbish", unknown_sender, misled):
                 sock.send(data)
-    still_well(directory, pids(directory)["p"])
 
-    async def later() -> list[str]:
-        await asyncio.sleep(0.1)
+    def reasons() -> list[str]:
         return [r[5]["reason"] for r in journal(directory, "p") if r[4] == "bad-frame"]
 
-    reasons = asyncio.run(later())
-    assert sorted(reasons) == ["malformed", "misdirected", "unknown sender"]
+    until(lambda: len(reasons()) >= 3, reasons)
+    still_well(directory, pids(directory)["p"])
+    assert sorted(reasons()) == ["malformed", "misdirected", "unknown sender"]
 
 
 @pytest.mark.parametrize("name", ["control", "containers"])
@@ -129,7 +127,7 @@ def test_malformed_data_on_the_unix_sockets(directory: Path, name: str, data: by
     path = layout.control if name == "control" else layout.containers
     with socket.socket(socket.AF_UNIX) as sock:
         sock.connect(str(path))
-        sock.settimeout(5)
+        sock.settimeout(PATIENCE)
         with contextlib.suppress(BrokenPipeError):
             sock.sendall(struct.pack(">I", len(data)) + data if framed else data)
     assert pids(directory) == before

@@ -25,7 +25,7 @@ from cluster.pki.certificate_store import CertificateStore
 from cluster.topology import API_PORT
 from tests.kubectl.kubectl import Kubectl
 from tests.kubectl.row import row
-from tests.proc.harness import PATIENCE, Shell, running
+from tests.proc.harness import PATIENCE, Shell, running, until
 from tests.proc.trees import pids
 from tests.subnets import SUBNET
 
@@ -233,9 +233,9 @@ def test_a_browser_watches_over_a_websocket_with_its_token_among_the_protocols(c
     """It can neither read an answer as it comes nor set a header of a WebSocket."""
     asked = {"spec": {"expirationSeconds": 3600}}
     path = "/api/v1/namespaces/kube-system/serviceaccounts/default/token"
-    token = json.loads(client.send(request("POST", path, json.dumps(asked).encode()), client.admin)[1])["status"][
-        "token"
-    ]
+    raw = request("POST", path, json.dumps(asked).encode())
+    answer = until(lambda: (sent := client.send(raw, client.admin))[0] != 404 and sent[1], "the default account")
+    token = json.loads(answer)["status"]["token"]
     user = "system:serviceaccount:kube-system:default"
     binding = {
         "metadata": {"name": "browser"},
