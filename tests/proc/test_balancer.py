@@ -94,7 +94,7 @@ class Setup:
         return answer.decode()
 
 
-def run_scenario(scenario: Callable[[Setup], Awaitable[None]], drain: float = WITHIN) -> None:
+def run_scenario(scenario: Callable[[Setup], Awaitable[None]], drain: float = WITHIN, silence: float = WITHIN) -> None:
     async def main() -> None:
         setup, unused = Setup(), None
         for apiserver in setup.apiservers:
@@ -102,7 +102,8 @@ def run_scenario(scenario: Callable[[Setup], Awaitable[None]], drain: float = WI
         servers = tuple({"machine": s.name, "address": "127.78.0.1", "port": s.port} for s in setup.apiservers)
         nothing: Any = unused
         host = Host("balancer-0", "balancer", 1, nothing, Random(0), nothing, nothing, setup.links, setup.note)
-        running = asyncio.ensure_future(Balancer(host, Config(ADDRESS, setup.port, servers, drain=drain)).run())
+        config = Config(ADDRESS, setup.port, servers, silence=silence, drain=drain)
+        running = asyncio.ensure_future(Balancer(host, config).run())
         try:
             await setup.until(a="ready", b="ready")
             await scenario(setup)
@@ -145,7 +146,7 @@ def test_a_paused_apiserver_loses_its_connections() -> None:
         assert setup.states["a"] == "down"
         writer.close()
 
-    run_scenario(scenario, drain=0.1)
+    run_scenario(scenario, drain=0.1, silence=1.0)
 
 
 def test_a_busy_apiserver_keeps_its_connections_and_the_last_one_is_waited_for() -> None:
@@ -165,7 +166,7 @@ def test_a_busy_apiserver_keeps_its_connections_and_the_last_one_is_waited_for()
         writer.write(b"late\n")
         assert await reader.readline() == b"a late\n"
 
-    run_scenario(scenario)
+    run_scenario(scenario, silence=1.0)
 
 
 def test_an_unready_apiserver_gets_no_new_connections() -> None:

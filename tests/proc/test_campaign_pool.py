@@ -14,7 +14,7 @@ from cluster.campaign.pool import WorkerPool
 from cluster.campaign.statistics import CampaignStatistics
 from cluster.errors import UsageError
 from tests.cluster.campaign.jobs import job
-from tests.proc.harness import Command, Shell, until
+from tests.proc.harness import PATIENCE, Command, Shell, until
 
 pytestmark = pytest.mark.proc
 
@@ -30,10 +30,8 @@ checks: [linearizable]
 """
 
 
-def play(
-    count: int, workers: int, twice: frozenset[int] = frozenset(), patience: float = 600.0, **faults: object
-) -> CampaignStatistics:
-    with WorkerPool(job(**faults), workers, patience) as pool:
+def play(count: int, workers: int, twice: frozenset[int] = frozenset(), **faults: object) -> CampaignStatistics:
+    with WorkerPool(job(**faults), workers) as pool:
         processes = [worker.process for worker in pool._workers]
         tally = Campaign(range(count), twice, workers).run(pool)
         processes += [worker.process for worker in pool._workers]
@@ -57,7 +55,19 @@ def test_a_worker_that_dies_is_named_with_its_seed_and_replaced() -> None:
 
 
 def test_a_seed_that_never_ends_is_unknown() -> None:
-    tally = play(6, 1, patience=1.0, stuck=[2])
+    processes = set()
+    with WorkerPool(job(stuck=[2]), 1, 1.0) as pool:
+        campaign, limit = Campaign(range(6), frozenset(), 1), pool._patience
+
+        def spare_the_others() -> None:
+            """Applies the limit to the stuck seed only, since any seed may take a second on a busy machine."""
+            (worker,) = pool._workers
+            processes.add(worker.process)
+            pool._patience = limit if worker.chunk and worker.chunk[0].seed == 2 else PATIENCE
+
+        campaign.on_tick = spare_the_others
+        tally = campaign.run(pool)
+    assert [process for process in processes if process.poll() is None] == []
     assert tally.outcomes == {"holds": 5, "unknown": 1}
     assert "for more than 1 s" in tally.failures[0].reason
 

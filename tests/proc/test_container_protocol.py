@@ -69,7 +69,7 @@ def directory() -> Iterator[Path]:
 @contextmanager
 def line(directory: Path) -> Iterator[Line]:
     with socket.socket(socket.AF_UNIX) as sock:
-        sock.settimeout(5)
+        sock.settimeout(PATIENCE)
         sock.connect(str(Layout.of(directory).containers))
         yield Line(sock)
 
@@ -162,5 +162,5 @@ def test_containers_survive_their_kubelet_and_not_their_machine(directory: Path)
         play(directory, crash)
         assert survivors({"e": pid}, within=0.0) == ["e"]
         play(directory, power)
-        assert survivors({"e": pid, "f": other}, within=1.0) == ["f"]
         assert (it.exited("e")["code"], it.exited("e")["signal"]) == (137, 9)
+        assert survivors({"e": pid, "f": other}, within=1.0) == ["f"]

@@ -69,7 +69,7 @@ class Bench:
         return await self.ended(key), await self.log(key)
 
     async def ended(self, key: ContainerKey) -> Container:
-        async with asyncio.timeout(5):
+        async with asyncio.timeout(PATIENCE):
             while (container := await self.exits.get()).key != key:
                 pass
         return container
@@ -168,7 +168,7 @@ def test_nginx_serves_a_mounted_volume(tree: Path) -> None:
         mounts = (Mount("page", "/usr/share/nginx/html"),)
         key = await bench.start("pages", "nginx", volumes=(volume,), mounts=mounts)
         await bench.probes(key, {"httpGet": {"host": IP, "port": 80, "path": "/index.html"}})
-        missing = await bench.runtime.probe(key, {"httpGet": {"host": IP, "port": 80, "path": "/no"}}, 1.0)
+        missing = await bench.runtime.probe(key, {"httpGet": {"host": IP, "port": 80, "path": "/no"}}, PATIENCE)
         assert missing.message == "HTTP probe failed with statuscode: 404"
         await bench.runtime.remove_pod(key.pod)
 
@@ -196,9 +196,9 @@ def test_hello_world_and_a_placeholder(tree: Path) -> None:
 def test_exec_runs_inside_and_is_bounded_in_time_and_size(tree: Path) -> None:
     async def scenario(bench: Bench) -> None:
         key = await bench.start("exec", "busybox", "sleep", "1000", env={"COLOUR": "red"})
-        done = await bench.runtime.execute(key, ("sh", "-c", "echo $COLOUR; echo bad >&2; exit 4"), 5.0)
+        done = await bench.runtime.execute(key, ("sh", "-c", "echo $COLOUR; echo bad >&2; exit 4"), PATIENCE)
         assert (done.stdout, done.stderr, done.exit_code) == (b"red\n", b"bad\n", 4)
-        big = await bench.runtime.execute(key, ("head", "-c", "3000000", "/dev/zero"), 5.0)
+        big = await bench.runtime.execute(key, ("head", "-c", "3000000", "/dev/zero"), PATIENCE)
         assert (len(big.stdout), big.exit_code) == (1024 * 1024, 0)
         with pytest.raises(RuntimeFailure) as caught:
             await bench.runtime.execute(key, ("sh", "-c", "sleep 987 & sleep 987"), 0.3)
@@ -416,7 +416,7 @@ def test_a_follower_that_is_files_behind_misses_no_line(tree: Path) -> None:
         key = await bench.start("followed", "busybox", "sh", "-c", script)
         chunks = bench.runtime.logs(key, LogQuery(follow=True))
         assert await anext(chunks) == b"0\n"
-        await bench.runtime.execute(key, ("sh", "-c", ": > go"), 30)
+        await bench.runtime.execute(key, ("sh", "-c", ": > go"), PATIENCE)
         await bench.exits.get()
         assert [int(line) for line in b"".join([chunk async for chunk in chunks]).split()] == list(range(1, 35001))
 

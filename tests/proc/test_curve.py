@@ -5,8 +5,7 @@ from __future__ import annotations
 import asyncio
 import socket
 import stat
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -29,7 +28,7 @@ from cluster.world.proc.transport.curve_auth import CurveAuth
 from cluster.world.proc.transport.curve_keys import CLIENT_KEY_NAME, KeyPair
 from cluster.world.proc.transport.network_state import NetworkState, VersionPage
 from cluster.world.proc.world import ProcWorld
-from tests.proc.harness import PATIENCE
+from tests.proc.harness import PATIENCE, until
 from tests.proc.trees import journal, pids, play, tree
 
 pytestmark = pytest.mark.proc
@@ -58,13 +57,6 @@ def key(directory: Path, name: str) -> KeyPair:
 def endpoint(directory: Path, name: str = "p") -> tuple[str, int]:
     host = call_blocking(Layout.of(directory).control, "hosts")[name]
     return host["ip"], host["port"]
-
-
-def until(holds: Callable[[], Any], within: float = 15.0) -> None:
-    end = time.monotonic() + within
-    while not holds():
-        assert time.monotonic() < end, f"not within {within} s"
-        time.sleep(0.02)
 
 
 def events(directory: Path, event: str) -> list[dict[str, str]]:

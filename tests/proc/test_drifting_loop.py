@@ -19,13 +19,13 @@ def test_the_loops_time_is_true_time_scaled_and_never_jumps() -> None:
         for rate in (1.0, 4.0, 0.5):
             before = loop.time()
             loop.set_rate(rate)
-            true, own = time.monotonic(), loop.time()
+            first, own, second = time.monotonic(), loop.time(), time.monotonic()
             assert own >= before
             await asyncio.sleep(0.2)
-            shown, passed = loop.time() - own, time.monotonic() - true
+            third, shown, last = time.monotonic(), loop.time() - own, time.monotonic()
             assert shown >= 0.2  # by its own clock it has waited long enough
-            assert passed >= 0.2 / rate - 0.001  # and no less than that is
-            assert shown == pytest.approx(passed * rate, rel=0.05, abs=0.01)
+            assert last - first >= 0.2 / rate - 0.001  # and no less than that is
+            assert (third - second) * rate - 0.001 <= shown <= (last - first) * rate + 0.001
 
     run(body(), loop)
 

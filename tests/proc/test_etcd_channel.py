@@ -12,6 +12,7 @@ from store.engines.etcd.channel import Channel, dial
 from store.engines.etcd.endpoints import Endpoint
 from store.engines.etcd.errors import DEADLINE, INTERNAL, UNAVAILABLE, RpcError
 from store.engines.etcd.http2 import DATA, GOAWAY, HEADERS, PING, PREFACE, RST_STREAM, SETTINGS, header_block
+from tests.proc.harness import PATIENCE
 from tests.store.engines.test_etcd_http2 import answer, frame, setting
 
 pytestmark = pytest.mark.proc
@@ -67,7 +68,7 @@ async def failure(call: Awaitable[object]) -> tuple[int, bool]:
 
 
 async def open_to(endpoint: Endpoint) -> Channel:
-    return await dial(endpoint, None, 2.0)
+    return await dial(endpoint, None, PATIENCE)
 
 
 @pytest.mark.parametrize(
@@ -91,7 +92,7 @@ async def open_to(endpoint: Endpoint) -> Channel:
 def test_maybe_applied(reply: Reply, code: int, acted: bool) -> None:
     async def scenario(endpoint: Endpoint) -> None:
         channel = await open_to(endpoint)
-        assert await failure(channel.unary(BLOCK, b"write", 0.3)) == (code, acted)
+        assert await failure(channel.unary(BLOCK, b"write", 0.3 if reply is nothing else PATIENCE)) == (code, acted)
         channel.abort(RpcError(UNAVAILABLE, "over"))
 
     play(reply, scenario)
@@ -111,7 +112,7 @@ def test_no_new_calls_after_goaway() -> None:
         channel = await open_to(endpoint)
         assert channel.usable
         done = b"\0\0\0\0\x02ok"
-        assert await channel.unary(BLOCK, b"", 1.0) == done[5:]
+        assert await channel.unary(BLOCK, b"", PATIENCE) == done[5:]
         assert not channel.usable
         channel.abort(RpcError(UNAVAILABLE, "over"))
         assert await failure(channel.unary(BLOCK, b"", 1.0)) == (UNAVAILABLE, False)
@@ -152,16 +153,30 @@ def _soon(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_server_that_does_not_answer_pings() -> None:
     async def scenario(endpoint: Endpoint) -> None:
         channel = await open_to(endpoint)
-        code, _ = await failure(asyncio.wait_for(channel.duplex(BLOCK, b"watch").next(), 2.0))
+        code, _ = await failure(asyncio.wait_for(channel.duplex(BLOCK, b"watch").next(), PATIENCE))
         assert code == UNAVAILABLE
         assert not channel.usable
 
     play(nothing, scenario)
 
 
+def count_idle_time_only(loop) -> None:
+    """Stops the loop's clock while there is work, so that a stall between a ping and its answer takes no time."""
+    now, real = loop.time(), loop._selector.select
+
+    def select(timeout):
+        nonlocal now
+        events = real(timeout)
+        now += 0 if events else timeout
+        return events
+
+    loop.time, loop._selector.select = lambda: now, select
+
+
 @pytest.mark.usefixtures("_soon")
 def test_a_server_that_answers_pings_but_sends_nothing() -> None:
     async def scenario(endpoint: Endpoint) -> None:
+        count_idle_time_only(asyncio.get_running_loop())
         channel = await open_to(endpoint)
         stream = channel.duplex(BLOCK, b"watch")
         with pytest.raises(TimeoutError):

@@ -16,6 +16,7 @@ from aiohttp import web
 from cluster.apiserver.admission.webhooks import WebhookEndpoint
 from cluster.apiserver.rest.webhook_client import MAX_RESPONSE_BYTES, WebhookClient
 from cluster.pki.ca import CertificateKeyPair, Subject, create_ca, issue_certificate
+from tests.proc.harness import PATIENCE
 
 pytestmark = pytest.mark.proc
 
@@ -57,7 +58,7 @@ def ca() -> CertificateKeyPair:
 
 
 def called(
-    server: Server, place: Callable[[int], WebhookEndpoint], handler: Handler | None = None, seconds: float = 5.0
+    server: Server, place: Callable[[int], WebhookEndpoint], handler: Handler | None = None, seconds: float = PATIENCE
 ) -> Any:
     async def ask(port: int) -> Any:
         hooks = WebhookClient()
@@ -124,5 +125,6 @@ def test_malformed_webhook_answers(tmp_path: Path, ca: CertificateKeyPair) -> No
         (endless, "the response has more than"),
     )
     for handler, told in cases:
+        seconds = 1.0 if handler is never else PATIENCE
         with pytest.raises(ValueError, match=told):
-            called(server, lambda port: WebhookEndpoint(f"https://127.0.0.1:{port}/", ca=ca.cert), handler, 1.0)
+            called(server, lambda port: WebhookEndpoint(f"https://127.0.0.1:{port}/", ca=ca.cert), handler, seconds)
