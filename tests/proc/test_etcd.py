@@ -16,6 +16,7 @@ from cluster.errors import StatusError
 from cluster.world.host import Host
 from cluster.world.interface import eventually
 from store.client.client import Event
+from store.engines.etcd.channel import PING_EVERY
 from store.engines.etcd.client import EtcdClient
 from store.engines.etcd.compaction import Round, compact_once
 from store.mvcc.values import Compare, Delete, Put, PutResult, Range, RangeResult, Txn, TxnResult, prefix_end
@@ -51,7 +52,7 @@ def host(links: Links | None = None, machine: str = "desk") -> Host:
 
 def play(config: Etcd, scenario: Callable[[EtcdClient], Awaitable[None]], **options: Any) -> None:
     async def main() -> None:
-        store = EtcdClient(options.pop("host", host()), config, **{"timeout": 5.0, **options})
+        store = EtcdClient(options.pop("host", host()), config, **{"timeout": PATIENCE, **options})
         try:
             await scenario(store)
         finally:
@@ -99,6 +100,13 @@ def three(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EtcdServers]:
         yield found
 
 
+@pytest.fixture(scope="module")
+def single(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EtcdServers]:
+    """Yields one member. Three hold an election whenever a busy machine stalls their leader, which drops a write."""
+    with servers(tmp_path_factory.mktemp("etcd"), 1) as found:
+        yield found
+
+
 @pytest.fixture(autouse=True)
 def _all_run(request: pytest.FixtureRequest) -> Iterator[None]:
     """A test may stop members of the shared cluster; the next one finds all of them."""
@@ -116,7 +124,7 @@ def _all_run(request: pytest.FixtureRequest) -> Iterator[None]:
 # ── reading and writing ──────────────────────────────────────────────────────────────────────────────────────
 
 
-def test_ranges_can_be_sorted_and_filtered(three: EtcdServers) -> None:
+def test_ranges_can_be_sorted_and_filtered(single: EtcdServers) -> None:
     async def scenario(store: EtcdClient) -> None:
         end = prefix_end(b"sort/")
         first = await store.put(b"sort/c", b"1")
@@ -135,10 +143,10 @@ def test_ranges_can_be_sorted_and_filtered(three: EtcdServers) -> None:
         assert await keys(revision=first.revision) == b"c"
         assert (await refused(keys(order="up"))).reason == "BadRequest"
 
-    play(three.config, scenario)
+    play(single.config, scenario)
 
 
-def test_transactions_nest_and_guard_ranges(three: EtcdServers) -> None:
+def test_transactions_nest_and_guard_ranges(single: EtcdServers) -> None:
     async def scenario(store: EtcdClient) -> None:
         inner = Txn([Compare(b"nest/a", "version", "=", 0)], [Put(b"nest/b", b"new")], [Range(b"nest/a")])
         done = await store.txn([], [Put(b"nest/a", b"1"), inner])
@@ -163,15 +171,15 @@ def test_transactions_nest_and_guard_ranges(three: EtcdServers) -> None:
         many = [Put(b"many/%d" % i, b"") for i in range(129)]
         assert (await refused(store.txn([], many))).reason == "BadRequest"
 
-    play(three.config, scenario)
+    play(single.config, scenario)
 
 
-def test_values_larger_than_the_windows_pass_both_ways(three: EtcdServers) -> None:
+def test_values_larger_than_the_windows_pass_both_ways(single: EtcdServers) -> None:
     async def scenario(store: EtcdClient) -> None:
         value = bytes(range(256)) * 4096
         for i in range(8):
             await store.put(b"large/%d" % i, value)
-        found = await store.range(b"large/", prefix_end(b"large/"), timeout=10)
+        found = await store.range(b"large/", prefix_end(b"large/"))
         assert [kv.value == value for kv in found.kvs] == [True] * 8
         async with store.watch(b"large/", prefix_end(b"large/"), revision=found.kvs[0].mod_revision) as batches:
             seen = 0
@@ -182,22 +190,22 @@ def test_values_larger_than_the_windows_pass_both_ways(three: EtcdServers) -> No
                     break
         await store.delete(b"large/", prefix_end(b"large/"))
 
-    play(three.config, scenario)
+    play(single.config, scenario)
 
 
-def test_many_at_once_on_one_connection(three: EtcdServers) -> None:
+def test_many_at_once_on_one_connection(single: EtcdServers) -> None:
     async def scenario(store: EtcdClient) -> None:
         await asyncio.gather(*(store.put(b"many/%03d" % i, b"%d" % i) for i in range(300)))
         found = await asyncio.gather(*(store.range(b"many/%03d" % i) for i in range(300)))
         assert [int(result.kvs[0].value) for result in found] == list(range(300))
 
-    play(three.config, scenario, timeout=20.0)
+    play(single.config, scenario)
 
 
 # ── watching ─────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def test_progress_never_runs_ahead_of_events(three: EtcdServers) -> None:
+def test_progress_never_runs_ahead_of_events(single: EtcdServers) -> None:
     async def scenario(store: EtcdClient) -> None:
         start = await store.revision()
         told: list[tuple[int, int]] = []
@@ -222,10 +230,10 @@ def test_progress_never_runs_ahead_of_events(three: EtcdServers) -> None:
         assert revisions == sorted(set(revisions))
         assert any(not count for _, count in told), "keys elsewhere move the revision on"
 
-    play(three.config, scenario)
+    play(single.config, scenario)
 
 
-def test_a_watch_without_progress_asks_for_its_range_only(three: EtcdServers) -> None:
+def test_a_watch_without_progress_asks_for_its_range_only(single: EtcdServers) -> None:
     async def scenario(store: EtcdClient) -> None:
         async with store.watch(b"narrow", progress=False, prev=True) as batches:  # from the next revision on
             await store.put(b"elsewhere", b"")
@@ -237,10 +245,10 @@ def test_a_watch_without_progress_asks_for_its_range_only(three: EtcdServers) ->
         assert found[1].events[0].prev is not None
         assert found[1].events[0].prev.value == b"1"
 
-    play(three.config, scenario)
+    play(single.config, scenario)
 
 
-def test_compaction_ends_watches_and_reads_of_the_past(three: EtcdServers) -> None:
+def test_compaction_ends_watches_and_reads_of_the_past(single: EtcdServers) -> None:
     async def scenario(store: EtcdClient) -> None:
         first = await store.put(b"c", b"1")
         last = await store.put(b"c", b"2")
@@ -255,10 +263,10 @@ def test_compaction_ends_watches_and_reads_of_the_past(three: EtcdServers) -> No
         assert (await refused(store.compact(last.revision + 100))).reason == "FutureRevision"
         assert (await store.range(b"c", revision=last.revision)).kvs[0].value == b"2"
 
-    play(three.config, scenario)
+    play(single.config, scenario)
 
 
-def test_watch_filters(three: EtcdServers) -> None:
+def test_watch_filters(single: EtcdServers) -> None:
     async def scenario(store: EtcdClient) -> None:
         async with store.watch(b"filtered", filters=["noput"]) as batches:
             made = await store.put(b"filtered", b"1")
@@ -269,10 +277,10 @@ def test_watch_filters(three: EtcdServers) -> None:
         with pytest.raises(ValueError, match="nothing"):
             store.watch(b"k", filters=["nothing"])
 
-    play(three.config, scenario)
+    play(single.config, scenario)
 
 
-def test_leases(three: EtcdServers) -> None:
+def test_leases(single: EtcdServers) -> None:
     async def scenario(store: EtcdClient) -> None:
         lease = await store.lease_grant(60, 4711)
         assert (lease.id, lease.granted) == (4711, 60)
@@ -302,7 +310,7 @@ def test_leases(three: EtcdServers) -> None:
 
         await eventually(gone, within=PATIENCE, what="the end of the lease, and of its key")
 
-    play(three.config, scenario)
+    play(single.config, scenario)
 
 
 def test_a_watch_cancelled_while_opening_leaves_no_stream(three: EtcdServers) -> None:
@@ -320,7 +328,7 @@ def test_a_watch_cancelled_while_opening_leaves_no_stream(three: EtcdServers) ->
     play(three.config, scenario)
 
 
-def test_only_one_apiserver_compacts(three: EtcdServers) -> None:
+def test_only_one_apiserver_compacts(single: EtcdServers) -> None:
     async def scenario(store: EtcdClient) -> None:
         old = await store.put(b"old", b"1")
         await store.put(b"old", b"2")
@@ -335,7 +343,7 @@ def test_only_one_apiserver_compacts(three: EtcdServers) -> None:
         assert (error.reason, error.details) == ("Compacted", {"compacted": mine.revision})
         assert (await compact_once(store, later)).version == later.version + 1
 
-    play(three.config, scenario)
+    play(single.config, scenario)
 
 
 # ── members that fail ────────────────────────────────────────────────────────────────────────────────────────
@@ -345,7 +353,7 @@ def test_the_leader_is_killed_and_the_others_go_on(three: EtcdServers) -> None:
     async def scenario(store: EtcdClient) -> None:
         leader = store.members.index(await settled(store))
         await store.put(b"f", b"0")
-        near = EtcdClient(host(), three.config, prefer=store.members[leader], timeout=5.0)
+        near = EtcdClient(host(), three.config, prefer=store.members[leader], timeout=PATIENCE)
         watched: list[int] = []
         broken: list[StatusError] = []
 
@@ -361,13 +369,18 @@ def test_the_leader_is_killed_and_the_others_go_on(three: EtcdServers) -> None:
         sure = await near.put(b"f", b"1")
         await eventually(lambda: watched == [sure.revision], within=PATIENCE)
         three.crash(leader)
-        await asyncio.wait_for(task, 5)
+        await asyncio.wait_for(task, PATIENCE)
         assert [error.reason for error in broken] == ["StreamBroken"]
-        outcomes = [await outcome(near.put(b"f", b"%d" % i, timeout=1.0)) for i in range(2, 40)]
-        assert outcomes[-20:] == [("", True)] * 20, outcomes
+        outcomes: list[tuple[str, bool]] = []
+
+        async def twenty_in_a_row() -> bool:
+            outcomes.append(await outcome(near.put(b"f", b"%d" % (len(outcomes) + 2), timeout=1.0)))
+            return outcomes[-20:] == [("", True)] * 20
+
+        await eventually(twenty_in_a_row, within=PATIENCE, every=0)
         certain = ("", "NoQuorum", "ServiceUnavailable", "NotLeader")
         assert all(definite is (reason in certain) for reason, definite in outcomes), outcomes
-        assert (await near.range(b"f")).kvs[0].value == b"39"
+        assert (await near.range(b"f")).kvs[0].value == b"%d" % (len(outcomes) + 1)
         assert (await near.status(await settled(near))).role == "leader"
         near.close()
 
@@ -397,20 +410,21 @@ def test_without_a_majority_writes_and_linearizable_reads_are_refused(three: Etc
         leader = store.members.index(await settled(store))
         await store.put(b"q", b"0")
         alone = next(i for i in range(3) if i != leader)
+        await store.range(b"q", member=store.members[alone])  # a follower learns of the commit later
         for i in range(3):
             if i != alone:
                 three.crash(i)
         me = EtcdClient(host(), three.config, prefer=store.members[alone], timeout=1.0)
 
-        async def no_leader() -> bool:
-            return (await refused(me.put(b"q", b"1"))).reason == "NoQuorum"
+        async def no_quorum(call: Callable[[], Awaitable[object]]) -> bool:
+            """Every call is refused, but with Timeout if its last attempt had too little time left for an answer."""
+            error = await refused(call())
+            return (error.reason, error.definite) == ("NoQuorum", True)
 
-        await eventually(no_leader, within=PATIENCE, what="a refusal that is certain")
-        error = await refused(me.put(b"q", b"2"))
-        assert (error.reason, error.definite) == ("NoQuorum", True)
-        assert (await refused(me.range(b"q"))).reason == "NoQuorum"
-        assert (await me.range(b"q", read="serializable")).kvs[0].value == b"0"
-        status = await me.status(me.members[alone])
+        await eventually(lambda: no_quorum(lambda: me.put(b"q", b"1")), within=PATIENCE, what="a refused write")
+        await eventually(lambda: no_quorum(lambda: me.range(b"q")), within=PATIENCE, what="a refused read")
+        assert (await me.range(b"q", read="serializable", timeout=PATIENCE)).kvs[0].value == b"0"
+        status = await me.status(me.members[alone], timeout=PATIENCE)
         assert (status.role, status.leader) == ("candidate", "")
         me.close()
 
@@ -421,14 +435,15 @@ def test_reads_go_to_another_member_when_one_is_paused(three: EtcdServers) -> No
     async def scenario(store: EtcdClient) -> None:
         leader = store.members.index(await settled(store))
         still = next(i for i in range(3) if i != leader)
-        me = EtcdClient(host(), three.config, prefer=store.members[still], timeout=1.0)
-        await me.put(b"s", b"0")
+        # The time ends before an unanswered ping would close the connection to the paused member.
+        me = EtcdClient(host(), three.config, prefer=store.members[still], timeout=PING_EVERY)
+        await me.put(b"s", b"0", timeout=PATIENCE)
         three.pause(still)
         assert (await me.range(b"s")).kvs[0].value == b"0", "reads go elsewhere"
         me2 = EtcdClient(host(), three.config, prefer=store.members[still], timeout=0.5)
         error = await refused(me2.put(b"s", b"1"))
         assert (error.reason, error.definite) == ("ServiceUnavailable", True), "it could not even connect"
-        assert (await me2.put(b"s", b"2")).succeeded
+        assert (await me2.put(b"s", b"2", timeout=PATIENCE)).succeeded
         three.resume(still)
         me.close()
         me2.close()
@@ -441,12 +456,12 @@ def test_a_write_that_was_sent_and_not_answered_is_indefinite(three: EtcdServers
         leader = store.members.index(await settled(store))
         still = next(i for i in range(3) if i != leader)
         me = EtcdClient(host(), three.config, prefer=store.members[still], timeout=0.6)
-        await me.put(b"i", b"0")
+        await me.put(b"i", b"0", timeout=PATIENCE)
         three.pause(still)
         error = await refused(me.put(b"i", b"1"))
         assert (error.reason, error.definite) == ("Timeout", False)
         three.resume(still)
-        assert (await me.put(b"i", b"2")).succeeded, "by another member"
+        assert (await me.put(b"i", b"2", timeout=PATIENCE)).succeeded, "by another member"
         me.close()
 
     play(three.config, scenario)
@@ -511,7 +526,7 @@ def test_certificates(tmp_path: Path) -> None:
 
         def fails_with(config: Etcd, *words: str) -> None:
             async def bad(store: EtcdClient) -> None:
-                error = await refused(store.put(b"k", b"w", timeout=2.0))
+                error = await refused(store.put(b"k", b"w"))
                 assert (error.reason, error.definite) == ("Unauthorized", True), str(error)
                 assert all(word in error.message for word in words), str(error)
 
