@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from random import Random
 
@@ -14,7 +14,7 @@ from cluster.client.client import Client
 from cluster.config import ClusterSpec
 from cluster.errors import StatusError
 from cluster.experiments.cluster_setup import connect_client
-from cluster.experiments.register import Outcome, Plan, run_register
+from cluster.experiments.register import Outcome, Plan, RegisterRun
 from cluster.topology import MODULES, apiservers, placements
 from cluster.world.interface import eventually
 from cluster.world.proc.launch import down, launch
@@ -41,12 +41,30 @@ async def connected(tree: Path) -> AsyncIterator[ProcWorld]:
         await world.close()
 
 
+class LongEnough(RegisterRun):
+    """A run whose faults go on after the planned time, if a busy machine has done too little by then."""
+
+    def _is_enough(self) -> bool:
+        writes = sum(o.kind != "read" and o.outcome == "ok" for o in self.recorder.history())
+        return len(self.outcome.faults) >= 4 and writes >= 50
+
+    async def _heal(self) -> None:
+        await super()._heal()
+        if not self._is_enough():
+            nemesis = asyncio.ensure_future(self._run_nemesis())
+            await eventually(lambda: nemesis.done() or self._is_enough(), within=PATIENCE, every=0.5)
+            nemesis.cancel()
+            with suppress(asyncio.CancelledError):
+                await nemesis
+            await super()._heal()
+
+
 def test_a_store_whose_members_are_killed_loses_no_acknowledged_write(tree: Path) -> None:
     plan = Plan(seconds=8.0, faults=("crash", "crash-leader"), every=0.8, lasting=0.6, pause=0.05)
 
     async def story() -> Outcome:
         async with connected(tree) as world:
-            return await run_register(world, plan, seed=1)
+            return await LongEnough(world, plan, seed=1).run()
 
     outcome = asyncio.run(story())
     assert outcome.problems == []

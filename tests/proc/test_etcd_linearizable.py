@@ -131,6 +131,7 @@ def test_registers_are_linearizable_and_watches_complete(tmp_path: Path) -> None
         watching = asyncio.ensure_future(follow(stores[6], told))
         nemesis = asyncio.ensure_future(disturb(found, stores[6]))
         await asyncio.sleep(SECONDS)
+        await eventually(partial(_is_enough, recorder), within=PATIENCE, every=1.0, what="successes and failures")
         for task in (*tasks, nemesis):
             task.cancel()
         await asyncio.gather(*tasks, nemesis, return_exceptions=True)
@@ -139,7 +140,7 @@ def test_registers_are_linearizable_and_watches_complete(tmp_path: Path) -> None
                 found.start(i)
         found.wait_healthy()
         await eventually(partial(_takes_writes, stores[0]), within=PATIENCE, what="the end")
-        end = {kv.key: kv.mod_revision for kv in (await stores[0].range(b"r", b"s")).kvs}
+        end = {kv.key: kv.mod_revision for kv in (await stores[0].range(b"r", b"s", timeout=PATIENCE)).kvs}
         await eventually(lambda: _last(told) == end, within=PATIENCE, what="the watch at the end")
         watching.cancel()
         await asyncio.gather(watching, return_exceptions=True)
@@ -160,6 +161,11 @@ def test_registers_are_linearizable_and_watches_complete(tmp_path: Path) -> None
 
     with servers(tmp_path) as found:
         asyncio.run(main(found))
+
+
+def _is_enough(recorder: Recorder) -> bool:
+    ended = [o for o in recorder.history() if o.outcome == "ok" or o.error]
+    return 100 < sum(o.outcome == "ok" for o in ended) < len(ended)
 
 
 async def _takes_writes(store: EtcdClient) -> bool:
