@@ -30,6 +30,7 @@ from cluster.world.proc.transport.network_state import NetworkState, VersionPage
 from cluster.world.proc.world import ProcWorld
 from tests.proc.harness import PATIENCE, until
 from tests.proc.trees import journal, pids, play, tree
+from tests.subnets import free_ports
 
 pytestmark = pytest.mark.proc
 
@@ -90,12 +91,6 @@ def dealer(directory: Path, server: KeyPair | None, mine: KeyPair | None) -> Ite
             sock.setsockopt(zmq.CURVE_SECRETKEY, mine.secret)
         sock.connect(f"tcp://{ip}:{port}")
         yield sock
-
-
-def free_port() -> int:
-    with socket.socket() as sock:
-        sock.bind(("127.0.0.1", 0))
-        return int(sock.getsockname()[1])
 
 
 def message_to_p(kind: str) -> bytes:
@@ -236,7 +231,7 @@ def test_a_request_is_deferred_while_a_newer_list_is_on_its_way(tmp_path: Path) 
         near, far = socket.socketpair()
         network = NetworkState(near, on_end=lambda: None)
         orders: dict[str, Any] = {"name": "a", "machine": "left", "epoch": 0.0, "page": str(page), "version": 0}
-        peers = {"a": ["left", "127.0.0.1", free_port(), mine.public]}
+        peers = {"a": ["left", "127.0.0.1", free_ports(1)[0], mine.public]}
         network.configure({**orders, "lamport": 0, "rules": [], "skew": [0.0, 1.0, 0.0], "peers": peers})
         auth, book = CurveAuth(), Journal(tmp_path / "a.1")
         bus = ZmqBus(auth, BusOptions("a", 1, "seed", mine), network, book)

@@ -12,14 +12,10 @@ import pytest
 
 from nodes.runtime.programs import postgres
 from nodes.runtime.programs.sql import Databases, statements
+from tests.subnets import free_ports
 
 pytestmark = pytest.mark.proc
 REAL_IMAGE = "capstan image load"
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as sock:
-        return sock.getsockname()[1]
 
 
 @pytest.fixture
@@ -31,7 +27,7 @@ def start(tmp_path):
             for path, text in (files or {}).items():
                 (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)
                 (tmp_path / path).write_text(text)
-            port = free_port()
+            (port,) = free_ports(1)
             env |= {"HOME": str(tmp_path), "CAPSTAN_LISTEN_PORT": str(port), "PATH": os.defpath}
             code = f"import sys; from nodes.runtime.programs.{module} import main; sys.exit(main(sys.argv))"
             words = [sys.executable, "-u", "-c", code, *args]
@@ -75,7 +71,7 @@ def test_redis_answers_as_the_real_one(start, tmp_path):
         "MULTI; INCR n; INCR k; INCR n; EXEC; MULTI; INCR n; GET; EXEC; GET n; EXEC; MULTI; MULTI; DISCARD; "
         "KEYS [^abn]; APPEND k 'x y'; GETDEL k; EXPIRE n -1; DBSIZE"
     )
-    port = free_port()
+    (port,) = free_ports(1)
     words = ["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--requirepass", "sesame"]
     with subprocess.Popen(words, cwd=tmp_path, text=True, stdout=subprocess.PIPE) as real:
         try:
