@@ -198,9 +198,13 @@ def test_a_replica_falls_behind_in_a_partition_and_catches_up(shell):
         assert "no response" in shell.run("exec", "db-1", "-c", "postgres", "--", *ask, status=2)
         assert sql(shell, "db-1", "table orders") == "before"
         assert inside(shell, "client", "nc", "db-0.db", "5432", "-e", "echo") == ""  # others still reach it
-        [fault] = shell.data("faults")
-        assert fault["connections"]["hit"] >= 2  # the replica's stream, and pg_isready
-        assert fault["connections"]["passed"] == 0
+
+        def both_hit():  # the replica's stream, which the primary writes to after its commit, and pg_isready
+            [fault] = shell.data("faults")
+            assert fault["connections"]["passed"] == 0
+            return fault["connections"]["hit"] >= 2
+
+        until(both_hit)
     finally:
         shell.run("heal")
     shows("during", lambda: sql(shell, "db-1", "table orders"))

@@ -7,6 +7,7 @@ import socket
 import pytest
 import uvloop
 
+from cluster.world.interface import eventually
 from cluster.world.proc._sandbox import support
 from nodes.kubelet.runtime import RuntimeFailure
 from nodes.runtime._container_runtime import ContainerRuntime
@@ -14,6 +15,7 @@ from nodes.runtime.attachment import Attachment
 from nodes.runtime.process import ProcessRuntime
 from nodes.runtime.programs.shim import SOCKET
 from nodes.runtime.session import ProcessSession
+from tests.proc.harness import PATIENCE
 from tests.proc.test_containers import Bench, processes
 from tests.proc.test_containers import tree as tree
 
@@ -109,7 +111,7 @@ def test_a_command_gets_three_descriptors_and_its_background_process_stays(insid
         assert (await output_of(session))[1].split() == [b"0", b"1", b"2", b"3"]  # the last is the folder itself
         assert await session.wait() == 0
         await session.close()
-        assert len(processes("sleep 1002") + processes("sleep\x001002")) == 1
+        await eventually(lambda: len(processes("sleep\x001002")) == 1, within=PATIENCE)  # it may not have run exec yet
 
     inside(body)
 

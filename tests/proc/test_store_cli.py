@@ -8,6 +8,7 @@ import os
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -34,6 +35,22 @@ def names(shell: Shell) -> list[str]:
 def leader(shell: Shell) -> str:
     """Who leads, once somebody does."""
     return until(lambda: json.loads(shell.attempt("store", "status", "-o", "json").out)["leader"])
+
+
+def of_members(shell: Shell, field: str) -> dict[str, Any]:
+    """Returns a field of `store status` for each member. It is None for one that has not answered in time."""
+    rows = json.loads(shell.attempt("store", "status", "-o", "json").out)["members"]
+    return {row["name"]: row.get(field) for row in rows}
+
+
+def wait_for_roles(shell: Shell) -> dict[str, Any]:
+    """Returns the roles as soon as every member leads or follows."""
+
+    def settled() -> dict[str, Any]:
+        roles = of_members(shell, "role")
+        return roles if set(roles.values()) == {"leader", "follower"} else {}
+
+    return until(settled, lambda: of_members(shell, "role"))
 
 
 def same_hashes(shell: Shell) -> bool:
@@ -122,15 +139,13 @@ def test_membership_changes_under_load(shell: Shell) -> None:
     until(lambda: same_hashes(shell))
     shell.run("down")
     assert "14 processes" not in shell.run("up"), "four members now"
+    assert list(wait_for_roles(shell)) == left
     assert names(shell) == left
-    status = shell.data("store", "status")
-    assert [row["name"] for row in status["members"]] == left
-    assert {row["role"] for row in status["members"]} == {"leader", "follower"}
     shell.run("create", "cm", "written", "--from-literal=a=1")
     assert shell.run("store", "member", "add", dead, "--learner").startswith(f"{dead} on master-")
     roles = {row["name"]: row["role"] for row in shell.data("store", "member", "list")}
     assert roles == {**dict.fromkeys(left, "voter"), dead: "learner"}
-    assert {row["name"]: row["role"] for row in shell.data("store", "status")["members"]}[dead] == "learner"
+    until(lambda: of_members(shell, "role")[dead] == "learner")
     until(lambda: promoted(shell, dead))
     assert {row["role"] for row in shell.data("store", "member", "list")} == {"voter"}
 
@@ -161,8 +176,7 @@ def promoted(shell: Shell, name: str) -> bool:
 
 
 def test_refused_membership_changes_have_a_reason_and_a_remedy(shared: Shell) -> None:
-    follower = next(r["name"] for r in shared.data("store", "status")["members"] if r["role"] == "follower")
-    other = next(n for n in FOUNDERS if n not in (follower, leader(shared)))
+    follower, other = (name for name, role in wait_for_roles(shared).items() if role == "follower")
     shared.run("kill", follower)
     # Until the leader misses the follower, it would carry the removal out, and lose its majority.
     shows(f"{follower} does not answer", lambda: refusal(shared, "move-leader", follower))
@@ -211,11 +225,11 @@ def test_a_member_with_a_lost_disk_is_replaced(shared: Shell) -> None:
     shared.run("kill", lost)
     shutil.rmtree(shared.home / "data" / lost)
     shared.run("restart", lost)
-    shared.shows("has come back with another disk", "store", "status")
-    assert f"`store member remove {lost}`, then `store member add {lost}`" in shared.run("store", "status")
+    said = shared.shows("has come back with another disk", "store", "status")
+    assert f"`store member remove {lost}`, then `store member add {lost}`" in said
     shared.run("store", "member", "remove", lost)
     shared.run("store", "member", "add", lost)
-    assert {row["role"] for row in shared.data("store", "status")["members"]} == {"leader", "follower"}
+    wait_for_roles(shared)
     assert shared.data("store", "hash")["same"]
 
 
@@ -227,7 +241,8 @@ def test_compaction_and_other_maintenance(shared: Shell) -> None:
     newest = shared.data("store", "hash")["members"][0]["revision"]
     assert shared.data("store", "compact", "--keep", "1")["compacted"] >= newest - 1
     assert "(Compacted)" in shared.run("store", "compact", "2", status=1)
-    past = shared.run("store", "hash", "--revision", "2", status=1)
+    # A follower compacts some time after the leader has answered.
+    past = shows("no hash of store-0, store-1, store-2", lambda: refusal(shared, "hash", "--revision", "2"))
     assert "(Compacted)" in past
     assert past.endswith("no hash of store-0, store-1, store-2\n"), "not: they differ"
     assert "exclude each other" in shared.run("store", "compact", "5", "--keep", "1", status=2)
@@ -240,7 +255,7 @@ def test_compaction_and_other_maintenance(shared: Shell) -> None:
     assert "(NotFound)" in shared.run("store", "lease", "revoke", str(lease["id"]), status=1)
     used = shared.data("store", "quota")["size"]
     assert shared.data("store", "quota", str(used + 500_000))["quota"] == used + 500_000
-    assert {row["quota"] for row in shared.data("store", "status")["members"]} == {used + 500_000}
+    until(lambda: set(of_members(shared, "quota").values()) == {used + 500_000})
     assert shared.run("store", "quota", "0").endswith(", no limit\n")
     assert shared.data("store", "alarm", "clear") == {"alarms": []}
     assert "ID is missing" in shared.run("store", "lease", "revoke", status=2)

@@ -108,6 +108,7 @@ def shared(tmp_path_factory):
         until(cluster.learn_addresses)
         until(lambda: cluster.servers("a", "web") == {"b", "c"})
         until(lambda: {cluster.outcome(p, s) for p in "ac" for s in ("far", "sticky", "local")} == {"open"})
+        until(lambda: cluster.do("a", "ask", NAMESERVER, 53).startswith("c "))
         yield cluster
 
 
