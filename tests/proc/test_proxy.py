@@ -132,13 +132,13 @@ async def pods(port: int = 0) -> AsyncIterator[int]:
 
 def on_a_tree(story: Callable[[Place], Awaitable[None]]) -> None:
     async def scenario(world: ProcWorld) -> None:
-        timing = asdict(FAST)
+        timing = asdict(PROFILES["kubernetes"])  # with `fast`, a store that stalls for a second fails a request
         await world.start("store-0", "master-0", Spec("store.member:run", {"members": ["store-0"]}))
         config = {"store": ["store-0"], "timing": timing, "service_cidr": service_cidr(SUBNET)}
         await world.start("apiserver-0", "master-0", Spec("cluster.apiserver.component:run", config))
         client = Client(Rpc(await world.join("desk", "desk")), ("apiserver-0",), timeout=5.0)
         async with pods() as port:
-            place = Place(world, client, port)
+            place = Place(world, client.with_timeout(PATIENCE), port)
 
             async def serves() -> bool:
                 with suppress(StatusError):
@@ -194,6 +194,7 @@ async def _cut(place: Place) -> None:
         await reader.readexactly(1)
     writer.close()
     asking = [asyncio.create_task(place.ask()) for _ in range(4)]
+    await eventually(lambda: sum(task.done() for task in asking) >= 2, within=PATIENCE)
     done, waiting = await asyncio.wait(asking, timeout=0.5)
     assert sorted(task.result() for task in done) == ["a", "a"]
     assert len(waiting) == 2

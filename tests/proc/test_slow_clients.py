@@ -15,6 +15,7 @@ from cluster.apiserver.component import HttpsConfig
 from cluster.apiserver.rest import server
 from cluster.apiserver.rest.http_messages import StreamingResponse
 from cluster.apiserver.rest.server import HttpsServer
+from tests.subnets import free_ports
 
 pytestmark = pytest.mark.proc
 
@@ -28,14 +29,14 @@ class Nobody:
         raise AssertionError("half a request was handed on")
 
 
-def at_a_door(monkeypatch: pytest.MonkeyPatch, story: Callable[[int], Awaitable[None]]) -> None:
-    monkeypatch.setattr(server, "HEADER_TIMEOUT", 0.3)
-    monkeypatch.setattr(server, "BODY_TIMEOUT", 0.3)
+def at_a_door(
+    monkeypatch: pytest.MonkeyPatch, story: Callable[[int], Awaitable[None]], short: str = "HEADER_TIMEOUT"
+) -> None:
+    monkeypatch.setattr(server, short, 0.3)
     monkeypatch.setattr(server, "SHUTDOWN_TIMEOUT", 0.1)
 
     async def whole() -> None:
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            port = free.getsockname()[1]
+        [port] = free_ports(1)
         there = HttpsServer(HttpsConfig("127.0.0.1", port), Nobody())  # type: ignore[arg-type]
         listening = asyncio.Event()
         running = asyncio.ensure_future(there.run(listening.set))
@@ -49,14 +50,20 @@ def at_a_door(monkeypatch: pytest.MonkeyPatch, story: Callable[[int], Awaitable[
 
 async def told(port: int, *pieces: bytes) -> Any:
     """What somebody is told who sends these pieces, and then nothing any more."""
-    reader, writer = await asyncio.open_connection("127.0.0.1", port)
-    for piece in pieces:
-        writer.write(piece)
-        await asyncio.sleep(0.02)
-    head = await reader.readuntil(b"\r\n\r\n")
+    # A late piece resets the connection. A plain socket still gives the answer that came before.
+    with socket.create_connection(("127.0.0.1", port)) as client:
+        client.setblocking(False)
+        for piece in pieces:
+            with suppress(ConnectionError):
+                client.send(piece)
+            await asyncio.sleep(0.02)
+        answer = b""
+        while not answer.rstrip().endswith(b"}"):
+            assert (more := await asyncio.get_running_loop().sock_recv(client, 65536)), answer
+            answer += more
+    head, _, body = answer.partition(b"\r\n\r\n")
     length = next(line for line in head.split(b"\r\n") if line.lower().startswith(b"content-length: "))
-    status = json.loads(await reader.readexactly(int(length.partition(b" ")[2])))
-    writer.close()
+    status = json.loads(body[: int(length.partition(b" ")[2])])
     assert int(head.split()[1]) == status["code"] == 400
     assert status["kind"] == "Status"
     return status["message"]
@@ -98,7 +105,7 @@ def test_a_request_body_without_an_end(monkeypatch: pytest.MonkeyPatch) -> None:
         message = await told(port, HEAD + b"Connection: close\r\n\r\n", b"{", b'"a"')
         assert message == "the body did not come within 0.3 seconds"
 
-    at_a_door(monkeypatch, story)
+    at_a_door(monkeypatch, story, "BODY_TIMEOUT")
 
 
 def test_a_client_that_closes_an_idle_watch_is_noticed() -> None:
@@ -118,8 +125,7 @@ def test_a_client_that_closes_an_idle_watch_is_noticed() -> None:
             async def handle(self, http: Any) -> StreamingResponse:
                 return StreamingResponse("application/json", quiet)
 
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            port = free.getsockname()[1]
+        [port] = free_ports(1)
         there = HttpsServer(HttpsConfig("127.0.0.1", port), Quiet())  # type: ignore[arg-type]
         listening = asyncio.Event()
         running = asyncio.ensure_future(there.run(listening.set))

@@ -13,6 +13,7 @@ import pytest
 
 from cluster.errors import UsageError
 from cluster.world.proc.layout import Layout
+from tests.proc.harness import PATIENCE
 from tests.proc.trees import pids, survivors
 
 LAUNCH = Path(__file__).resolve().parents[2] / "launch.py"
@@ -38,8 +39,8 @@ def test_sigterm_ends_the_clusters_of_the_tour(
         children = Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
         process.send_signal(number)
         try:
-            process.communicate(timeout=120)
+            process.communicate(timeout=PATIENCE)
         finally:
             process.kill()
     assert process.returncode == 130
-    assert survivors(found | {f"child {pid}": int(pid) for pid in children}, 10) == []
+    assert survivors(found | {f"child {pid}": int(pid) for pid in children}, PATIENCE) == []

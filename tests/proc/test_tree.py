@@ -56,7 +56,7 @@ def group(leader: int) -> list[int]:
 
 
 def wait_for_group(leader: int, size: int) -> None:
-    end = time.monotonic() + 5
+    end = time.monotonic() + PATIENCE
     while len(group(leader)) != size:
         assert time.monotonic() < end, group(leader)
         time.sleep(0.01)
@@ -176,7 +176,7 @@ def test_only_the_owner_can_read_the_folder(tmp_path: Path) -> None:
 
 def test_a_cluster_outlives_the_process_that_started_it(tmp_path: Path) -> None:
     code = f"from cluster.world.proc.launch import launch; launch({str(tmp_path)!r}, {{'subnet': {SUBNET}}})"
-    subprocess.run([sys.executable, "-c", code], check=True, timeout=20, cwd=Path(__file__).parents[2])
+    subprocess.run([sys.executable, "-c", code], check=True, timeout=PATIENCE, cwd=Path(__file__).parents[2])
     try:
         found = pids(tmp_path)
         assert all(os.getsid(pid) != os.getsid(0) for pid in found.values())
