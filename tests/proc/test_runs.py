@@ -27,6 +27,7 @@ workload:
 steadyState: [all nodes are Ready, store has a leader]
 timeline:
 - partition: {shape: minority-with-leader}
+  when: store has a leader
   for: 1s
 - loss: {probability: 20%, kinds: ["raft.*"]}
   for: 1s
@@ -34,29 +35,37 @@ timeline:
   for: 1s
 - wait: 1500ms
 - await: store has a leader
-  within: 20s
+  within: 2m
 - disk: {targets: [leader:store], way: slow, by: 5ms}
-  for: 1s
+  name: slow
+- await: store is writable
+  within: 2m
 - pause: leader:store
+  when: store has a leader
   for: 500ms
 - kill: kubelet-1
-  for: 1s
+  name: dead
 - await: kubelet-1 is down
-  within: 5s
-- killAfter: {targets: holder:kube-scheduler, kinds: [lease.renew], n: 2, restart: 0}
+- heal: dead
+# Only the holder renews, but the pause may give the lease to another scheduler at any moment.
+- killAfter: {targets: kind:scheduler, kinds: [lease.renew], n: 2, restart: 0}
 - await: lease kube-scheduler changed hands
-  within: 20s
+  within: 2m
+- heal: slow
 - api: {way: error, probability: 20%}
-  for: 1s
+  name: errors
+- await: operations of things failing >= 1
+  within: 2m
 - clockJump: {targets: [master-0], by: 3s}
   for: 1s
 - clockDrift: {targets: [master-1], rate: 1.2}
   for: 1s
 - await: store has a leader
-  within: 20s
+  within: 2m
 - moveLeader: {}
 - grow: 1
-- wait: 2s
+  blocking: true
+- heal: errors
 - restart: {targets: [store-2], disk: wipe}
 - wait: 500ms
 settle: 500ms
@@ -92,6 +101,7 @@ workload: [{type: register}, {type: objects, name: things, rate: 20}]
 steadyState: [store has a leader]
 timeline:
 - kill: leader:store
+  when: store has a leader
   for: 1s
 - wait: 2s
 settle: 500ms

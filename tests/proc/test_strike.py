@@ -24,7 +24,7 @@ timeline:
 - {kill: follower:store, for: 1s}
 - wait: 500ms
 - sequence:
-  - {pause: leader:store, for: 5s}
+  - {pause: leader:store, for: 10s, when: store has a leader}
   - await: leader:store changed
     within: 2m
 - await: store is writable
@@ -60,7 +60,8 @@ def test_roles_of_the_api_are_known_at_once(shell: Shell) -> None:
 
 
 def test_rules_of_a_strike_end_with_it(shell: Shell) -> None:
-    shell.run("strike", '{"partition": "master-0 | rest", "for": "500ms"}')
+    # The cut has to hit a message. If the leader stalls, the follower's own call for votes is one within 2 s.
+    shell.run("strike", '{"partition": "machine of follower:store | rest", "for": "3s"}')
     assert shell.run("faults") == "No faults in force.\n"
 
 
