@@ -20,7 +20,7 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from random import Random
-from typing import Any
+from typing import Any, NamedTuple
 
 from cluster.checkers.linearizability import check as linearizability
 from cluster.checkers.raft import find_duplicate_leaders
@@ -33,6 +33,7 @@ from cluster.world.journal import read
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.world import ProcWorld
 from store.client.client import Compare, Put, StoreClient
+from tests.proc.harness import PATIENCE
 from tests.proc.trees import tree
 
 MEMBERS = ("store-0", "store-1", "store-2")
@@ -78,13 +79,22 @@ class Summary:
     problems: list[str] = field(default_factory=list)
 
 
+class Least(NamedTuple):
+    """The faults and the answers for which a run goes on beyond its seconds, as it may have to on a busy machine."""
+
+    faults: int = 0
+    answers: int = 0
+
+
 class Run:
-    def __init__(self, world: ProcWorld, seconds: float, rate: float, seed: int) -> None:
+    def __init__(self, world: ProcWorld, seconds: float, rate: float, seed: int, least: Least) -> None:
         self.world = world
         self.seconds = seconds
         self.summary = Summary()
         self.histories: dict[str, list[Operation]] = {}
         self._rate = rate
+        self._least = least
+        self._healed = False
         self._rng = Random(f"{seed}/nemesis")
         self._seed = seed
         self._stores: list[StoreClient] = []
@@ -101,7 +111,7 @@ class Run:
         for number in range(SEATS):
             rpc = Rpc(await self.world.join(f"client-{number}", "desk"), keepalive=1.0)
             self._stores.append(StoreClient(rpc, MEMBERS, prefer=MEMBERS[number % 3], timeout=TIMEOUT))
-        await self._stores[0].put(b"begin", b"", timeout=10.0)
+        await self._stores[0].put(b"begin", b"", timeout=PATIENCE)
         start = time.monotonic()
         end = start + self.seconds
         async with asyncio.TaskGroup() as group:
@@ -120,12 +130,15 @@ class Run:
         store = self._stores[number % SEATS]
         pause = WORKERS / self._rate
         due = start + pause * rng.random()
-        while due < end:
+        while due < end or (due < end + PATIENCE and not self._has_enough()):
             await asyncio.sleep(max(0.0, due - time.monotonic()))
             now = time.monotonic()
             due = max(due + pause, now - 1.0)  # who was held up hurries, but not for ever
             key = f"k{int((now - start) / SPELL)}.{rng.randrange(AT_ONCE)}"
             await self._operate(store, key, rng.choice(("read", "read", "write", "cas")))
+
+    def _has_enough(self) -> bool:
+        return self._healed and len(self._acknowledged) >= self._least.answers
 
     async def _operate(self, store: StoreClient, key: str, kind: Kind, timeout: float | None = None) -> None:
         self._values += 1
@@ -176,7 +189,7 @@ class Run:
     async def _trouble(self, end: float) -> None:
         """One after the other; all is well again a little before the end."""
         rng = self._rng
-        while time.monotonic() < end - 6:
+        while time.monotonic() < end - 6 or self._faults.total() < self._least.faults:
             await asyncio.sleep(rng.uniform(0.2, 1.5))
             kind = rng.choice(NODES + LINKS)
             self._faults[kind] += 1
@@ -185,6 +198,7 @@ class Run:
         for name in MEMBERS:
             await self.world.resume(name)
             await self._up(name)
+        self._healed = True
 
     async def _strike(self, kind: str, seconds: float) -> None:
         world, victim = self.world, self._rng.choice(MEMBERS)
@@ -236,11 +250,11 @@ class Run:
         """What was acknowledged must be there: the last read belongs to each key's history."""
         for place in range(0, len(self.histories), 100):
             keys = list(self.histories)[place : place + 100]
-            await asyncio.gather(*(self._operate(self._stores[0], key, "read", timeout=10.0) for key in keys))
+            await asyncio.gather(*(self._operate(self._stores[0], key, "read", timeout=PATIENCE) for key in keys))
 
     async def _agree(self) -> None:
         store = self._stores[0]
-        revision = (await store.put(b"end", b"", timeout=10.0)).revision
+        revision = (await store.put(b"end", b"", timeout=PATIENCE)).revision
         digests: dict[str, str] = {}
         until = time.monotonic() + 20
         while len(digests) < len(MEMBERS) and time.monotonic() < until:
@@ -301,13 +315,15 @@ async def connected(directory: Path) -> AsyncIterator[ProcWorld]:
         await world.close()
 
 
-def run(seconds: float, rate: float, seed: int, tell: Callable[[str], None] = lambda text: None) -> Summary:
+def run(
+    seconds: float, rate: float, seed: int, least: Least, tell: Callable[[str], None] = lambda text: None
+) -> Summary:
     """The whole of it, in a tree of its own."""
     with tree(preload=["store.member"], journal="events", journal_bytes=1 << 30) as directory:
 
         async def body() -> Run:
             async with connected(directory) as world:
-                story = Run(world, seconds, rate, seed)
+                story = Run(world, seconds, rate, seed, least)
                 await story.play()
                 return story
 
@@ -323,7 +339,7 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--out", type=Path, help="where the summary goes, as JSON")
     asked = parser.parse_args()
-    summary = run(asked.minutes * 60, asked.rate, asked.seed, tell=print)
+    summary = run(asked.minutes * 60, asked.rate, asked.seed, Least(), tell=print)
     text = json.dumps({name: getattr(summary, name) for name in Summary.__slots__}, indent=2)
     if asked.out is not None:
         asked.out.write_text(text + "\n")

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from tests.proc.nemesis import LINKS, NODES, run
+from tests.proc.nemesis import LINKS, NODES, Least, run
 
 pytestmark = pytest.mark.proc
 
 
 def test_the_store_is_linearizable_under_faults() -> None:
-    summary = run(seconds=20.0, rate=300.0, seed=3)
+    # The seventh fault of this seed ends all members, so that there has to be a second leader.
+    summary = run(seconds=20.0, rate=300.0, seed=3, least=Least(faults=7, answers=2001))
     assert summary.problems == []
     assert summary.outcomes["ok"] > 2000
     assert sum(summary.faults.values()) >= 5
