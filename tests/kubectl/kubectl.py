@@ -13,12 +13,14 @@ import shlex
 import shutil
 import subprocess
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
+from http.client import HTTPSConnection
 from pathlib import Path
 
 import pytest
 import yaml
 
+from tests.kubectl.restclients import connection
 from tests.kubectl.row import Row
 from tests.proc.harness import PATIENCE, Shell, running, until
 
@@ -62,7 +64,20 @@ class Kubectl:
         one.config = self.folder / f"kubeconfig-{namespace}"
         one.config.write_text(yaml.safe_dump(config))
         self.check(Row(f"create namespace {namespace}", (f"namespace/{namespace} created",)))
+        self.wait_for_account(namespace)
         return one
+
+    def wait_for_account(self, namespace: str) -> None:
+        """Waits until a controller has made the default ServiceAccount, without which pods are refused."""
+        server, tls = connection(self.config, self.home)
+
+        def exists() -> bool:  # a request from here costs less CPU than a command
+            with closing(HTTPSConnection(server.removeprefix("https://"), context=tls, timeout=PATIENCE)) as client:
+                client.request("GET", f"/api/v1/namespaces/{namespace}/serviceaccounts/default")
+                with client.getresponse() as answer:
+                    return answer.status == 200
+
+        until(exists, f"the default ServiceAccount of {namespace}")
 
     def start(self, *words: str, **env: str) -> subprocess.Popen[str]:
         pipe = subprocess.PIPE
@@ -120,4 +135,6 @@ def cluster(folder: Path, *options: str, name: str = "dev") -> Iterator[Kubectl]
     """Yields the kubectl of a cluster that is up for the block: see `Shell.up`."""
     found()
     with running(folder, *options, name=name) as shell:
-        yield Kubectl(shell)
+        kubectl = Kubectl(shell)
+        kubectl.wait_for_account("default")
+        yield kubectl

@@ -15,7 +15,6 @@ pytestmark = pytest.mark.proc
 @pytest.fixture(scope="module")
 def kubectl(tmp_path_factory):
     with cluster(tmp_path_factory.mktemp("processes"), "--runtime", "process", "--dns") as one:
-        one.check(until("get serviceaccount default"))
         yield one
 
 

@@ -37,7 +37,6 @@ def kubectl(tmp_path_factory):
     options = "--replace scheduler=mine:run --without proxy"
     with cluster(folder, *options.split()) as one:
         one.check(row("cordon worker-0"))  # our scheduler would place no pod now
-        one.check(until("get serviceaccount default"))
         yield one
 
 
