@@ -26,3 +26,7 @@ def row(command: str, *shows: str, status: int = 0, stdin: str = "", hides: str 
 
 def until(command: str, *shows: str) -> Row:
     return Row(command, shows, until=True)
+
+
+def until_refused(command: str, *shows: str) -> Row:
+    return Row(command, shows, status=1, until=True)

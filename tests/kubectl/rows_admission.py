@@ -1,6 +1,6 @@
 """Rows about what admission adds, charges and refuses. Data only."""
 
-from tests.kubectl.row import Row, row, until
+from tests.kubectl.row import Row, row, until, until_refused
 
 QUOTA = """
 apiVersion: v1
@@ -59,17 +59,12 @@ webhooks:
 """
 EXCEEDED = r"exceeded quota: small, requested: pods=1, used: pods=1, limited: pods=1"
 
-
-def until_refused(command: str, *shows: str) -> Row:
-    return Row(command, shows, status=1, until=True)
-
-
 ADMISSION: dict[str, tuple[Row, ...]] = {
     "quotas": (
         row("create -f -", "resourcequota/small created", stdin=QUOTA),
         until("get quota small", r"pods: 0/1, services.nodeports: 0/0"),
         row("run one --image=nginx", "pod/one created"),
-        row("get quota small", r"pods: 1/1"),
+        until("get quota small", r"pods: 1/1"),
         row("run two --image=nginx", r'pods "two" is forbidden: ' + EXCEEDED, status=1),
         row("run two --image=nginx --dry-run=server", EXCEEDED, status=1),
         row("create service nodeport s --tcp=80", "exceeded quota: small, requested: services.nodeports=1", status=1),

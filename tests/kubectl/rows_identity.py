@@ -1,6 +1,6 @@
 """Rows about who may do what: roles and bindings, accounts and their tokens, certificate requests. Data only."""
 
-from tests.kubectl.row import Row, row, until
+from tests.kubectl.row import Row, row, until, until_refused
 
 REQUEST = (
     "LS0tLS1CRUdJTiBDRVJUSUZJQ0FURSBSRVFVRVNULS0tLS0KTUlIZ01JR0hBZ0VBTUNVeEV6QVJCZ05WQkFvTUNtUmxkbVZzYjNC"
@@ -47,7 +47,7 @@ IDENTITY: dict[str, tuple[Row, ...]] = {
     "roles": (
         row("get clusterroles", "^cluster-admin ", "^view ", "^system:kube-scheduler ", "^system:controller:job-"),
         row("get clusterrolebindings", "^cluster-admin +ClusterRole/cluster-admin", "^system:discovery "),
-        row("describe clusterrole view", r"configmaps +\[\] +\[\] +\[get list watch\]"),
+        until("describe clusterrole view", r"configmaps +\[\] +\[\] +\[get list watch\]"),
         row("create role pod-reader --verb=get --verb=list --resource=pods", "role.*/pod-reader created"),
         row("create rolebinding jane-reads --role=pod-reader --user=jane", "rolebinding.*/jane-reads created"),
         row("get rolebinding -o wide", r"^jane-reads +Role/pod-reader +\S+ +jane"),
@@ -74,7 +74,7 @@ IDENTITY: dict[str, tuple[Row, ...]] = {
         until("get clusterrole view -o yaml", "- crontabs"),
         row("delete clusterrole roles-crontabs", "deleted"),
         row("delete rolebinding jane-reads", "deleted"),
-        row("auth can-i list pods --as jane", "^no", status=1),
+        until_refused("auth can-i list pods --as jane", "^no"),
     ),
     "accounts": (
         until("get sa", r"^default +0 "),

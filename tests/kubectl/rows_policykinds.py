@@ -109,7 +109,7 @@ POLICY_KINDS: dict[str, tuple[Row, ...]] = {
         row("delete validatingwebhookconfiguration kept-only", "deleted"),
     ),
     "health": (
-        row("get cs", r"^scheduler +Healthy +ok", r"^controller-manager +Healthy +ok", r"^store-0 +Healthy +ok"),
+        until("get cs", r"^scheduler +Healthy +ok", r"^controller-manager +Healthy +ok", r"^store-0 +Healthy +ok"),
         row("describe cs scheduler", r"Status: +True"),
         row("delete cs scheduler", "the server does not allow this method on the requested resource", status=1),
         row("get apiservices", r"^NAME +SERVICE +AVAILABLE +AGE", r"^v1\.apps +Local +True"),

@@ -25,6 +25,7 @@ DONE = "partitioned roll out complete: 2 new pods have been updated"
 FILE = "scenarios/manifests/statefulset-web.yaml"
 IMAGES = "get pods -l app=web -o custom-columns=NAME:.metadata.name,IMAGE:.spec.containers[0].image"
 NAMES = "get pods -l app=web -o name"
+OWNERS = "get pods -l app=web -o jsonpath={.items[*].metadata.ownerReferences[*].kind}"
 
 
 def partition(number: int) -> str:
@@ -52,6 +53,7 @@ WALK_THROUGH = (
     row("delete statefulset web --cascade=orphan", 'statefulset.apps "web" deleted'),
     until(NAMES, r"\Apod/web-0\npod/web-1\npod/web-2\n\Z"),
     row(f"apply -f {FILE}", "statefulset.apps/web created"),
+    until(OWNERS, r"\AStatefulSet StatefulSet StatefulSet\Z"),  # a pod that is not yet adopted would stay
     row("delete statefulset web", 'statefulset.apps "web" deleted'),
     until(NAMES, r"\A\Z|No resources found"),
 )
@@ -64,7 +66,7 @@ STATEFUL_SETS: dict[str, tuple[Row, ...]] = {
         row("get sts", r"^web +2/2 +\S+$"),
         row("get pods -l app=web -o name", r"\Apod/web-0\npod/web-1\n\Z"),
         row("get pods -l apps.kubernetes.io/pod-index=1 -o name", r"\Apod/web-1\n\Z"),
-        row("describe sts web", r"^Pods Status: +2 Running / 0 Waiting / 0 Succeeded / 0 Failed",
+        until("describe sts web", r"^Pods Status: +2 Running / 0 Waiting / 0 Succeeded / 0 Failed",
             "statefulset-controller +create Pod web-1 in StatefulSet web successful"),
         row("get controllerrevisions", r"^web-\w+ +statefulset.apps/web +1 "),
         row("set image sts/web main=nginx:1.28", "statefulset.apps/web image updated"),
@@ -86,7 +88,7 @@ STATEFUL_SETS: dict[str, tuple[Row, ...]] = {
     "replicationcontrollers": (
         row("create -f -", "replicationcontroller/old created", stdin=CONTROLLER),
         until("get rc", r"^old +2 +2 +2 "),
-        row("describe rc old", r"^Pods Status: +2 Running", "replication-controller +Created pod: old-"),
+        until("describe rc old", r"^Pods Status: +2 Running", "replication-controller +Created pod: old-"),
         row("scale rc old --replicas=1", "replicationcontroller/old scaled"),
         until("get rc", r"^old +1 +1 +1 "),
         row("delete rc old", 'replicationcontroller "old" deleted'),

@@ -166,6 +166,9 @@ def test_an_apiserver_that_gets_sigterm_ends_its_watches_as_one_does(kubectl: Ku
     watch = kubectl.start("--context", f"{NAME}-master-2", "get", "ns", "-w", "-o", "name")
     assert watch.stdout is not None
     assert watch.stdout.readline().startswith("namespace/")
+    # kubectl prints its list before it opens the watch. Only a later change shows that the watch is open.
+    kubectl.shell.run("create", "namespace", "later")
+    assert "namespace/later\n" in watch.stdout
     asyncio.run(_told_to_end(kubectl, "apiserver-2"))
     out, error = watch.communicate(timeout=PATIENCE)
     assert watch.returncode == 0, out + error

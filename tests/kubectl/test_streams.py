@@ -13,7 +13,7 @@ import pytest
 
 from tests.kubectl.kubectl import Kubectl, cluster, minor_of
 from tests.kubectl.restclients import connection
-from tests.kubectl.row import row
+from tests.kubectl.row import row, until
 from tests.kubectl.rows_streams import STREAMS
 from tests.proc.harness import PATIENCE
 
@@ -46,6 +46,7 @@ def test_a_port_of_a_service_is_forwarded(kubectl: Kubectl) -> None:
     inside.check(row("create deployment web --image=nginx", "created"))
     inside.check(row("expose deployment web --port=81 --target-port=80", "exposed"))
     inside.check(row("rollout status deployment/web --timeout=2m", "successfully rolled out"))
+    inside.check(until("logs deployment/web", "listens on"))  # without a probe, the pod is ready before that
     forward = inside.start("port-forward", "svc/web", ":81")
     try:
         assert forward.stdout is not None
