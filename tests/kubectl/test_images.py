@@ -13,6 +13,7 @@ import pytest
 from nodes.network.ports import local_port
 from tests.kubectl.kubectl import cluster, minor_of
 from tests.kubectl.row import row, until
+from tests.proc.harness import shows
 from tests.subnets import OTHER_SUBNET
 
 pytestmark = pytest.mark.proc
@@ -23,7 +24,7 @@ TYPO = (
     row("rollout status deployment/lesson"),
     row("set image deployment/lesson nginx=nginx:1.161"),
     until("get pods", "0/1 +ImagePullBackOff"),
-    row("get deployment lesson", "^lesson +3/3 +1 +3 "),
+    until("get deployment lesson", "^lesson +3/3 +1 +3 "),
     until("describe pods", r"nginx:1.161: not found \(the versions", "Error: ErrImagePull"),
     row("rollout undo deployment/lesson"),
     row("rollout status deployment/lesson", "successfully rolled out"),
@@ -37,7 +38,7 @@ AUTOSCALING = (
     until("get hpa busy", r"\d%/50% "),
     row("run load --image=busybox -- sh -c 'while sleep 0.2; do curl -s $BUSY_SERVICE_HOST:8080; done'"),
     until("get hpa busy", r"\d%/50% +1 +4 +4 "),
-    row("logs load", "^pod: busy-", "^node: worker-0", "^image: hpa-example"),
+    until("logs load", "^pod: busy-", "^node: worker-0", "^image: hpa-example"),
     row(f"patch hpa.v2.autoscaling busy -p '{BY_REQUESTS}'"),
     until("get hpa busy", r" [1-9]\d*m?/50m +1 +4 +4 "),
     row("delete pod load"),
@@ -47,10 +48,18 @@ AUTOSCALING = (
 
 @pytest.fixture(scope="module")
 def kubectl(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("images")
-    (folder / "scenarios").symlink_to(ROOT / "scenarios")
-    # The autoscaler of the profile `kubernetes` looks only every 15 s.
-    with cluster(folder, "--profile", "fast", "--strict-images") as one:
+    with cluster(tmp_path_factory.mktemp("images"), "--strict-images") as one:
+        yield one
+
+
+@pytest.fixture
+def fast(tmp_path):
+    """Yields a cluster for the autoscaler, which looks only every 15 s in the profile `kubernetes`.
+
+    The other tests cannot use it: its node is tainted when the kubelet stalls for 2 s, and `container run` then fails.
+    """
+    (tmp_path / "scenarios").symlink_to(ROOT / "scenarios")
+    with cluster(tmp_path, "--profile", "fast", "--strict-images", "--subnet", OTHER_SUBNET) as one:
         yield one
 
 
@@ -77,7 +86,8 @@ def test_the_page_shows_these_commands():
 
 
 @pytest.mark.parametrize(("name", "rows"), [("typo", TYPO), ("autoscaling", AUTOSCALING)])
-def test_walk_through(kubectl, name, rows):
+def test_walk_through(request, name, rows):
+    kubectl = request.getfixturevalue("fast" if rows is AUTOSCALING else "kubectl")
     inside = kubectl.inside(name)
     for each in rows:
         if minor_of(kubectl.path) < 34:
@@ -107,7 +117,7 @@ def test_dockers_words(capstan, server):
     ip = server("site", "-p 8080:80")
     assert re.fullmatch(r"80/tcp -> 127\.[\d.]+:8080\n", capstan("container port site"))
     assert capstan(f"container exec site curl -s {ip}:{local_port(80)}/Dockerfile").startswith("FROM httpd")
-    assert "GET /Dockerfile" in capstan("container logs site")
+    shows("GET /Dockerfile", lambda: capstan("container logs site"))
     assert re.search(r"site +site +Up \d+s +worker-0", capstan("container ps"))
     assert "it is running" in capstan("container rm site", 1)
     assert "ErrImagePull" in capstan("container run --name site2 site:2", 125).replace(
