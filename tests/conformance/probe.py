@@ -14,6 +14,8 @@ from cluster.world.host import Envelope, Host
 class Config:
     ends_after: float = 0.0
     """Seconds until it returns by itself; 0: never."""
+    ends_once: bool = False
+    """If set, it does not return again after a restart."""
 
 
 async def run(host: Host, config: Config) -> None:
@@ -68,7 +70,10 @@ async def run(host: Host, config: Config) -> None:
                 return body
 
     rpc.serve("do", do)
-    await asyncio.sleep(config.ends_after or 1e6)
+    has_ended = config.ends_once and host.disk.names("ended")
+    await asyncio.sleep(config.ends_after if config.ends_after and not has_ended else 1e6)
+    if config.ends_once:
+        await host.disk.replace("ended", b"")
 
 
 class Collector:

@@ -13,6 +13,7 @@ from cluster.world.host import Host
 from cluster.world.interface import Spec, World, eventually
 from tests.conformance.conftest import Play
 from tests.conformance.probe import Collector
+from tests.proc.harness import PATIENCE
 
 PROBE = Spec("tests.conformance.probe:run")
 
@@ -32,7 +33,7 @@ async def arrives(a: Host, got: Collector, kind: str) -> None:
         a.bus.send("b", kind, None)
         return False
 
-    await eventually(holds, within=5, what=f"{kind} arrives")
+    await eventually(holds, within=PATIENCE, what=f"{kind} arrives")
 
 
 def test_a_message_arrives_as_it_was_sent(play: Play) -> None:
@@ -40,7 +41,7 @@ def test_a_message_arrives_as_it_was_sent(play: Play) -> None:
         a, b, got = await pair(world)
         body = {"text": "ü", "blob": b"\x00\xff", "list": [1, -2, 3.5, None, True], "map": {"deep": {"er": []}}}
         id = a.bus.send("b", "some.kind", body, corr=7, timeout=1.5)
-        await eventually(lambda: len(got.got) == 1, within=5)
+        await eventually(lambda: len(got.got) == 1, within=PATIENCE)
         envelope = got.got[0]
         assert (envelope.kind, envelope.src, envelope.dst) == ("some.kind", "a", "b")
         assert (envelope.id, envelope.corr, envelope.timeout, envelope.body) == (id, 7, 1.5, body)
@@ -55,7 +56,7 @@ def test_ids_rise_and_order_between_two_is_kept_without_faults(play: Play) -> No
         a, b, got = await pair(world)
         await arrives(a, got, "first")
         ids = [a.bus.send("b", "n", n) for n in range(500)]
-        await eventually(lambda: got.kinds().count("n") == 500, within=5)
+        await eventually(lambda: got.kinds().count("n") == 500, within=PATIENCE)
         assert ids == sorted(set(ids))
         assert sorted(e.body for e in got.got if e.kind == "n") == list(range(500))
 
@@ -77,7 +78,7 @@ def test_a_message_to_an_unknown_host_is_lost(play: Play) -> None:
         assert a.bus.send("unknown", "k", 1) > 0
         await world.start("p", "right", PROBE)
         rpc = Rpc(a)
-        assert await rpc.call("p", "do", 1, timeout=5) == 1
+        assert await rpc.call("p", "do", 1, timeout=PATIENCE) == 1
         await world.crash("p")
         with pytest.raises(StatusError, match="no answer") as caught:
             await rpc.call("p", "do", 1, timeout=0.3)
@@ -92,7 +93,7 @@ def test_a_host_sends_to_itself(play: Play) -> None:
         got = Collector(b)
         b.bus.send("b", "self", [1])
         assert got.got == []  # never within send
-        await eventually(lambda: got.kinds() == ["self"], within=5)
+        await eventually(lambda: got.kinds() == ["self"], within=PATIENCE)
 
     play(scenario)
 
@@ -103,7 +104,7 @@ def test_messages_before_listen_are_kept(play: Play) -> None:
         a.bus.send("b", "early", 1)
         await asyncio.sleep(0.3)
         got = Collector(b)
-        await eventually(lambda: got.kinds() == ["early"], within=5)
+        await eventually(lambda: got.kinds() == ["early"], within=PATIENCE)
 
     play(scenario)
 
@@ -119,7 +120,7 @@ def test_partitions_both_ways_one_way_and_by_kind_until_healed(play: Play) -> No
         await world.heal(rule)
         one = await world.fault(Partition(src=("left",), dst=("right",), both=False))
         a.bus.send("b", "cut", 1)
-        await eventually(lambda: b.bus.send("a", "through", 1) > 0 and "through" in back.kinds(), within=5)
+        await eventually(lambda: b.bus.send("a", "through", 1) > 0 and "through" in back.kinds(), within=PATIENCE)
         await world.heal(one)
         await world.fault(Partition(src=("left",), dst=("right",), kinds=("raft.*",)))
         a.bus.send("b", "raft.cut", 1)
@@ -154,8 +155,8 @@ def test_loss_duplicate_delay_and_corrupt(play: Play) -> None:
         begin = world.time()
         for kind in ("lost", "bad", "twice", "late", "plain"):
             a.bus.send("b", kind, 1)
-        await eventually(lambda: "plain" in got.kinds(), within=5)
-        await eventually(lambda: "late" in got.kinds(), within=5)
+        await eventually(lambda: "plain" in got.kinds(), within=PATIENCE)
+        await eventually(lambda: "late" in got.kinds(), within=PATIENCE)
         assert world.time() - begin >= 0.3
         kinds = got.kinds()
         assert (kinds.count("lost"), kinds.count("bad"), kinds.count("twice")) == (0, 0, 2)
@@ -167,14 +168,14 @@ def test_links_report_partitions_between_machines(play: Play) -> None:
     async def scenario(world: World) -> None:
         await world.start("p", "left", PROBE)
         rpc = Rpc(await world.join("client", "left"))
-        assert await rpc.call("p", "do", ["connected", "right"], timeout=5) == [True, 0]
+        assert await rpc.call("p", "do", ["connected", "right"], timeout=PATIENCE) == [True, 0]
         for rule in (Partition(src=("left",), dst=("right",)), Partition(src=("right",), dst=("left",), both=False)):
             id = await world.fault(rule)
-            connected, changes = await rpc.call("p", "do", ["connected", "right"], timeout=5)
+            connected, changes = await rpc.call("p", "do", ["connected", "right"], timeout=PATIENCE)
             assert (connected, changes > 0) == (False, True)
-            assert (await rpc.call("p", "do", ["connected", "left"], timeout=5))[0]
-            assert (await rpc.call("p", "do", ["connected", "elsewhere"], timeout=5))[0]
+            assert (await rpc.call("p", "do", ["connected", "left"], timeout=PATIENCE))[0]
+            assert (await rpc.call("p", "do", ["connected", "elsewhere"], timeout=PATIENCE))[0]
             await world.heal(id)
-        assert (await rpc.call("p", "do", ["connected", "right"], timeout=5))[0]
+        assert (await rpc.call("p", "do", ["connected", "right"], timeout=PATIENCE))[0]
 
     play(scenario)

@@ -9,6 +9,7 @@ from cluster.rpc import Rpc
 from cluster.world.faults import DiskFault
 from cluster.world.interface import Spec, World
 from tests.conformance.conftest import Play
+from tests.proc.harness import PATIENCE
 
 PROBE = Spec("tests.conformance.probe:run")
 
@@ -20,7 +21,7 @@ async def probe(world: World) -> Do:
     rpc = Rpc(await world.join("client", "m"))
 
     async def do(*what: Any) -> Any:
-        return await rpc.call("p", "do", list(what), timeout=5)
+        return await rpc.call("p", "do", list(what), timeout=PATIENCE)
 
     return do
 
@@ -223,7 +224,7 @@ def test_a_slow_disk(play: Play) -> None:
         do = await probe(world)
         await do("append", "f", b"1")
         await do("sync", "f")
-        await world.fault(DiskFault(way="slow", seconds=0.2), duration=60)
+        await world.fault(DiskFault(way="slow", seconds=0.2), duration=PATIENCE)
         await do("append", "f", b"2")
         start = world.time()
         assert await do("sync", "f") is None

@@ -51,7 +51,7 @@ def kubectl(tmp_path_factory):
         with cluster(tmp_path_factory.mktemp("dns"), *options) as one:
             one.check(row("run client --image=busybox -- sleep 900"))
             one.check(row("run web --image=whoami --port=80 --expose"))
-            one.check(row("wait --for=condition=Ready pod/client pod/web"))
+            one.check(row("wait --for=condition=Ready pod/client pod/web --timeout=2m"))
             yield one
         upstream.shutdown()
 

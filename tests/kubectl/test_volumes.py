@@ -75,7 +75,7 @@ def test_a_mounted_config_map_follows_but_not_its_sub_path(kubectl):
         row("create -f -", stdin=json.dumps(pod)),
         until("describe pod reader", "ContainerCreating", 'FailedMount .* configmap "conf" not found'),
         row("create configmap conf --from-literal=level=old"),
-        row("wait --for=condition=Ready pod/reader"),
+        row("wait --for=condition=Ready pod/reader --timeout=2m"),
         row("""patch configmap conf -p '{"data":{"level":"new"}}'"""),
         until("exec reader -- cat data/level one", "^newold$"),
         row("delete pod reader"),

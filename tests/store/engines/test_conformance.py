@@ -41,8 +41,10 @@ from store.client.client import (
     prefix_end,
 )
 from store.engines import ENGINES, PROMISES, Store, engine
+from store.engines.etcd.client import EtcdClient
 from store.engines.raftos.member import UnreadableError
 from tests.proc.etcd_servers import EtcdServers
+from tests.proc.harness import PATIENCE
 
 MEMBERS = ("store-0", "store-1", "store-2")
 MACHINES = {name: f"master-{i}" for i, name in enumerate(MEMBERS)}
@@ -129,7 +131,7 @@ class EtcdStage:
     async def seat(self, prefer: str, name: str) -> Store:
         nothing = cast(Any, None)
         host = Host(name, "desk", 1, nothing, Random(1), nothing, nothing, Whole(), lambda event, data: None)
-        store = engine("etcd", self._servers.config).client(cast(Rpc, OnlyHost(host)), self.members, prefer, 5.0)
+        store = engine("etcd", self._servers.config).client(cast(Rpc, OnlyHost(host)), self.members, prefer, PATIENCE)
         self._open.append(store)
         return store
 
@@ -194,11 +196,16 @@ async def _play_etcd(scenario: Scenario) -> None:
     stage = EtcdStage()
     try:
         store = await stage.seat(stage.members[0], "seat")
-        await store.delete(b"\0", b"\0", timeout=20.0)
+        await store.delete(b"\0", b"\0")
         await scenario(stage, store)
     finally:
         stage.close()
         await asyncio.sleep(0)
+
+
+def limit(store: Store, seconds: float) -> float:
+    """Returns a time limit that holds in the simulator. Real processes can stall, so they get PATIENCE."""
+    return PATIENCE if isinstance(store, EtcdClient) else seconds
 
 
 async def equal(store: Store, members: tuple[str, ...] = MEMBERS) -> None:
@@ -214,7 +221,7 @@ async def equal(store: Store, members: tuple[str, ...] = MEMBERS) -> None:
             return False
         return len(digests) == 1
 
-    await eventually(same, within=10, what="members that are equal")
+    await eventually(same, within=limit(store, 10), what="members that are equal")
 
 
 async def refused(call: Awaitable[object]) -> StatusError:
@@ -323,7 +330,8 @@ def test_one_of_several_concurrent_creates_at_one_member_succeeds(name: str) -> 
 def test_keys_are_deleted_when_their_lease_expires(name: str) -> None:
     async def scenario(stage: Stage, found: Store) -> None:
         store = cast(StoreClient, found)
-        long, short = await store.lease_grant(100), await store.lease_grant(2)
+        ttl = 10 if name == "etcd" else 2  # it must outlast the next requests, also on a busy machine
+        long, short = await store.lease_grant(100), await store.lease_grant(ttl)
         await store.put(b"long", b"1", lease=long.id)
         ended = (await store.put(b"short", b"1", lease=short.id)).revision
         await store.put(b"free", b"1")
@@ -336,7 +344,7 @@ def test_keys_are_deleted_when_their_lease_expires(name: str) -> None:
             return not (await store.range(b"short")).kvs
 
         assert not await gone()
-        await eventually(gone, within=8, what="the end of a lease of two seconds")
+        await eventually(gone, within=limit(store, 8), what="the end of the short lease")
         assert await store.revision() == ended + 2, "the put after it, and a deletion"
         assert (await refused(store.lease_keepalive(short.id))).reason == "NotFound"
         assert (await refused(store.put(b"k", b"", lease=short.id))).reason == "NotFound"
@@ -365,7 +373,7 @@ def test_watches_send_every_event_once_and_in_order(name: str) -> None:
             await store.put(b"w/a", b"%d" % i)
             await store.put(b"elsewhere", b"")
         last = await store.txn((), [Put(b"w/b", b""), Delete(b"w/a")])
-        await eventually(lambda: bool(revisions) and revisions[-1] >= last.revision, within=5)
+        await eventually(lambda: bool(revisions) and revisions[-1] >= last.revision, within=limit(store, 5))
         task.cancel()
         await asyncio.gather(task, return_exceptions=True)
         assert revisions == sorted(set(revisions))
@@ -405,7 +413,10 @@ async def powerless(stage: Stage, store: Store) -> None:
     async def write(i: int) -> None:
         key, value = b"k%d" % (i % 7), b"%d" % i
         try:
-            await store.put(key, value, timeout=0.5)
+            if isinstance(store, EtcdClient):  # a write that timed out in a stall would be there unacknowledged
+                await surely(store, key, value)
+            else:
+                await store.put(key, value, timeout=0.5)
         except StatusError as error:
             if error.definite and not error.retry:
                 raise
