@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import math
+from itertools import count
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
+import bench.idle
 import bench.store
 from bench.day import simulate
 from bench.idle import LeadershipObserver, idle
@@ -17,9 +20,12 @@ from bench.rows import Options, Row
 from bench.samples import Cell
 from bench.soak import rows_of, soak
 from bench.store import Comparison
-from bench.store_cluster import OwnCluster, statuses
+from bench.store_cluster import OwnCluster, agreed, statuses
 from bench.store_workload import KINDS
+from cluster.world.interface import eventually
+from store.client.client import MemberStatus
 from store.engines import ENGINES
+from tests.proc.harness import PATIENCE
 from tests.subnets import SUBNET
 
 pytestmark = pytest.mark.usefixtures("few_keys")
@@ -99,30 +105,44 @@ def test_soak(tmp_path: Path) -> None:
     assert len(writes.latencies) + writes.failed == pytest.approx(360, abs=2)
     assert sound(rows["rss, largest member"])
     assert sound(rows["disk, last quarter to second quarter"])
-    assert rows["elections"].value == 0 or rows["elections"].holds is False
+    assert rows["elections"].holds is (rows["elections"].value <= 0)
+
+
+async def settled(cluster: OwnCluster) -> list[MemberStatus]:
+    """Returns the statuses of all members, once they name one leader in one term."""
+    found: list[MemberStatus] = []
+
+    async def agree() -> bool:
+        found[:] = await statuses(cluster.store)
+        return bool(agreed(found)) and len({status.term for status in found}) == 1
+
+    await eventually(agree, within=PATIENCE)
+    return found
 
 
 @pytest.mark.proc
-def test_idle_counts_an_election_when_there_is_one(tmp_path: Path) -> None:
-    async def scenario() -> tuple[int, int]:
+def test_idle_counts_an_election_when_there_is_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def scenario() -> tuple[list[MemberStatus], list[MemberStatus]]:
         cluster = OwnCluster(tmp_path / "idle", "idle", subnet=SUBNET)
         try:
             await cluster.start_members()
-            observer = LeadershipObserver()
-            observer.look(await statuses(cluster.store), 3)
-            before = observer.terms
+            before = await settled(cluster)
             await cluster.failover()
-            observer.look(await statuses(cluster.store), 3)
-            return before, observer.terms
+            return before, await settled(cluster)
         finally:
             await cluster.stop()
 
     before, after = asyncio.run(scenario())
-    assert before == 0
-    assert after >= 1
-    observer = asyncio.run(idle(tmp_path / "quiet", 0.02, busy=1, every=0.2))
-    assert observer.looks >= 3
-    assert (observer.terms == 0) == (observer.changes == 0)
+    observer = LeadershipObserver()
+    observer.look(before, 3)
+    observer.look(before, 3)
+    assert (observer.terms, observer.changes) == (0, 0)
+    observer.look(after, 3)
+    assert observer.terms >= 1
+    assert (observer.changes > 0) == (agreed(before) != agreed(after))
+    # Each reading of this clock takes a second, so the number of looks does not depend on the machine.
+    monkeypatch.setattr(bench.idle, "time", SimpleNamespace(monotonic=count().__next__))
+    assert asyncio.run(idle(tmp_path / "quiet", 3.5 / 60, busy=1, every=0.2)).looks == 3
 
 
 def test_a_part_of_a_day_goes_through_its_cycles() -> None:
