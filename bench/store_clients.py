@@ -83,8 +83,8 @@ class Clients:
         end = outcome.began + phase.seconds
         gap = GAP if phase.kind == "watch" else 0.0
         limit = len(phase.keys(0)) if phase.kind == "fill" else 1 << 62
-        # On a busy machine a short mixed load could end before the put that its watchers wait for.
-        least = len(MIX) if phase.kind == "mixed" else 0
+        # On a busy machine a short load could end before any operation, or before the put that watchers wait for.
+        least = len(MIX) if phase.kind == "mixed" else 1
         await asyncio.gather(*(self._run(step, end, gap, least, limit) for step in steps))
         outcome.ended = time.monotonic()
         return outcome
