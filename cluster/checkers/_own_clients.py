@@ -18,7 +18,7 @@ READ_BY: Mapping[str, Sequence[str]] = {
     "list-append": ["append"],
     **dict.fromkeys(("lost-writes", "duplicated-writes", *MEASURES), ["register", "append"]),
 }
-"""For each check that can see operations of own clients, the types of workload that it reads."""
+"""The types of workload whose own clients each check can see."""
 
 
 def judged_by(name: str, options: Options, run: Run) -> list[str]:

@@ -31,7 +31,7 @@ Lookup = Callable[["TargetResolver", str], Awaitable[Sequence[str]]]
 _Drawn = dict[tuple[str, bool], Sequence[str]]
 """What targets have meant, by their text and by whether they were the far end of a link."""
 _POD_ROLES = {"node-of": "pod", "zone-of": "pod", "nodes-of": "pods"}
-"""For each role that finds machines by pods, the role that finds those pods."""
+"""The role that finds the pods for each role that finds machines by pods."""
 
 
 class TargetResolver:

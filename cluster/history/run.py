@@ -50,7 +50,7 @@ class Meta:
     stand_ins: tuple[str, ...] = ()
     """Patterns of the images for which the scenario accepts a placeholder or a guess of the simulator."""
     own_images: tuple[str, ...] = ()
-    """For a simulated run, the names of built-in images under which the user had an image of their own."""
+    """The names of built-in images under which the user had an image of their own. Only a simulated run has any."""
     own_clients: Mapping[str, str] = field(default_factory=dict)
     """The type of each workload whose operations a program of the user performed, by the workload's name."""
 

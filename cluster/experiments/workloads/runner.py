@@ -42,7 +42,7 @@ class WorkloadRunner:
         self._own: list[OwnClients] = []
         self._limit: asyncio.Timeout | None = None
         self._first_ends: dict[str, float] = {}
-        """For each workload, the time at which its first operation ended."""
+        """The time at which each workload's first operation ended."""
         context.log.on_operation.append(self._note_first_ends)
         for workload, type in zip(context.scenario.workloads, self._types, strict=True):
             if type.asks_pods and context.environment.name == "proc" and context.spec.runtime == "simulated":
