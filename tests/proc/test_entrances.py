@@ -214,19 +214,22 @@ def test_a_pod_is_paused_alike_through_every_entrance(rig):
     entry, found = {"pause": {"targets": "pod:idle", "containers": "c"}}, []
 
     def note():
-        [rule] = until(lambda: rig.shell.control("status")["rules"])
+        # A rule is listed before the fork server has applied it and has counted the container.
+        [rule] = until(lambda: [rule for rule in rig.shell.control("status")["rules"] if rule["hit"]])
         found.append((rule["type"], rule["src"], rule["kinds"], rule["hit"]))
-        rig.shell.run("heal")
 
     rig.shell.run("pause", "pod:idle", "--container", "c")
     note()
+    rig.shell.run("heal")
     rig.cluster.pause("pod:idle", containers="c")
     note()
+    rig.shell.run("heal")
     with interrupted(rig.shell.start("strike", json.dumps(entry), "--for", "1h")):
         note()
     with rig.page() as live:
         rig.cluster.run(live.click({**entry, "for": "1h"}))
         note()
+        rig.shell.run("heal")
     assert found == [("container-pause", ["pod/default/idle"], ["c"], 1)] * 4
 
 
