@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Mapping
+from collections.abc import Awaitable, Mapping
 from contextlib import suppress
 from random import Random
 from typing import Any
@@ -34,6 +34,8 @@ Entry = str | Mapping[str, Any]
 
 UNDO_TIMEOUT = 30.0
 """Seconds that undoing one fault may take."""
+_GRACE = 5.0
+"""An interrupted fault on real processes has this many seconds to be put in force, so that it can be undone."""
 
 
 def read(entry: Entry, shape: ClusterShape, place: str = "entry") -> Scenario:
@@ -57,7 +59,9 @@ async def act(action: ActionContext) -> ActionResult:
     """Carries out an action. One that fails half way is undone; if that fails too, `_half_done` keeps its undo."""
     name, targets = action.step.action, action.step.args.get("targets") or ()
     try:
-        result = await (ON_PODS[name] if name in ON_PODS and _names_pods(targets) else ACTION_FUNCTIONS[name])(action)
+        acting = (ON_PODS[name] if name in ON_PODS and _names_pods(targets) else ACTION_FUNCTIONS[name])(action)
+        outlives_us = action.context.environment.name == "proc" and ACTIONS[name].group not in ("objects", "control")
+        result = await (_finish_if_cancelled(action, acting) if outlives_us else acting)
     except BaseException:
         if action._half_done is not None:
             with suppress(StatusError, UsageError, OSError):
@@ -68,6 +72,18 @@ async def act(action: ActionContext) -> ActionResult:
         why = f"its containers have a {ACTIONS[name].group} of their own; name them with pod: or pods:"
         result.hits.append((", ".join(target.text for target in targets), OUT_OF_REACH + why, 0, 1))
     return result
+
+
+async def _finish_if_cancelled(action: ActionContext, acting: Awaitable[ActionResult]) -> ActionResult:
+    """Awaits an action. The supervisor carries out a request even if Ctrl-C ends the wait for its answer, and only
+    that answer says what to undo."""
+    task = asyncio.ensure_future(acting)
+    try:
+        return await asyncio.shield(task)
+    except asyncio.CancelledError:
+        with suppress(StatusError, UsageError, OSError):  # TimeoutError is an OSError
+            action._half_done = await asyncio.wait_for(task, _GRACE)
+        raise
 
 
 async def undo(result: ActionResult) -> None:

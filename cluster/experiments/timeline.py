@@ -157,7 +157,7 @@ class Timeline:
             case "sequence":
                 await self._run_sequence(step.steps, path)
             case "parallel":
-                await asyncio.gather(*(self._run_sequence((s,), f"{path}/{i}") for i, s in enumerate(step.steps)))
+                await self._run_parallel(step.steps, path)
             case _:
                 if _is_fault(step):
                     await self._hold_first_fault()
@@ -169,6 +169,14 @@ class Timeline:
                     act._drawn.update(self._drawn.get(f"{parent}/{number - 1}", {}))
                 self._drawn[f"{parent}/{number}"] = act._drawn
                 await self._run_action(step, act, path)
+
+    async def _run_parallel(self, steps: Sequence[Step], path: str) -> None:
+        tasks = [asyncio.ensure_future(self._run_sequence((s,), f"{path}/{i}")) for i, s in enumerate(steps)]
+        try:
+            await asyncio.gather(*tasks)
+        except asyncio.CancelledError:
+            await asyncio.wait(tasks)  # gather ends with the first of them, while others still undo their faults
+            raise
 
     async def _hold_first_fault(self) -> None:
         """Awaits what must precede the first fault. The timeline stands still meanwhile, so that no fault is shorter
