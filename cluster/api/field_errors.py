@@ -35,6 +35,9 @@ class FieldError:
 UNKNOWN_FIELD = "UnknownField"
 """The reason for fields that do not exist: with fieldValidation=Warn the server only warns about those."""
 
+UNDECODABLE = "FieldValueTypeInvalid"
+"""The reason for values of built-in kinds that Go cannot decode. Kubernetes refuses those before it validates."""
+
 
 def at(path: Path, *parts: str | int) -> Path:
     """The path below `path`."""
@@ -72,6 +75,7 @@ class Errors:
     """Collects errors in the order in which they are found, at most MAX_ERRORS."""
 
     __slots__ = ("found",)
+    runs_rules = True
 
     def __init__(self) -> None:
         self.found: list[FieldError] = []
@@ -87,7 +91,10 @@ class Errors:
         self.add(path, "FieldValueInvalid", f"Invalid value: {format_value(value)}: {detail}")
 
     def wrong_type(self, path: Path, value: Any, right: str) -> None:
-        self.add(path, "FieldValueTypeInvalid", f"Invalid value: {format_value(value)}: must be of type {right}")
+        self.undecodable(path, value, f"must be of type {right}")
+
+    def undecodable(self, path: Path, value: Any, detail: str) -> None:
+        self.add(path, UNDECODABLE, f"Invalid value: {format_value(value)}: {detail}")
 
     def unsupported(self, path: Path, value: Any, supported: Iterable[str]) -> None:
         words = ", ".join(f'"{word}"' for word in sorted(supported))
@@ -105,7 +112,25 @@ class Errors:
     def too_long(self, path: Path, detail: str) -> None:
         self.add(path, "FieldValueTooLong", f"Too long: {detail}")
 
+    def too_many(self, path: Path, count: int, most: int) -> None:
+        self.add(path, "FieldValueTooMany", f"Too many: {count}: must have at most {most} items")
+
     def unknown(self, path: Path, name: str, known: Sequence[str]) -> None:
         near = difflib.get_close_matches(name, known, n=1, cutoff=0.6)
         hint = f', did you mean "{near[0]}"?' if near else ""
         self.add((path, name), UNKNOWN_FIELD, f"unknown field{hint}")
+
+
+class _ShapeErrors(Errors):
+    """Collects only undecodable values, unknown fields and errors of the further reasons given. Rules do not run."""
+
+    __slots__ = ("_reasons",)
+    runs_rules = False
+
+    def __init__(self, *reasons: str) -> None:
+        super().__init__()
+        self._reasons = (UNDECODABLE, UNKNOWN_FIELD, *reasons)
+
+    def add(self, path: Path, reason: str, message: str) -> None:
+        if reason in self._reasons:
+            super().add(path, reason, message)

@@ -67,6 +67,8 @@ class Kind:
     """The schema of a custom kind, which takes the place of the struct and the functions above."""
     form: VersionConversion | None = None
     """Set for a version in which objects are not stored."""
+    validate_create: Callable[[Object, Errors], None] | None = None
+    """Rules that hold only for a new object."""
 
     @property
     def key(self) -> str:

@@ -31,26 +31,37 @@ def _string(value: Any, path: Path, errors: Errors) -> None:
         errors.wrong_type(path, value, "string")
 
 
-def _integer(value: Any, path: Path, errors: Errors) -> None:
-    if type(value) is not int:
-        errors.wrong_type(path, value, "integer")
-    elif not -(2**63) <= value < 2**63:
-        errors.invalid(path, value, "must fit in 64 bits")
-
-
-def integer_within(least: int, most: int | None) -> Check:
-    """Whole numbers from `least` to `most`; None: no upper bound but that of 64 bits."""
+def integer_within(least: int | None, most: int | None, bits: int = 64) -> Check:
+    """Returns the check for whole numbers of so many bits from `least` to `most`. None stands for no bound."""
+    limit = 2 ** (bits - 1)
+    low, high = -limit if least is None else least, limit - 1 if most is None else most
 
     def check(value: Any, path: Path, errors: Errors) -> None:
         if type(value) is not int:
             errors.wrong_type(path, value, "integer")
-        elif value < least or (most is not None and value > most):
-            if most is None:
-                errors.invalid(path, value, f"must be greater than or equal to {least}")
-            else:
-                errors.invalid(path, value, f"must be between {least} and {most}, inclusive")
-        elif most is None and value >= 2**63:
-            errors.invalid(path, value, "must fit in 64 bits")
+        elif low <= value <= high:
+            return
+        elif not -limit <= value < limit:
+            errors.undecodable(path, value, f"must fit in {bits} bits")
+        elif most is None:
+            errors.invalid(path, value, f"must be greater than or equal to {least}")
+        else:
+            errors.invalid(path, value, f"must be between {low} and {most}, inclusive")
+
+    return check
+
+
+_int32, _natural, _port = integer_within(None, None, 32), integer_within(0, None, 32), integer_within(1, 65535, 32)
+
+
+def _text_within(most: int) -> Check:
+    """Returns the check for strings of at most so many bytes."""
+
+    def check(value: Any, path: Path, errors: Errors) -> None:
+        if type(value) is not str:
+            errors.wrong_type(path, value, "string")
+        elif utf8_size(value) > most:
+            errors.too_long(path, f"may not be more than {most} bytes")
 
     return check
 
@@ -74,16 +85,23 @@ def _any(value: Any, path: Path, errors: Errors) -> None:
     """Free form: any JSON value."""
 
 
-def _quantity(value: Any, path: Path, errors: Errors) -> None:
+def _signed_quantity(value: Any, path: Path, errors: Errors) -> None:
     if type(value) not in (str, int, float):
         errors.wrong_type(path, value, "quantity")
         return
     try:
-        number = quantity.parse(value)
+        quantity.parse(value)
     except ValueError as error:
-        errors.invalid(path, value, str(error))
+        errors.undecodable(path, value, str(error))
+
+
+def _quantity(value: Any, path: Path, errors: Errors) -> None:
+    try:
+        is_negative = quantity.parse(value).numerator < 0
+    except (ValueError, TypeError):  # TypeError: unhashable
+        _signed_quantity(value, path, errors)
         return
-    if number < 0:
+    if is_negative:
         errors.invalid(path, value, "must be greater than or equal to 0")
 
 
@@ -94,38 +112,18 @@ def _canonical(value: Any) -> Any:
         return value
 
 
-def _int_or_string(value: Any, path: Path, errors: Errors) -> None:
-    if type(value) is not int and type(value) is not str:
-        errors.wrong_type(path, value, "integer or string")
+def _int_or(number: Check, form: Format | None) -> Check:
+    """Returns the check for a value that is a number or a string."""
 
-
-def _int_or_percent(value: Any, path: Path, errors: Errors) -> None:
-    if type(value) is int:
-        if value < 0:
-            errors.invalid(path, value, "must be greater than or equal to 0")
-    elif type(value) is str:
-        if wrong := formats.percent(value):
+    def check(value: Any, path: Path, errors: Errors) -> None:
+        if type(value) is int:
+            number(value, path, errors)
+        elif type(value) is not str:
+            errors.wrong_type(path, value, "integer or string")
+        elif form is not None and (wrong := form(value)):
             errors.invalid(path, value, wrong)
-    else:
-        errors.wrong_type(path, value, "integer or string")
 
-
-def _port_or_name(value: Any, path: Path, errors: Errors) -> None:
-    if type(value) is int:
-        if wrong := formats.port_number(value):
-            errors.invalid(path, value, wrong)
-    elif type(value) is str:
-        if wrong := formats.port_name(value):
-            errors.invalid(path, value, wrong)
-    else:
-        errors.wrong_type(path, value, "integer or string")
-
-
-def _port(value: Any, path: Path, errors: Errors) -> None:
-    if type(value) is not int:
-        errors.wrong_type(path, value, "integer")
-    elif not 1 <= value <= 65535:
-        errors.invalid(path, value, "must be between 1 and 65535, inclusive")
+    return check
 
 
 def _time(value: Any, path: Path, errors: Errors) -> None:
@@ -135,7 +133,7 @@ def _time(value: Any, path: Path, errors: Errors) -> None:
     try:
         parse_time(value)
     except ValueError:
-        errors.invalid(path, value, "must be a time in RFC 3339 format (e.g. 2026-01-31T09:00:00Z)")
+        errors.undecodable(path, value, "must be a time in RFC 3339 format (e.g. 2026-01-31T09:00:00Z)")
 
 
 def _base64(value: Any, path: Path, errors: Errors) -> None:
@@ -145,7 +143,7 @@ def _base64(value: Any, path: Path, errors: Errors) -> None:
     try:
         base64.b64decode(value, validate=True)
     except (binascii.Error, ValueError):
-        errors.invalid(path, "...", "illegal base64 data")
+        errors.undecodable(path, "...", "illegal base64 data")
 
 
 def _without_line_breaks(value: Any) -> Any:
@@ -163,15 +161,27 @@ def base64_size(text: str) -> int:
 
 
 def _formatted(form: Format) -> Check:
-    """Strings of a format. An empty string counts as absent: only required fields refuse it."""
+    """Returns the check for strings of a format. The field decides whether an empty string is checked."""
 
     def check(value: Any, path: Path, errors: Errors) -> None:
         if type(value) is not str:
             errors.wrong_type(path, value, "string")
-        elif value and (wrong := form(value)):
+        elif wrong := form(value):
             errors.invalid(path, value, wrong)
 
     return check
+
+
+def _string_entry(key: Any, text: Any, path: Path, errors: Errors) -> None:
+    if type(key) is not str or text is not None:
+        errors.wrong_type((path, MapKey(key)), text, "string")
+
+
+def _without_nulls(value: Any) -> Any:
+    """Returns a copy of a map of strings in which null has become the empty string."""
+    if type(value) is not dict:
+        return value
+    return {key: "" if text is None else text for key, text in value.items()} if None in value.values() else {**value}
 
 
 def _labels(value: Any, path: Path, errors: Errors) -> None:
@@ -180,7 +190,7 @@ def _labels(value: Any, path: Path, errors: Errors) -> None:
         return
     for key, text in value.items():
         if type(key) is not str or type(text) is not str:
-            errors.wrong_type((path, MapKey(key)), text, "string")
+            _string_entry(key, text, path, errors)
             continue
         if wrong := formats.qualified_name(key):
             errors.invalid(path, key, wrong)
@@ -199,7 +209,7 @@ def _annotations(value: Any, path: Path, errors: Errors) -> None:
     size = 0
     for key, text in value.items():
         if type(key) is not str or type(text) is not str:
-            errors.wrong_type((path, MapKey(key)), text, "string")
+            _string_entry(key, text, path, errors)
             continue
         size += len(key) + utf8_size(text)
         if wrong := formats.qualified_name(key.lower()):
@@ -218,39 +228,49 @@ def _resource_list(value: Any, path: Path, errors: Errors) -> None:
             errors.wrong_type(below, key, "string")
         elif wrong := formats.qualified_name(key):
             errors.invalid(below, key, wrong)
-        else:
+        if amount is not None:
             _quantity(amount, below, errors)
 
 
 def _canonical_values(value: Any) -> Any:
     if type(value) is not dict:
         return value
-    return {key: _canonical(amount) for key, amount in value.items()}
+    return {key: "0" if amount is None else _canonical(amount) for key, amount in value.items()}
 
 
+_FORMATS: Mapping[str, Format] = {
+    "dns-label": formats.dns_label,
+    "dns-1035-label": formats.dns_1035,
+    "dns-subdomain": formats.dns_subdomain,
+    "path-segment": formats.path_segment,
+    "qualified-name": formats.qualified_name,
+    "label-value": formats.label_value,
+    "config-key": formats.config_key,
+    "env-name": formats.env_name,
+    "port-name": formats.port_name,
+    "http-header": formats.http_header,
+    "ip": formats.ip,
+    "cidr": formats.cidr,
+}
 SCALARS: Mapping[str, Scalar] = {
+    "text": Scalar("string", _string),
+    "ruled": Scalar("string", _string),
     "string": Scalar("string", _string),
-    "int": Scalar("integer", _integer),
+    "int": Scalar("integer", integer_within(None, None)),
     "bool": Scalar("boolean", _boolean),
     "number": Scalar("number", _number),
     "any": Scalar("any", _any),
     "object": Scalar("object", _object),
     "quantity": Scalar("quantity", _quantity, _canonical),
+    "signed-quantity": Scalar("quantity", _signed_quantity, _canonical),
     "resources": Scalar("map of quantity", _resource_list, _canonical_values),
-    "int-or-string": Scalar("integer or string", _int_or_string),
-    "int-or-percent": Scalar("integer or string", _int_or_percent),
+    "int-or-string": Scalar("integer or string", _int_or(_int32, None)),
+    "int-or-percent": Scalar("integer or string", _int_or(_natural, formats.percent)),
     "port": Scalar("integer", _port),
-    "port-or-name": Scalar("integer or string", _port_or_name),
+    "port-or-name": Scalar("integer or string", _int_or(_port, formats.port_name)),
     "time": Scalar("string", _time),
     "base64": Scalar("string", _base64, _without_line_breaks),
-    "labels": Scalar("map of string", _labels),
-    "annotations": Scalar("map of string", _annotations),
-    "dns-label": Scalar("string", _formatted(formats.dns_label)),
-    "dns-subdomain": Scalar("string", _formatted(formats.dns_subdomain)),
-    "qualified-name": Scalar("string", _formatted(formats.qualified_name)),
-    "env-name": Scalar("string", _formatted(formats.env_name)),
-    "port-name": Scalar("string", _formatted(formats.port_name)),
-    "http-header": Scalar("string", _formatted(formats.http_header)),
-    "ip": Scalar("string", _formatted(formats.ip)),
-    "cidr": Scalar("string", _formatted(formats.cidr)),
+    "labels": Scalar("map of string", _labels, _without_nulls),
+    "annotations": Scalar("map of string", _annotations, _without_nulls),
+    **{name: Scalar("string", _formatted(form)) for name, form in _FORMATS.items()},
 }

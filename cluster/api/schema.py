@@ -4,19 +4,39 @@
       name!       type = default    Description, which goes on
                                     in lines that are indented further.
 
-Columns are two blanks or more apart; default and description are optional. `!` marks a required field. `?` marks one
-whose empty value ("", 0, []) counts as absent, because Go cannot tell the two apart.
+Columns are two blanks or more apart; default and description are optional. Marks behind the name of a field:
 
-    string, int, bool, number, quantity, time, port ...    scalars, see `scalars.py`
-    int(0..), int(1..100)     an integer within bounds
-    any, object               free form
-    A|B|C                     one of these words
-    {T}                       a map with values of type T
+    !       Required: a missing or empty value is reported as "Required value".
+    !0      Required, but a missing value is checked as Go's zero value ("", 0), so its type reports the error.
+    ?       The empty value ("", 0, false, []) is dropped, so that the default applies.
+    *       A pointer in Go: "" is a value, and must have the format. Without this mark "" passes every format.
+
+Every string and integer says how it is checked:
+
+    dns-label, ip, port, quantity, time ...   a scalar of `scalars.py`, or a format that was declared with a table
+    text, text(..253)         any string, or one of at most so many bytes
+    ruled                     a string that a rule checks, because what is valid depends on other fields
+    int32, int64(0..), int32(1..100)          an integer of that size, within bounds
+    A|B|C                     one of these words; `A|B|` also allows ""
+    string, int, int(0..)     undeclared, which the built-in kinds may not be
+
+Other types, and words that follow a type in this order:
+
+    bool, number, any, object     the last two are free form
+    {T}, {K: T}               a map with values of type T, and keys of type K
     [T], [T] set              a list that is replaced as a whole, a list without repeats that is merged
     [T] by key,key            a list that is merged by the first key and unique by all keys; with `repeats` behind the
                               keys or `set` it need not be unique
+    [T] max 32                a list of at most so many items
     Struct                    a struct of any table
+    T unchecked               the value only has to decode: formats, required fields and rules do not apply
+    T at ../name              errors are reported at this path, relative to the value's own, as Kubernetes does;
+                              `[T at ..]` leaves out the index
+    T atomic                  one manager owns the value as a whole; `Struct atomic` in a struct's own line says so
+                              for all its uses
     T retain                  a patch may list the keys that stay ($retainKeys)
+
+As in Go, null in a list or map is the zero value of the item, and null for a field means that it is absent.
 """
 
 from __future__ import annotations
@@ -24,18 +44,25 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import KW_ONLY, dataclass, replace
 from typing import Any
 
-from cluster.api.field_errors import Errors, MapKey, Path
+from cluster.api.field_errors import UNDECODABLE, Errors, MapKey, Path, _ShapeErrors
 from cluster.api.meta import deep_copy
-from cluster.api.scalars import SCALARS, Check, integer_within
+from cluster.api.scalars import SCALARS, Check, Format, Scalar, _formatted, _text_within, integer_within
+from cluster.errors import StatusError, UsageError
 
 Fill = Callable[[Any], Any]
 Defaulter = Callable[[dict[str, Any]], None]
 """Completes a value in place. It must accept any shape: defaults come before validation."""
 CONTINUATION = " " * 8
-_CLASSES = {"string": str, "integer": int, "array": list}
+_ZEROS: Mapping[str, Any] = {
+    **{"string": "", "integer": 0, "integer or string": 0, "number": 0, "boolean": False, "quantity": "0"},
+    **{"array": [], "object": {}, "map of string": {}, "map of quantity": {}, "any": None},
+}
+_RULE_FAILURES = (LookupError, TypeError, ValueError, AttributeError, ArithmeticError, StatusError, UsageError)
+"""The exceptions that a rule may raise when it meets a value that the schema has reported already."""
 COMMON_FIELDS = {
     "apiVersion": "The API group and version of this object, such as apps/v1.",
     "kind": "The kind of this object.",
@@ -53,6 +80,10 @@ class Type:
     name: str
     check: Check
     fill: Fill | None = None
+    _: KW_ONLY
+    atomic: bool = False
+    declared: str = ""
+    """For a scalar, its word in the table without bounds: "dns-label", "int32"."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -84,6 +115,8 @@ class Field:
     doc: str
     retain: bool = False
     empty_is_absent: bool = False
+    pointer: bool = False
+    checks_zero: bool = False
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -102,15 +135,33 @@ class Registry:
         self._tables: dict[str, str] = {}
         self._structs: dict[str, Struct] = {}
         self._defaulters: dict[str, Defaulter] = {}
+        self._rules: dict[str, Check] = {}
+        self._scalars = dict(SCALARS)
 
-    def declare(self, table: str, defaulters: Mapping[str, Defaulter] | None = None) -> None:
-        """Add a table. `defaulters`: by struct, a function that runs after the defaults of the struct's own lines."""
+    def declare(
+        self,
+        table: str,
+        defaulters: Mapping[str, Defaulter] | None = None,
+        *,
+        formats: Mapping[str, Format] | None = None,
+        rules: Mapping[str, Check] | None = None,
+    ) -> None:
+        """Adds a table. Raises ValueError if a struct or a format is declared twice.
+
+        A struct's function in `defaulters` runs after the defaults of its own lines. Its function in `rules` checks
+        what involves several fields, wherever the struct is used. `formats` are further types of strings.
+        """
         for text in re.split(r"\n(?=\S)", table.strip("\n")):
             name = text.split(maxsplit=1)[0]
             if name in self._tables:
                 raise ValueError(f"struct {name} is declared twice")
             self._tables[name] = text
+        for name, form in (formats or {}).items():
+            if name in self._scalars:
+                raise ValueError(f"format {name} is declared twice")
+            self._scalars[name] = Scalar("string", _formatted(form))
         self._defaulters.update(defaulters or {})
+        self._rules.update(rules or {})
 
     def __contains__(self, name: str) -> bool:
         return name in self._tables
@@ -122,41 +173,59 @@ class Registry:
         """KeyError if no table declares it."""
         found = self._structs.get(name)
         if found is None:
-            (_, *docs), *rows = _rows(self._tables[name])
+            (head, *docs), *rows = _rows(self._tables[name])
             doc = " ".join(docs)
             fields = [self._field(name, row, COMMON_FIELDS if doc else {}) for row in rows]
             found = _struct(name, {field.name: field for field in fields}, self._defaulters.get(name), doc)
+            found = replace(found, atomic=head.endswith(" atomic"))
+            if name in self._rules:
+                found = replace(found, check=_with_rule(found, self._rules[name]))
             self._structs[name] = found
         return found
 
     def _field(self, struct: str, row: list[str], common: Mapping[str, str]) -> Field:
         if len(row) < 2:
             raise ValueError(f"{struct}: {row[0]!r} needs a name and a type")
-        name, text, *docs = row
-        doc = " ".join(docs) or common.get(name.rstrip("!?"), "")
+        marked, text, *docs = row
+        name = re.split(r"[!?*]", marked)[0]
+        marks = marked[len(name) :]
+        doc = " ".join(docs) or common.get(name, "")
         text, equals, literal = text.partition(" = ")
         retain = text.endswith(" retain")
         type = self._type(text.removesuffix(" retain").strip())
         default = _literal(literal) if equals else None
-        return Field(name.rstrip("!?"), type, name.endswith("!"), default, doc, retain, "?" in name)
+        return Field(name, type, "!" in marks, default, doc, retain, "?" in marks, "*" in marks, "0" in marks)
 
     def _type(self, text: str) -> Type:
+        if text.endswith(" atomic"):
+            return replace(self._type(text.removesuffix(" atomic")), atomic=True)
+        if match := re.fullmatch(r"(.*) at ([\w./]+)", text):
+            inner = self._type(match[1])
+            return replace(inner, check=_reported_at(inner.check, match[2].split("/")))
+        if text.endswith(" unchecked"):
+            inner = self._type(text.removesuffix(" unchecked"))
+            return replace(inner, check=_decoded_only(inner.check))
         if text.startswith("["):
-            inner, _, tail = text[1:].rpartition("]")
+            item, _, tail = text[1:].rpartition("]")
             words = tail.split()
             keys = tuple(words[1].split(",")) if words[:1] == ["by"] else ()
-            is_set = words[:1] == ["set"]
-            return _list(self._type(inner), keys, is_set, unique=bool(words) and "repeats" not in words)
+            is_set, most = words[:1] == ["set"], int(words[-1]) if "max" in words else None
+            return _list(self._type(item), keys, is_set, (is_set or bool(keys)) and "repeats" not in words, most)
         if text.startswith("{"):
-            return _map(self._type(text[1:-1]))
+            key, value = match.groups() if (match := re.fullmatch(r"\{([^{]+?): (.*)}", text)) else ("text", text[1:-1])
+            return _map(self._type(key), self._type(value))
+        return self._scalar(text) or self.struct(text)
+
+    def _scalar(self, text: str) -> Type | None:
         if "|" in text:
             return _enum(tuple(text.split("|")))
-        if match := re.fullmatch(r"int\((-?\d+)\.\.(-?\d+)?\)", text):
-            return Type("integer", integer_within(int(match[1]), int(match[2]) if match[2] else None))
-        if text in SCALARS:
-            scalar = SCALARS[text]
-            return Type(scalar.name, scalar.check, scalar.fill)
-        return self.struct(text)
+        if match := re.fullmatch(r"(int(32|64)?)(?:\((-?\d+)?\.\.(-?\d+)?\))?", text):
+            least, most = (None if bound is None else int(bound) for bound in (match[3], match[4]))
+            return Type("integer", integer_within(least, most, int(match[2] or 64)), declared=match[1])
+        if match := re.fullmatch(r"text\(\.\.(\d+)\)", text):
+            return Type("string", _text_within(int(match[1])), declared="text")
+        scalar = self._scalars.get(text)
+        return None if scalar is None else Type(scalar.name, scalar.check, scalar.fill, declared=text)
 
 
 def _rows(text: str) -> Iterator[list[str]]:
@@ -195,29 +264,51 @@ def _enum(values: tuple[str, ...]) -> Enum:
     return Enum("string", check, None, values)
 
 
-def _map(inner: Type) -> MapOf:
-    check_value, fill_value = inner.check, inner.fill
+def _zero(type: Type) -> Any:
+    """Returns Go's zero value of a type."""
+    return {} if isinstance(type, Struct) else deep_copy(_ZEROS[type.name])
+
+
+def _reported_at(inner: Check, steps: list[str]) -> Check:
+    def check(value: Any, path: Path, errors: Errors) -> None:
+        for step in steps:
+            path = (path[0] if path else path) if step == ".." else (path, step)
+        inner(value, path, errors)
+
+    return check
+
+
+def _decoded_only(inner: Check) -> Check:
+    def check(value: Any, path: Path, errors: Errors) -> None:
+        shape = _ShapeErrors()
+        inner(value, path, shape if errors.runs_rules else errors)
+        errors.found += shape.found
+
+    return check
+
+
+def _map(keys: Type, inner: Type) -> MapOf:
+    check_key, check_value, fill_value = keys.check, inner.check, inner.fill or deep_copy
 
     def check(value: Any, path: Path, errors: Errors) -> None:
         if type(value) is not dict:
             errors.wrong_type(path, value, "object")
             return
         for key, item in value.items():
-            if type(key) is not str:
-                errors.wrong_type((path, MapKey(key)), key, "string")
-            else:
-                check_value(item, (path, MapKey(key)), errors)
+            below = (path, MapKey(key))
+            check_key(key, below, errors)
+            check_value(_zero(inner) if item is None else item, below, errors)
 
     def fill(value: Any) -> Any:
-        if type(value) is not dict or fill_value is None:
+        if type(value) is not dict:
             return deep_copy(value)
-        return {key: fill_value(item) for key, item in value.items() if item is not None}
+        return {key: fill_value(_zero(inner) if item is None else item) for key, item in value.items()}
 
-    return MapOf("object", check, fill if fill_value else None, inner)
+    return MapOf("object", check, fill, inner)
 
 
-def _list(inner: Type, keys: tuple[str, ...], is_set: bool, unique: bool) -> ListOf:
-    check_item, fill_item = inner.check, inner.fill
+def _list(inner: Type, keys: tuple[str, ...], is_set: bool, unique: bool, most: int | None) -> ListOf:
+    check_item, fill_item = inner.check, inner.fill or deep_copy
 
     def check(value: Any, path: Path, errors: Errors) -> None:
         if type(value) is not list:
@@ -225,17 +316,19 @@ def _list(inner: Type, keys: tuple[str, ...], is_set: bool, unique: bool) -> Lis
             return
         index = 0
         for item in value:
-            check_item(item, (path, index), errors)
+            check_item(_zero(inner) if item is None else item, (path, index), errors)
             index += 1
-        if unique and len(value) > 1:
+        if unique and index > 1:
             _unique(value, keys, path, errors)
+        if most is not None and index > most:
+            errors.too_many(path, index, most)
 
     def fill(value: Any) -> Any:
-        if type(value) is not list or fill_item is None:
+        if type(value) is not list:
             return deep_copy(value)
-        return [fill_item(item) for item in value]
+        return [fill_item(_zero(inner) if item is None else item) for item in value]
 
-    return ListOf("array", check, fill if fill_item else None, inner, keys, is_set)
+    return ListOf("array", check, fill, inner, keys, is_set)
 
 
 def _unique(items: list[Any], keys: tuple[str, ...], path: Path, errors: Errors) -> None:
@@ -256,14 +349,15 @@ def _unique(items: list[Any], keys: tuple[str, ...], path: Path, errors: Errors)
 def _struct(name: str, fields: dict[str, Field], defaulter: Defaulter | None, doc: str) -> Struct:
     checks = {field.name: field.type.check for field in fields.values()}
     required = tuple(field.name for field in fields.values() if field.required)
-    any_string = frozenset(name for name, check in checks.items() if check is SCALARS["string"].check)
+    any_string = frozenset(name for name, check in checks.items() if check is SCALARS["text"].check)
+    skips_empty = frozenset(field.name for field in fields.values() if _skips_empty(field))
 
     def check(value: Any, path: Path, errors: Errors) -> None:
         if type(value) is not dict:
             errors.wrong_type(path, value, "object")
             return
         for key, item in value.items():
-            if type(item) is str and key in any_string:
+            if type(item) is str and (key in any_string or (not item and key in skips_empty)):
                 continue
             found = checks.get(key)
             if found is None:
@@ -271,17 +365,65 @@ def _struct(name: str, fields: dict[str, Field], defaulter: Defaulter | None, do
             elif item is not None:
                 found(item, (path, key), errors)
         for key in required:
-            item = value.get(key)
-            if item is None or item == "" or item == []:
-                errors.required((path, key))
+            if not value.get(key):
+                _report_missing(fields[key], value.get(key), (path, key), errors)
 
     return Struct(name, check, _struct_fill(fields, defaulter), fields, doc)
+
+
+def _skips_empty(field: Field) -> bool:
+    """Returns whether "" in this field is exempt from the check of its type."""
+    if field.type.name != "string" or field.type.declared == "time" or field.checks_zero or field.pointer:
+        return False
+    return field.required or field.empty_is_absent or not isinstance(field.type, Enum)
+
+
+def _report_missing(field: Field, item: Any, path: Path, errors: Errors) -> None:
+    if field.checks_zero:
+        if item is None:
+            field.type.check(_zero(field.type), path, errors)
+    elif item is None or (item in ("", []) and not field.pointer):
+        errors.required(path)
+
+
+def _with_rule(struct: Struct, rule: Check) -> Check:
+    check_fields = struct.check
+
+    def check(value: Any, path: Path, errors: Errors) -> None:
+        before = len(errors.found)
+        check_fields(value, path, errors)
+        if not errors.runs_rules:
+            return
+        if not errors.found:
+            rule(value, path, errors)
+        elif all(error.reason != UNDECODABLE for error in errors.found[before:]):
+            with suppress(*_RULE_FAILURES):
+                rule(_as_decoded(struct, value), path, errors)
+
+    return check
+
+
+def _as_decoded(type: Type | None, value: Any) -> Any:
+    """Returns a value as rules need it: without unknown fields, and with zero values for missing required ones."""
+    if isinstance(type, Struct) and isinstance(value, dict):
+        found = {}
+        for name, field in (type.fields or {}).items():
+            if value.get(name) is not None:
+                found[name] = _as_decoded(field.type, value[name])
+            elif field.required:
+                found[name] = None if field.pointer else _as_decoded(field.type, _zero(field.type))
+        return found
+    if isinstance(type, ListOf) and isinstance(value, list):
+        return [_as_decoded(type.item, item) for item in value]
+    if isinstance(type, MapOf) and isinstance(value, dict):
+        return {key: _as_decoded(type.value, item) for key, item in value.items()}
+    return value
 
 
 def _struct_fill(fields: dict[str, Field], defaulter: Defaulter | None) -> Fill:
     """Always a function: even without defaults, nulls are dropped (Kubernetes: null means absent)."""
     fills = {field.name: field.type.fill for field in fields.values() if field.type.fill is not None}
-    absent_if_empty = {f.name: _CLASSES[f.type.name] for f in fields.values() if f.empty_is_absent}
+    absent_if_empty = {f.name: type(_zero(f.type)) for f in fields.values() if f.empty_is_absent}
     constants = tuple((f.name, f.default) for f in fields.values() if f.default is not None)
     fresh = tuple(
         (name, fields[name].type.fill or deep_copy, default)

@@ -2,23 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 
 from cluster.api import formats
-from cluster.api.field_errors import MAX_ERRORS, MAX_REPORTED, ROOT, UNKNOWN_FIELD, Errors, FieldError, at
+from cluster.api.field_errors import MAX_ERRORS, MAX_REPORTED, ROOT, UNDECODABLE, UNKNOWN_FIELD, Errors, FieldError, at
 from cluster.api.kinds import KINDS, Kind
 from cluster.api.meta import Object, deleting, finalizers_of, name_of, owners_of
-from cluster.api.schema import REGISTRY
+from cluster.api.schema import _RULE_FAILURES, REGISTRY, _as_decoded
 from cluster.errors import StatusError
 
 __all__ = ["UNKNOWN_FIELD", "FieldError", "invalid_error", "validate"]
 
+_INDEX = re.compile(r"\[\d+]")
+
 
 def validate(obj: Object, old: Object | None = None, *, subresource: str = "") -> list[FieldError]:
-    """The errors of a defaulted object; [] if it is valid.
+    """Returns the errors of a defaulted object, [] if it is valid.
 
-    `old`: the object that it replaces, for fields that may not change. `subresource`: writes to "status" or "binding"
-    cannot change spec, so its rules are left out. A missing namespace is no error: it comes from the request.
+    `old` is the object that it replaces. Errors that `old` has too are left out, so that an object that was stored
+    under more lenient rules can still be changed and deleted (Kubernetes: ratcheting). A write to a `subresource`
+    cannot change spec, so the kind's rules for it are left out. A missing namespace is no error: it comes from the
+    request. If an error has the reason UNDECODABLE, no rule has run.
     """
     errors = Errors()
     name = obj.get("kind")
@@ -28,30 +35,70 @@ def validate(obj: Object, old: Object | None = None, *, subresource: str = "") -
         return errors.found
     if obj.get("apiVersion") != kind.api_version:
         errors.unsupported(at(ROOT, "apiVersion"), obj.get("apiVersion", ""), [kind.api_version])
-    REGISTRY.struct(kind.kind).check(obj, ROOT, errors)
-    _excuse_old_errors(old, errors)
-    if any(error.reason != UNKNOWN_FIELD for error in errors.found):  # the rules below rely on the shape
-        named = Errors()
-        if not any(error.path.partition(".")[0] == "metadata" for error in errors.found):
-            validate_metadata(obj, old, kind, named)
-        return [*named.found, *errors.found]
-    validate_metadata(obj, old, kind, errors)
+    struct = REGISTRY.struct(kind.kind)
+    struct.check(obj, ROOT, errors)
+    if errors.found:
+        if any(error.reason == UNDECODABLE for error in _new_errors(kind, errors.found, old)):
+            return _new_errors(kind, errors.found, old)
+        obj, old = _as_decoded(struct, obj), _as_decoded(struct, old)
+    shape, errors.found = errors.found, []
+    validate_metadata(obj, None, kind, errors)
+    errors.found += shape
+    changes = Errors()
     if not subresource:
-        if kind.validate is not None:
-            kind.validate(obj, errors)
-            _excuse_old_errors(old, errors)
-        if old is not None and kind.validate_update is not None:
-            kind.validate_update(obj, old, errors)
-    elif old is not None and kind.validate_status_update is not None:
-        kind.validate_status_update(obj, old, errors)
+        _run(kind.validate, (obj, errors), bool(shape))
+    if old is None:
+        _run(kind.validate_create, (obj, changes), bool(shape))
+    else:
+        _metadata_update(obj, old, changes)
+        _run(kind.validate_status_update if subresource else kind.validate_update, (obj, old, changes), bool(shape))
+    if not errors.found and not changes.found:
+        return []
+    return list(dict.fromkeys([*_new_errors(kind, errors.found, old), *changes.found]))[:MAX_ERRORS]
+
+
+def _run(rule: Callable[..., None] | None, arguments: tuple[object, ...], tolerant: bool) -> None:
+    """Runs a rule. After errors of the schema it may fail on a wrong value; what it found until then counts."""
+    if rule is not None and not tolerant:
+        rule(*arguments)
+    elif rule is not None:
+        with suppress(*_RULE_FAILURES):
+            rule(*arguments)
+
+
+def _standing_errors(kind: Kind, stored: Object) -> list[FieldError]:
+    """Returns what today's rules find wrong with a stored object."""
+    errors, struct = Errors(), REGISTRY.struct(kind.kind)
+    assert struct.fill is not None  # structs always have one
+    stored = struct.fill(stored)
+    struct.check(stored, ROOT, errors)
+    stored = _as_decoded(struct, stored)
+    _run(validate_metadata, (stored, None, kind, errors), True)
+    _run(kind.validate, (stored, errors), True)
     return errors.found
 
 
-def _excuse_old_errors(old: Object | None, errors: Errors) -> None:
-    """An object that was stored under more lenient rules can still be changed and deleted (Kubernetes: ratcheting)."""
-    if old is not None and 0 < len(errors.found) < MAX_ERRORS:
-        had = set(validate(old))
-        errors.found = [error for error in errors.found if error not in had]
+def _new_errors(kind: Kind, found: list[FieldError], old: Object | None) -> list[FieldError]:
+    if old is None or not 0 < len(found) < MAX_ERRORS:
+        return found
+    return _without(found, _standing_errors(kind, old))
+
+
+def _without(found: Iterable[FieldError], excused: Iterable[FieldError]) -> list[FieldError]:
+    """Returns `found` without one error for each that is `excused`. An item may have moved within its list."""
+    had = dict.fromkeys(excused)
+    rest = [error for error in dict.fromkeys(found) if had.pop(error, True)]
+    moved = Counter(_unindexed(error) for error in had)
+    left = []
+    for error in rest:
+        moved[_unindexed(error)] -= 1
+        if moved[_unindexed(error)] < 0:
+            left.append(error)
+    return left
+
+
+def _unindexed(error: FieldError) -> tuple[str, str]:
+    return _INDEX.sub("[]", error.path), error.message
 
 
 def invalid_error(kind: Kind, name: str, errors: Sequence[FieldError]) -> StatusError:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster.api.core.defaults import labels_from_template
+from cluster.api.core._pod_defaults import labels_from_template
 from cluster.api.meta import Object
 
 BACKOFF_LIMIT, UNLIMITED = 6, 2**31 - 1

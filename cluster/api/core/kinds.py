@@ -3,7 +3,19 @@
 from __future__ import annotations
 
 from cluster.api import formats
-from cluster.api.core import defaults, pod_schema, pod_validation, printers, schema, strategy, validation, volume_schema
+from cluster.api.core import (
+    _meta_schema,
+    _pod_defaults,
+    _template_schema,
+    defaults,
+    pod_schema,
+    pod_validation,
+    printers,
+    schema,
+    strategy,
+    validation,
+    volume_schema,
+)
 from cluster.api.core import volume_validation as volumes
 from cluster.api.kind import Kind
 from cluster.api.schema import REGISTRY
@@ -22,8 +34,10 @@ _POD_FIELDS = (
 )
 
 REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS)
-REGISTRY.declare(pod_schema.FIELDS)
+REGISTRY.declare(pod_schema.FIELDS, _pod_defaults.DEFAULTS)
 REGISTRY.declare(volume_schema.FIELDS)
+REGISTRY.declare(_meta_schema.FIELDS)
+REGISTRY.declare(_template_schema.FIELDS)
 KINDS = (
     Kind("Namespace", "", "v1", "namespaces", "namespace", ("ns",), namespaced=False, status=True, generation=False,
          fields=("status.phase",), validate_name=formats.dns_label, validate_update=validation.namespace_update,

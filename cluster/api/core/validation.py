@@ -12,10 +12,11 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from cluster.api import formats
-from cluster.api.core.pod_validation import pod_spec, pod_template_spec
+from cluster.api.core._template_validation import pod_template as pod_template
+from cluster.api.core._template_validation import replication_controller as replication_controller
 from cluster.api.field_errors import ROOT, Errors, MapKey, Path, at
 from cluster.api.field_validation import IMMUTABLE, check_immutable
-from cluster.api.meta import Object, annotations_of, deleting, labels_of, namespace_of
+from cluster.api.meta import Object, annotations_of, deleting, namespace_of
 from cluster.api.quantity import parse
 from cluster.api.scalars import base64_size, utf8_size
 
@@ -239,31 +240,6 @@ def endpoints(obj: Object, errors: Errors) -> None:
         for number, port in enumerate(ports):
             if not port.get("port"):
                 errors.required(at(place, "ports", number, "port"))
-
-
-# ── replication controllers and pod templates ────────────────────────────────
-
-
-def replication_controller(obj: Object, errors: Errors) -> None:
-    spec, place = obj["spec"], at(_SPEC, "template")
-    selector, template = spec.get("selector") or {}, spec.get("template")
-    if not selector:
-        errors.required(at(_SPEC, "selector"))
-    if template is None:
-        errors.required(place)
-        return
-    labels = labels_of(template)
-    if selector and not selector.items() <= labels.items():
-        errors.invalid(at(place, "metadata", "labels"), labels, "`selector` does not match template `labels`")
-    pod_template_spec(template, "ReplicationController", place, errors)
-
-
-def pod_template(obj: Object, errors: Errors) -> None:
-    spec = (obj.get("template") or {}).get("spec")
-    if spec is None:
-        errors.required(at(ROOT, "template", "spec"))
-    else:
-        pod_spec(spec, at(ROOT, "template", "spec"), errors)
 
 
 # ── limit ranges and quotas ──────────────────────────────────────────────────

@@ -13,7 +13,7 @@ from typing import Any
 
 from cluster.api import conversion, field_sets, managed_fields
 from cluster.api.custom_model import CustomResourceSchema
-from cluster.api.field_errors import MAX_REPORTED, ROOT, UNKNOWN_FIELD, Errors
+from cluster.api.field_errors import MAX_REPORTED, ROOT, UNKNOWN_FIELD, Errors, _ShapeErrors
 from cluster.api.kinds import Kind
 from cluster.api.managed_fields import APPLY, Manager
 from cluster.api.meta import Object, name_of, namespace_of, timestamp
@@ -163,7 +163,7 @@ def check_apply_configuration(kind: Kind, config: Object, subresource: str = "")
     managedFields, unknown fields, or fields of another type."""
     if config["metadata"].get("managedFields"):
         raise apiserver_errors.bad_request("metadata.managedFields must be nil")
-    errors = Errors()
+    errors = _ShapeErrors("FieldValueDuplicate")
     if kind.model is None:
         _struct(kind).check(config, ROOT, errors)
     else:

@@ -10,10 +10,10 @@ def test_an_empty_value_is_as_good_as_none():
         empty = [] if theirs.repeated else None if theirs.map else {"string": "", "int": 0}.get(theirs.type)
         if empty is None or theirs.pointer or ours.required:
             continue
-        found, errors = struct.fill({ours.name: empty}).get(ours.name), Errors()
-        if found is not None:
-            ours.type.check(found, ROOT, errors)
-        if errors.found or (found or None) != (struct.fill({}).get(ours.name) or None):
+        found, errors, without = struct.fill({ours.name: empty}).get(ours.name), Errors(), Errors()
+        struct.check({ours.name: found}, ROOT, errors)
+        struct.check({}, ROOT, without)
+        if not set(errors.found) <= set(without.found) or (found or None) != (struct.fill({}).get(ours.name) or None):
             wrong.append(f"{struct.name}.{ours.name}")
     assert wrong == []
 

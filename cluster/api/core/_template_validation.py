@@ -1,0 +1,31 @@
+"""Validation of ReplicationControllers and PodTemplates."""
+
+from __future__ import annotations
+
+from cluster.api.core.pod_validation import pod_spec, pod_template_spec
+from cluster.api.field_errors import ROOT, Errors, at
+from cluster.api.meta import Object, labels_of
+
+_SPEC = at(ROOT, "spec")
+
+
+def replication_controller(obj: Object, errors: Errors) -> None:
+    spec, place = obj["spec"], at(_SPEC, "template")
+    selector, template = spec.get("selector") or {}, spec.get("template")
+    if not selector:
+        errors.required(at(_SPEC, "selector"))
+    if template is None:
+        errors.required(place)
+        return
+    labels = labels_of(template)
+    if selector and not selector.items() <= labels.items():
+        errors.invalid(at(place, "metadata", "labels"), labels, "`selector` does not match template `labels`")
+    pod_template_spec(template, "ReplicationController", place, errors)
+
+
+def pod_template(obj: Object, errors: Errors) -> None:
+    spec = (obj.get("template") or {}).get("spec")
+    if spec is None:
+        errors.required(at(ROOT, "template", "spec"))
+    else:
+        pod_spec(spec, at(ROOT, "template", "spec"), errors)
