@@ -48,6 +48,7 @@ def deployment(name: str, spec: ClusterSpec, ports: list[Object], **fields: Any)
         **fields,
     }
     pod = {"serviceAccountName": name, "dnsPolicy": "Default", "containers": [container]}
+    pod["priorityClassName"] = "system-cluster-critical"
     template = {"metadata": {"labels": {"k8s-app": name}}, "spec": pod}
     selector, replicas = {"matchLabels": {"k8s-app": name}}, 2 if spec.workers > 1 else 1
     return _object(

@@ -27,6 +27,8 @@ class Record(NamedTuple):
 
 
 SOA = Record(ZONE, "SOA", f"ns.dns.{ZONE} hostmaster.{ZONE} 1 7200 1800 86400 {TTL}")
+_OWN_SERVICE = f"kube-dns.kube-system.svc.{ZONE}"
+_PODS = f"pod.{ZONE}"
 
 
 class RecordTable:
@@ -40,15 +42,18 @@ class RecordTable:
         self._by_name: dict[str, set[Record]] = {}
         self._below: Counter[str] = Counter()
         """How many records there are at or below each name."""
-        self._replace("", {SOA, Record(f"dns-version.{ZONE}", "TXT", '"1.1.0"')})
+        self._replace("", {SOA, Record(ZONE, "NS", _OWN_SERVICE), Record(f"dns-version.{ZONE}", "TXT", '"1.1.0"')})
 
     def find(self, name: str) -> list[Record] | None:
         """None if there is no such name. A name that only has others below it exists."""
         if name in self._below:
             return sorted(self._by_name.get(name, ()))
-        labels = name.split(".", 2)
-        if labels[-1] == f"pod.{ZONE}" and (address := _parse_address(labels[0].replace("-", "."))):
-            return [_address_record(name, address)]
+        first, _, parent = name.partition(".")
+        if _PODS in (name, parent) or name == f"svc.{ZONE}":
+            return []
+        if parent.partition(".")[2] == _PODS:
+            address = _parse_address(first.replace("-", ".")) or _parse_address(first.replace("-", ":"))
+            return None if address is None else [_address_record(name, address)]
         return None
 
     def service_changed(self, old: Object | None, new: Object | None) -> None:
@@ -97,6 +102,8 @@ def _records(service: Object, slices: Iterable[Object]) -> Iterator[Record]:
         yield Record(name, "CNAME", f"{spec['externalName'].rstrip('.')}.")
     elif address := _parse_address(spec.get("clusterIP", "")):
         yield from _host_records(name, name, address, spec.get("ports") or ())
+        if name == _OWN_SERVICE:
+            yield _address_record(f"ns.dns.{ZONE}", address)  # the server that the SOA record names
     else:
         for slice in slices:
             for endpoint in slice.get("endpoints") or ():

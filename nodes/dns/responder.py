@@ -65,7 +65,9 @@ class Responder:
         response = make_response(query, recursion_available=True, our_payload=LARGEST_UDP, pad=0)
         limit = LARGEST_TCP if tcp else min(max(query.payload, PLAIN_UDP), LARGEST_UDP)
         try:
-            if query.opcode() != opcode.QUERY or question.rdclass != rdataclass.IN:
+            if query.edns > 0:
+                response.set_rcode(rcode.BADVERS)
+            elif query.opcode() != opcode.QUERY or question.rdclass != rdataclass.IN:
                 response.set_rcode(rcode.NOTIMP)
             elif outside := self._fill(response, question.name.to_text().lower(), rdatatype.to_text(question.rdtype)):
                 return OutsideName(outside, response, limit)
@@ -89,10 +91,10 @@ class Responder:
             wanted = [record for record in records or () if record.type in (type, "CNAME") or type == "ANY"]
             if not wanted:
                 response.set_rcode(rcode.NXDOMAIN if records is None else rcode.NOERROR)
-                response.authority.extend(_record_sets(SOA) if name.endswith(ZONE) else ())
+                response.authority.extend(_record_sets(_soa_of(name)))
                 return ""
             response.answer.extend(_record_sets(*wanted))
-            for host in sorted({record.value.split()[-1] for record in wanted if record.type == "SRV"}):
+            for host in sorted({record.value.split()[-1] for record in wanted if record.type in ("SRV", "NS")}):
                 addresses = (each for each in self._table.find(host) or () if each.type == "A")
                 response.additional.extend(_record_sets(*addresses))
             if wanted[0].type != "CNAME" or type == "CNAME":
@@ -103,9 +105,14 @@ class Responder:
         return ""
 
 
+def _soa_of(name: str) -> Record:
+    """Returns the SOA record of the name's zone, which says for how long a negative answer may be cached."""
+    return SOA._replace(name=next(zone[1:] for zone in OWN_ZONES if f".{name}".endswith(zone)))
+
+
 @lru_cache(maxsize=1024)
 def _record_sets(*records: Record) -> tuple[rrset.RRset, ...]:
-    """Of records with one name."""
+    """Groups records that share one name by their type."""
     return tuple(
         rrset.from_text(records[0].name, TTL, "IN", type, *(each.value for each in records if each.type == type))
         for type in sorted({each.type for each in records})

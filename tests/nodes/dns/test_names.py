@@ -80,6 +80,10 @@ def ask(*question, **how):
         (f"empty.{SVC}", "A", "NXDOMAIN"),
         ("1-2-3-4.shop.pod.cluster.local.", "A", ["1.2.3.4"]),
         ("1-2-3-400.shop.pod.cluster.local.", "A", "NXDOMAIN"),
+        ("2001-db8--1.shop.pod.cluster.local.", "AAAA", ["2001:db8::1"]),
+        ("shop.pod.cluster.local.", "A", "NOERROR"),
+        ("pod.cluster.local.", "A", "NOERROR"),
+        ("x.1-2-3-4.shop.pod.cluster.local.", "A", "NXDOMAIN"),
         (f"alias.{SVC}", "A", ["127.1.240.5", f"web.{SVC}"]),
         (f"far.{SVC}", "A", ["db.example."]),
         (f"loop.{SVC}", "A", "SERVFAIL"),
@@ -90,6 +94,20 @@ def ask(*question, **how):
 )
 def test_the_specification(responder, name, type, answer):
     assert ask(responder, name, type) == ask(responder, name, type) == answer
+
+
+def test_the_zone_names_its_server(table, responder):
+    own = {"metadata": {"name": "kube-dns", "namespace": "kube-system"}, "spec": {"clusterIP": "127.1.240.10"}}
+    table.service_changed(None, own)
+    assert ask(responder, "cluster.local.", "NS") == ["kube-dns.kube-system.svc.cluster.local."]
+    assert str(respond(responder, "cluster.local.", "NS").additional[0][0]) == "127.1.240.10"
+    assert ask(responder, ask(responder, "cluster.local.", "SOA")[0].split()[0]) == ["127.1.240.10"]
+    assert str(respond(responder, "9.9.9.127.in-addr.arpa.", "PTR").authority[0].name) == "127.in-addr.arpa."
+
+
+def test_an_unknown_version_of_edns_gets_badvers(responder):
+    response = from_wire(responder.respond(make_query(f"web.{SVC}", "A", use_edns=1).to_wire()))
+    assert (response.rcode(), response.edns, response.answer) == (16, 0, [])
 
 
 def test_servfail_until_it_has_synced(table):
