@@ -12,6 +12,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, tzinfo
+from decimal import Decimal
 from functools import cache, lru_cache
 
 WORDS: Mapping[str, str] = {
@@ -27,9 +28,13 @@ _MONTHS = {name: i + 1 for i, name in enumerate("jan feb mar apr may jun jul aug
 _DAYS = {name: i for i, name in enumerate("sun mon tue wed thu fri sat".split())}
 _BOUNDS: tuple[tuple[int, int, Mapping[str, int]], ...] = ((0, 59, {}), (0, 23, {}), (1, 31, {}), (1, 12, _MONTHS),
                                                            (0, 6, _DAYS))  # fmt: skip
-_DURATION = re.compile(r"(?:\d+(?:\.\d*)?(?:h|ms|m|s|us|ns))+")
+_DURATION_PART = re.compile(r"([0-9]*(?:\.[0-9]*)?)([^0-9.]*)")
 _MINUTE, _YEARS = 60, 5 * 366 * 86400
-_UNITS = {"h": 3600.0, "m": 60.0, "s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
+_SECOND = 10**9
+_UNITS = {"h": 3600 * _SECOND, "m": 60 * _SECOND, "s": _SECOND, "ms": 10**6, "ns": 1}
+_UNITS |= dict.fromkeys(("us", "\N{MICRO SIGN}s", "\N{GREEK SMALL LETTER MU}s"), 1000)
+"""Nanoseconds."""
+_INT64 = 2**63
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,15 +127,28 @@ def parse(text: str) -> Schedule:
 
 def _starred(field: str) -> bool:
     """Whether a part is "*" or "?", which "*/1" is too."""
-    return any(part[0] in "*?" and part.partition("/")[2].lstrip("0") in ("", "1") for part in field.split(",") if part)
+    return any(
+        part[0] in "*?" and part.partition("/")[2].lstrip("+0") in ("", "1") for part in field.split(",") if part
+    )
 
 
 def _duration(text: str) -> float:
-    found = text.removeprefix("@every ")
-    if not _DURATION.fullmatch(found):
-        raise ValueError(f'failed to parse duration {text}: time: invalid duration "{found}"')
-    seconds = sum(float(number) * _UNITS[unit] for number, unit in re.findall(r"([\d.]+)(h|ms|m|s|us|ns)", found))
-    return max(1.0, float(int(seconds)))
+    """Returns the whole seconds of "@every DURATION", where the duration is written as in Go. Less counts as 1."""
+    given = text.removeprefix("@every ")
+    unsigned, total = given[given.startswith(("+", "-")) :], 0
+
+    def wrong(why: str) -> ValueError:
+        return ValueError(f'failed to parse duration {text}: time: {why} "{given}"')
+
+    for number, unit in _DURATION_PART.findall(unsigned)[:-1] if unsigned != "0" else ():
+        if not number.strip("."):
+            raise wrong("invalid duration")
+        if unit not in _UNITS:
+            raise wrong(f'unknown unit "{unit}" in duration' if unit else "missing unit in duration")
+        total += int(min(Decimal(number), Decimal(_INT64)) * _UNITS[unit])
+    if not unsigned or total >= _INT64:
+        raise wrong("invalid duration")
+    return 1.0 if given[0] == "-" else float(max(1, total // _SECOND))
 
 
 def _field(field: str, least: int, most: int, names: Mapping[str, int]) -> frozenset[int]:
@@ -144,7 +162,7 @@ def _field(field: str, least: int, most: int, names: Mapping[str, int]) -> froze
 def _range(text: str, least: int, most: int, names: Mapping[str, int]) -> frozenset[int]:
     span, *steps = text.split("/")
     ends = span.split("-")
-    if len(ends) > 2:
+    if len(ends) > 2 and ends[0] not in ("*", "?"):
         raise ValueError(f"too many hyphens: {text}")
     if len(steps) > 1:
         raise ValueError(f"too many slashes: {text}")
@@ -168,12 +186,14 @@ def _range(text: str, least: int, most: int, names: Mapping[str, int]) -> frozen
 def _number(text: str, names: Mapping[str, int]) -> int:
     if text.lower() in names:
         return names[text.lower()]
-    digits = text.removeprefix("-")
-    if not (digits.isascii() and digits.isdecimal() and len(digits) < 10):
-        raise ValueError(f'failed to parse int from {text}: strconv.Atoi: parsing "{text}": invalid syntax')
-    if text != digits:
-        raise ValueError(f"negative number ({text}) not allowed: {text}")
-    return int(text)
+    failed = f'failed to parse int from {text}: strconv.Atoi: parsing "{text}"'
+    if not re.fullmatch(r"[-+]?[0-9]+", text):
+        raise ValueError(f"{failed}: invalid syntax")
+    if not -_INT64 <= (number := Decimal(text)) < _INT64:
+        raise ValueError(f"{failed}: value out of range")
+    if number < 0:
+        raise ValueError(f"negative number ({number}) not allowed: {text}")
+    return int(number)
 
 
 @cache

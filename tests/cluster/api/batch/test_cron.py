@@ -21,6 +21,22 @@ def test_schedules() -> None:
     assert cron.parse("@every 1h30m").every == 5400.0
 
 
+def test_numbers_and_durations_are_read_as_go_reads_them():
+    assert cron.parse("+5 */+2 */+1 * 0000000000001") == cron.parse("5 */2 * * 1")
+    assert cron.parse("*/9999999999 * * * *").minutes == {0}
+    seconds = {
+        ".5h": 1800,
+        "0": 1,
+        "-0": 1,
+        "+2m": 120,
+        "-2m": 1,
+        "1.m": 60,
+        "2000000\N{MICRO SIGN}s": 2,
+        "4.35h": 15660,
+    }
+    assert {text: cron.parse(f"@every {text}").every for text in seconds} == seconds
+
+
 @pytest.mark.parametrize(
     ("text", "why"),
     [
@@ -35,6 +51,13 @@ def test_schedules() -> None:
         ("x * * * *", 'failed to parse int from x: strconv.Atoi: parsing "x": invalid syntax'),
         ("* * * foo *", "failed to parse int from foo"),
         ("@every soon", 'time: invalid duration "soon"'),
+        ("@every 5", 'time: missing unit in duration "5"'),
+        ("@every 1d", 'time: unknown unit "d" in duration "1d"'),
+        ("@every .s", 'time: invalid duration ".s"'),
+        ("@every ", 'time: invalid duration ""'),
+        ("@every 3000000h", 'time: invalid duration "3000000h"'),
+        ("*/-2 * * * *", "negative number (-2) not allowed: -2"),
+        (f"{2**63} * * * *", "value out of range"),
     ],
 )
 def test_malformed_schedules(text: str, why: str) -> None:
