@@ -345,7 +345,9 @@ def _status(sync: _Sync, refused: bool) -> tuple[Object, list[Action]]:
     conditions, events = list(old.get("conditions") or ()), list[Action]()
     if sync.outcome is None and not meta.deleting(job):
         conditions, events = _suspension(job, conditions, now)
-        if any(isinstance(event, Emit) and event.reason == "Resumed" for event in events):
+        if events and job["spec"].get("suspend"):
+            status.pop("startTime", None)
+        elif events:
             status["startTime"] = now  # activeDeadlineSeconds begin anew
     elif sync.outcome is not None:
         conditions = _with_condition(conditions, sync.outcome.type, sync.outcome, now)

@@ -205,8 +205,9 @@ def test_a_success_policy_stops_the_rest_without_counting_it():
     assert [delete.name for delete in of(plan, Delete)] == ["b"]
 
 
-def test_suspend_and_resume():
-    job = new_job(suspend=True)
+@pytest.mark.parametrize("before", [{}, {"startTime": stamp()}])
+def test_suspend_and_resume(before):
+    job = {**new_job(suspend=True), "status": before}
     plan = sync(job, member(job, "a"))
     assert [delete.name for delete in of(plan, Delete)] == ["a"]
     assert conditions_of(plan) == [("Suspended", "JobSuspended")]
