@@ -39,7 +39,7 @@ READS = ("GET", "HEAD")
 VERBS = {"POST": "POST", "PUT": "PUT", "PATCH": "PATCH", "HEAD": "GET"}
 SUBRESOURCES = ("", "status", "scale", "binding", "eviction", "log", "exec", "attach", "portforward", "proxy",
                 "finalize", "token", "approval", "ephemeralcontainers")  # fmt: skip
-DURATION_BUCKETS = (0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1.0, 1.25, 1.5,
+DURATION_BUCKETS = (0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5,
                     2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60)  # fmt: skip
 """Seconds, as the kube-apiserver has them."""
 T = TypeVar("T")
