@@ -8,9 +8,11 @@ import signal
 import socket
 from collections.abc import Sequence
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
+import zmq
 
 from cluster.wire import encode
 from cluster.world.faults import Partition, to_data
@@ -127,6 +129,26 @@ def test_a_first_message_waits_for_a_slow_handshake_but_not_for_a_dead_host(monk
             await received(world, "slow", ["client"], 0, 0.0)
 
         play(directory, scenario)
+
+
+def test_a_host_that_listens_but_takes_nothing_is_not_said_to_be_down(monkeypatch):
+    monkeypatch.setattr(peer_socket, "_HOLD_FOR_LISTENER", 0.0)
+    monkeypatch.setattr(peer_socket, "HOLD", 0.0)
+
+    async def why_lost(port):
+        auth, why = CurveAuth(), asyncio.Future()
+        loop, peer = asyncio.get_running_loop(), SimpleNamespace(ip="127.0.0.1", port=port)
+        bus = SimpleNamespace(loop=loop, context=auth.context, keys=None, lost=lambda *said: why.set_result(said[-1]))
+        sock = peer_socket.PeerSocket(bus, peer, SimpleNamespace(dst="paused"))
+        with auth.context:
+            assert auth.context.get(zmq.MAX_SOCKETS) >= min(4100, auth.context.get(zmq.SOCKET_LIMIT))
+            sock.send(b"frame", "chat.line", 1)
+            await why
+            sock.close()
+        return why.result()
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        assert asyncio.run(why_lost(listener.getsockname()[1])) == "queue is full"
 
 
 def test_a_paused_process_obeys_new_faults_from_its_first_message_on() -> None:

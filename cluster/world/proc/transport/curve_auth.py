@@ -44,6 +44,8 @@ EARLY = (handshakes.CLOSED_EARLY, handshakes.NO_GREETING)
 EVENT = struct.Struct("=HI")
 
 Note = Callable[[str, dict[str, Any]], None]
+_MAX_SOCKETS = 16_384
+"""Sockets of one process. The largest cluster has about 4,000 hosts, and each unused slot takes 12 bytes."""
 
 
 class CurveAuth:
@@ -51,6 +53,8 @@ class CurveAuth:
 
     def __init__(self) -> None:
         self.context: zmq.Context[Any] = zmq.Context()
+        # The default of 1023 is too few for an apiserver, which has a socket for each host that it answers.
+        self.context.set(zmq.MAX_SOCKETS, min(_MAX_SOCKETS, int(self.context.get(zmq.SOCKET_LIMIT))))
         self.numbers = count(1)
         self._zap: zmq.Socket[bytes] | None = None
         self._fd = -1

@@ -99,11 +99,12 @@ class PeerSocket:
         self._disarm()
 
     def _give_up(self, deadline: float) -> None:
-        if self._loop.time() < deadline and _is_taken(socket.SOCK_STREAM, (self.peer.ip, self.peer.port)):
+        listens = _is_taken(socket.SOCK_STREAM, (self.peer.ip, self.peer.port))
+        if listens and self._loop.time() < deadline:
             self._timer = self._loop.call_later(HOLD, self._give_up, deadline)
             return
         for _, kind, id, way in self._waiting:
-            _lose(way, kind, id, "host is down")
+            _lose(way, kind, id, "queue is full" if listens else "host is down")
         self._waiting.clear()
         self._disarm()
 
