@@ -71,12 +71,18 @@ class WatchOptions(TypedDict, total=False):
 
 
 class PatchOptions(TypedDict, total=False):
-    """`type`: json, merge or strategic."""
+    """The options of a patch. `type` is json, merge or strategic, and `validation` is as in `Client.create`."""
 
     type: str
     namespace: str
     subresource: str
     dry_run: bool
+    validation: str
+
+
+def _strict(obj: Mapping[str, Any]) -> str:
+    """Returns the `validation` with which unknown fields of a user's object are refused, whatever its kind."""
+    return "Strict" if "." in kind_key(obj) else ""
 
 
 class ApiserverPool:
@@ -212,7 +218,8 @@ class Client:
     # ── writing ──────────────────────────────────────────────────────────────────────────────────────────────
 
     async def create(self, obj: Object, *, dry_run: bool = False, validation: str = "") -> Object:
-        """The new object. `validation`: "Strict" (the default), "Warn" or "Ignore" unknown fields."""
+        """Returns the new object. `validation` is "Strict", "Warn" or "Ignore", and says what happens to unknown
+        fields. By default they are refused in a built-in kind, and pruned from a custom resource."""
         return await self._write(kind_key(obj), "create", object=obj, dryRun=dry_run, fieldValidation=validation)
 
     async def create_events(self, events: Sequence[Object]) -> Sequence[str]:
@@ -246,6 +253,7 @@ class Client:
             patch=patch,
             type=options.get("type", "merge"),
             dryRun=options.get("dry_run", False),
+            fieldValidation=options.get("validation", ""),
         )
 
     async def delete(self, kind: str, name: str, namespace: str = "", **options: Unpack[DeleteOptions]) -> Object:

@@ -17,7 +17,7 @@ from cluster._admin.objects.kinds import resolve
 from cluster._admin.objects.manifests import Document, _parse, documents
 from cluster.api.kinds import KINDS, key_for, kind_key
 from cluster.api.meta import condition, name_of, namespace_of
-from cluster.client.client import Client, Object
+from cluster.client.client import Client, Object, _strict
 from cluster.errors import StatusError, UsageError
 
 T = TypeVar("T")
@@ -103,8 +103,11 @@ async def apply(client: Client, obj: Object) -> Object:
     if namespace:
         obj = {**obj, "metadata": {**obj["metadata"], "namespace": namespace}}
     name = name_of(obj)
-    patched = await unless_missing(client.patch(kind, name, obj, namespace=namespace)) if name else None
-    return await _served(client, patched or await client.create(obj))
+    strict = _strict(obj)
+    patched = (
+        await unless_missing(client.patch(kind, name, obj, namespace=namespace, validation=strict)) if name else None
+    )
+    return await _served(client, patched or await client.create(obj, validation=strict))
 
 
 async def _served(client: Client, obj: Object) -> Object:

@@ -13,7 +13,7 @@ from cluster._admin.objects.last_applied import annotated, last_applied
 from cluster._admin.objects.three_way_merge import three_way
 from cluster.api.kinds import Kind
 from cluster.api.meta import deep_copy, name_of, namespace_of, revision_of
-from cluster.client.client import Client, Object
+from cluster.client.client import Client, Object, _strict
 from cluster.errors import StatusError
 
 if TYPE_CHECKING:
@@ -44,10 +44,12 @@ async def apply_object(client: Client, kind: Kind, obj: Object, dry_run: bool) -
     except StatusError as error:
         if error.reason != "NotFound":
             raise
-        return "created", await client.create(annotated(obj), dry_run=dry_run)
+        return "created", await client.create(annotated(obj), dry_run=dry_run, validation=_strict(obj))
     patch = three_way("" if kind.custom else kind.kind, last_applied(live), annotated(obj, live), live)
     if not patch:
         return "unchanged", live
     type = "merge" if kind.custom else "strategic"
-    done = await client.patch(api_kind(kind), name, patch, type=type, namespace=where, dry_run=dry_run)
+    done = await client.patch(
+        api_kind(kind), name, patch, type=type, namespace=where, dry_run=dry_run, validation=_strict(obj)
+    )
     return "unchanged" if revision_of(done) == revision_of(live) and not dry_run else "configured", done

@@ -431,6 +431,8 @@ class WriteVerbs:
 
         def change(old: Object) -> PreparedWrite:
             shown = conversion.from_storage(kind, old)
+            if kind.model is not None:  # a field that the definition has lost is no mistake of this patch
+                shown = kind.model.prune(shown)
             if type == "json" and _over_https(call) and not kind.custom:  # its paths are those that the client has read
                 shown = deep_copy(with_zero_values(shown))
             elif type == "merge" and owned == "status" and kind.key == "Pod" and not _over_https(call):

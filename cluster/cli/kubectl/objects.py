@@ -25,7 +25,7 @@ from cluster.api.meta import labels_of, name_of, namespace_of, uid_of
 from cluster.backoff import Backoff
 from cluster.cli import output as out
 from cluster.cli.session import command
-from cluster.client.client import Client
+from cluster.client.client import Client, _strict
 from cluster.errors import StatusError, UsageError
 
 if TYPE_CHECKING:
@@ -216,7 +216,9 @@ async def create_command(
                 kind = kinds.expected(obj)
                 return _result_text(kind, in_namespace(kind, obj, namespace), "created", output, dry)
             kind = await kinds.kind(obj)
-            done = await client.create(in_namespace(kind, obj, namespace), dry_run=dry == "server")
+            done = await client.create(
+                in_namespace(kind, obj, namespace), dry_run=dry == "server", validation=_strict(obj)
+            )
             return _result_text(kind, done, "created", output, dry)
 
         status = await _each(definitions_first(found), "creating", create)

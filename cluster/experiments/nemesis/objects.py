@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from cluster.api.kinds import KINDS, Kind
 from cluster.api.meta import deleting, key_of, name_of, namespace_of, revision_of
 from cluster.client.cache import is_removed
-from cluster.client.client import Client
+from cluster.client.client import Client, _strict
 from cluster.errors import StatusError, UsageError
 from cluster.experiments._kinds import kind_named
 from cluster.experiments.nemesis.action import ActionContext, ActionResult, change, join_names
@@ -70,7 +70,7 @@ async def write_all(client: Client, objects: Sequence[Object], place: str) -> li
         if kind is None:
             raise UsageError(f"unknown kind {obj.get('kind')!r}", place=place, remedy=f"one of {', '.join(KINDS)}")
         try:
-            done.append(Write(kind, None, await client.create(dict(obj))))
+            done.append(Write(kind, None, await client.create(dict(obj), validation=_strict(obj))))
         except StatusError as error:
             if error.reason != "AlreadyExists":
                 raise
@@ -81,8 +81,9 @@ async def write_all(client: Client, objects: Sequence[Object], place: str) -> li
 
 async def _patch(client: Client, kind: Kind, name: str, namespace: str, body: Object) -> Write:
     before = await client.get(kind.key, name, namespace)
-    how: Any = "merge" if kind.custom else "strategic"
-    return Write(kind, before, await client.patch(kind.key, name, dict(body), namespace=namespace, type=how))
+    how, strict = ("merge", "Strict") if kind.custom else ("strategic", "")
+    after = await client.patch(kind.key, name, dict(body), namespace=namespace, type=how, validation=strict)
+    return Write(kind, before, after)
 
 
 async def apply(act: ActionContext) -> ActionResult:

@@ -169,6 +169,26 @@ def test_lists_are_replaced_whole_whatever_they_are_called(tell: Tell, file: Cal
     tell(story)
 
 
+def test_an_unknown_field_is_refused_unless_it_was_stored(tell, file):
+    async def story(seat, client, cluster):
+        await client.create(definition())
+        await established(client)
+        for verb in ("create", "apply"):
+            said = await seat.run(verb, "-f", file(widget("a", parts=[{"name": "x", "cuont": 2}])))
+            assert 'unknown field "spec.parts[0].cuont"' in said.error
+        await seat.good("apply", "-f", file(widget("a", free={"any": 1})))
+        assert 'unknown field "spec.sise"' in (await seat.run("apply", "-f", file(widget("a", sise=1)))).error
+        smaller = json.loads(json.dumps(definition()))
+        for version in smaller["spec"]["versions"]:
+            del version["schema"]["openAPIV3Schema"]["properties"]["spec"]["properties"]["free"]
+        await client.patch("CustomResourceDefinition", "widgets.example.com", {"spec": smaller["spec"]})
+        await asyncio.sleep(1)
+        await client.patch("Widget.example.com", "a", {"spec": {"size": 4}}, namespace="default", validation="Strict")
+        assert "free" not in (await client.get("Widget.example.com", "a", "default"))["spec"]
+
+    tell(story)
+
+
 def test_an_object_that_stands_before_its_definition(tell: Tell, file: Callable[..., str]) -> None:
     async def story(seat: Seat, client: Client, cluster: Cluster) -> None:
         made = (await seat.good("create", "-f", file(widget("a"), definition()))).splitlines()
