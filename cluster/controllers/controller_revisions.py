@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster.api import meta
+from cluster.controllers._templates import same_template
 from cluster.controllers.controller import View
 from cluster.controllers.controller_ref import claim_objects
 from cluster.controllers.plan import Action, Create, Delete, Object, Patch
@@ -35,13 +36,18 @@ def revision_data(owner: Object) -> dict[str, Any]:
     return {"spec": {"template": {**template, "$patch": "replace"}}}
 
 
+def _template_in(revision: Object) -> dict[str, Any]:
+    spec = meta.dict_or_empty(meta.dict_or_empty(revision.get("data")).get("spec"))
+    return {name: value for name, value in meta.dict_or_empty(spec.get("template")).items() if name != "$patch"}
+
+
 def sync_revisions(view: View, owner: Object) -> Revisions:
     """The owner's revisions. The current one is created if it is missing, and gets the highest number."""
     claimed = claim_objects(view, owner, "ControllerRevision")
     data = revision_data(owner)
     existing = claimed.owned
     highest = max((int(r.get("revision", 0)) for r in existing), default=0)
-    equal = [r for r in existing if r.get("data") == data]
+    equal = [r for r in existing if same_template(_template_in(r), owner["spec"]["template"])]
     if equal:
         current = max(equal, key=lambda r: (int(r.get("revision", 0)), meta.name_of(r)))
         actions = list(claimed.actions)
@@ -95,7 +101,7 @@ def history(owner: Object, revisions: Iterable[Object]) -> list[dict[str, Any]]:
         {
             "revision": int(each.get("revision", 0)),
             "change_cause": meta.annotations_of(each).get(CHANGE_CAUSE, ""),
-            "template": {k: v for k, v in each["data"]["spec"]["template"].items() if k != "$patch"},
+            "template": _template_in(each),
         }
         for each in revisions
         if (meta.controller_of(each) or {}).get("uid") == meta.uid_of(owner)
@@ -116,6 +122,6 @@ def undo_patch(owner: Object, revisions: Iterable[Object], to_revision: int = 0)
         raise UsageError("no rollout history found", place=place, remedy="there is no earlier revision to go back to")
     else:
         found = rows[-2]
-    if found["template"] == owner["spec"]["template"]:
+    if same_template(found["template"], owner["spec"]["template"]):
         return []
     return [{"op": "replace", "path": "/spec/template", "value": found["template"]}]

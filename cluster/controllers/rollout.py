@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster.api import meta, views
+from cluster.controllers._templates import same_template
 from cluster.controllers.plan import Object
 from cluster.errors import UsageError
 
@@ -89,9 +90,11 @@ def age_order(rs: Object) -> tuple[str, str]:
 
 
 def find_new_replica_set(deployment: Object, sets: Sequence[Object]) -> Object | None:
-    """The set with the Deployment's template; the oldest if there are several."""
-    template = template_of(deployment)
-    return next((rs for rs in sorted(sets, key=age_order) if template_of(rs) == template), None)
+    """Returns the set with the Deployment's template. Of several, it is the one of the Deployment's revision, or else
+    the oldest: earlier releases made a new set for a template that had only gained an empty value."""
+    template, revision = template_of(deployment), revision_number(deployment)
+    ordered = sorted(sets, key=lambda rs: (revision_number(rs) != revision, age_order(rs)))
+    return next((rs for rs in ordered if same_template(template_of(rs), template)), None)
 
 
 def revision_number(obj: Object) -> int:
@@ -141,7 +144,7 @@ def undo_patch(deployment: Object, replicasets: Sequence[Object], to_revision: i
         found = rows[-2]
     rs = next(rs for rs in replicasets if meta.name_of(rs) == found["replicaset"])
     template = template_of(rs)
-    if template == template_of(deployment):
+    if same_template(template, template_of(deployment)):
         return []
     kept = {k: v for k, v in meta.annotations_of(deployment).items() if k in _NOT_COPIED}
     annotations = {**copied_annotations(rs), **kept}

@@ -49,7 +49,7 @@ def _secret(secret: Object) -> None:
     texts = secret.get("stringData")
     if isinstance(texts, dict) and all(isinstance(text, str) for text in texts.values()):
         del secret["stringData"]
-        data = secret.setdefault("data", {})
+        data = secret.setdefault("data", {}) if texts else {}
         if isinstance(data, dict):
             for key, text in texts.items():
                 data[key] = base64.b64encode(text.encode()).decode()

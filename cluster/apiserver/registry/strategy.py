@@ -16,6 +16,7 @@ from cluster.api.field_errors import FieldError
 from cluster.api.kinds import Kind
 from cluster.api.validate import validate
 from cluster.api.views import pod_phase, qos_class
+from cluster.api.wire._empty_values import aligned
 from cluster.api.wire.zero_values import without_zero_values
 from cluster.apiserver import errors as apiserver_errors
 from cluster.apiserver.admission import mutating_policies
@@ -153,8 +154,8 @@ def default_and_validate(kind: Kind, obj: Object, old: Object | None = None, *, 
             raise apiserver_errors.bad_request(f"{type(error).__name__}: {error}") from None
         raise apiserver_errors.invalid(kind, m.name_of(obj), wrong) from None
     errors = validate(full, old, subresource=subresource)
-    if errors and old is not None and (renewed := default(old)) != old:  # stored before one of today's defaults
-        errors = validate(full, renewed, subresource=subresource)
+    if errors and old is not None and (before := renewed(old, full)) != old:
+        errors = validate(full, before, subresource=subresource)
     if kind.kind == "CustomResourceDefinition" and not errors and not subresource:
         errors = strategy.cel_rule_errors(full)
     if kind.kind == mutating_policies.POLICY and not errors:
@@ -162,6 +163,13 @@ def default_and_validate(kind: Kind, obj: Object, old: Object | None = None, *, 
     if errors:
         raise apiserver_errors.invalid(kind, m.name_of(obj), errors)
     return full
+
+
+def renewed(old: Object, new: Object) -> Object:
+    """Returns `old` in the form in which it is compared with `new`: with the defaults that came after it was stored,
+    and written as `new` is wherever Go sees no difference."""
+    result: Object = aligned(default(old), new)
+    return result
 
 
 # ── update ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -180,7 +188,7 @@ def prepare_update(kind: Kind, old: Object, given: Object) -> PreparedWrite:
     if kind.kind == "Service":
         new = _keep_allocated(new, old)
     new = default_and_validate(kind, new, old)
-    if kind.generation and _generation_fields(kind, new) != _generation_fields(kind, old):
+    if kind.generation and changes_generation(kind, old, new):
         new["metadata"]["generation"] = m.generation_of(old) + 1
     return finish_update(old, new)
 
@@ -241,6 +249,14 @@ def _server_metadata(old: Object, given: Object) -> Object:
         if name in old["metadata"]:
             result[name] = old["metadata"][name]
     return {k: v for k, v in result.items() if v not in (None, [], {}) or k == "deletionGracePeriodSeconds"}
+
+
+def changes_generation(kind: Kind, old: Object, new: Object) -> bool:
+    """Returns whether the update changes the desired state."""
+    wanted = _generation_fields(kind, new)
+    if wanted == _generation_fields(kind, old):
+        return False
+    return kind.custom or wanted != _generation_fields(kind, renewed(old, new))
 
 
 def _generation_fields(kind: Kind, obj: Object) -> Object:

@@ -11,15 +11,18 @@ from cluster.api.field_errors import ROOT, Errors, FieldError, at
 from cluster.api.kinds import Kind
 from cluster.api.schema import REGISTRY
 from cluster.api.selectors import from_workload_selector
+from cluster.api.wire._empty_values import without_empty
 from cluster.apiserver import errors
 from cluster.apiserver import errors as apiserver_errors
 from cluster.apiserver.apiextensions import strategy
 from cluster.apiserver.registry.strategy import (
     PreparedWrite,
+    changes_generation,
     check_preconditions,
     default_and_validate,
     finish_update,
     prepare_update,
+    renewed,
 )
 from cluster.errors import StatusError
 
@@ -37,7 +40,11 @@ def set_status(kind: Kind, old: Object, given: Object) -> PreparedWrite:
         new.pop("status", None)
     else:
         new["status"] = given["status"]
-        if kind.key == "Pod" and (status := _valid_pod_status(given["status"])) is not None:
+        if (
+            kind.key == "Pod"
+            and type(given["status"]) is dict
+            and (status := _valid_pod_status(given["status"])) is not None
+        ):
             return finish_update(old, {**old, "status": status})
     return finish_update(old, default_and_validate(kind, new, old, subresource="status"))
 
@@ -46,7 +53,7 @@ def _valid_pod_status(given: Object) -> Object | None:
     """With its defaults. The most frequent write leaves the rest of the pod alone: no rule relates the two."""
     struct, errors = REGISTRY.struct("PodStatus"), Errors()
     assert struct.fill is not None  # structs always have one
-    status: Object = struct.fill(given)
+    status: Object = struct.fill(without_empty(given, "core.PodStatus"))
     struct.check(status, ROOT, errors)
     return None if errors.found else status
 
@@ -116,7 +123,7 @@ def resize(kind: Kind, old: Object, given: Object) -> PreparedWrite:
     pod_resize(new, old, wrong)
     if wrong.found:
         raise errors.invalid(kind, m.name_of(old), wrong.found)
-    if new["spec"] != old["spec"]:
+    if changes_generation(kind, old, new):
         new["metadata"]["generation"] = m.generation_of(old) + 1
     return finish_update(old, new)
 
@@ -186,7 +193,7 @@ def replace_ephemeral_containers(kind: Kind, old: Object, given: Object) -> Prep
     spec = old.get("spec") or {}
     new = {**old, "spec": {**spec, "ephemeralContainers": (given.get("spec") or {}).get("ephemeralContainers") or []}}
     full = default_and_validate(kind, new, old, subresource=EPHEMERAL_CONTAINERS)
-    errors = _ephemeral_container_errors(full["spec"], spec)
+    errors = _ephemeral_container_errors(full["spec"], renewed(old, full)["spec"])
     if errors:
         raise apiserver_errors.invalid(kind, m.name_of(old), errors)
     return finish_update(old, full)
@@ -196,8 +203,8 @@ def _ephemeral_container_errors(spec: Object, was: Object) -> list[FieldError]:
     errors = []
     own = [str(c["name"]) for part in ("containers", "initContainers") for c in spec.get(part) or ()]
     mains = [str(c["name"]) for c in spec.get("containers") or ()]
-    found = {str(c["name"]): c for c in spec["ephemeralContainers"]}
-    for index, container in enumerate(spec["ephemeralContainers"]):
+    found = {str(c["name"]): c for c in spec.get("ephemeralContainers", ())}
+    for index, container in enumerate(spec.get("ephemeralContainers", ())):
         place, name = f"{EPHEMERAL_CONTAINERS_FIELD}[{index}]", str(container["name"])
         if name in own or found[name] is not container:
             errors.append(FieldError(f"{place}.name", "FieldValueDuplicate", f'Duplicate value: "{name}"'))

@@ -22,7 +22,7 @@ def _rescales(run: Run) -> Iterator[tuple[float, Object, int, int]]:
         shown = (status.get("lastScaleTime"), status.get("desiredReplicas"))
         if event.type != "DELETED" and done and last.get(meta.uid_of(event.object)) != shown:
             last[meta.uid_of(event.object)] = shown
-            yield event.time, event.object, int(status["currentReplicas"]), int(status["desiredReplicas"])
+            yield event.time, event.object, int(status.get("currentReplicas", 0)), int(status["desiredReplicas"])
 
 
 def check_bounds(run: Run, options: Options) -> Finding:

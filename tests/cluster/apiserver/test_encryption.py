@@ -122,7 +122,7 @@ def test_without_the_key_secrets_say_which_is_missing_and_the_rest_goes_on() -> 
             assert "encrypted with the key 'old', which is not in" in error.message
             assert error.message.startswith('Secret "default/x" cannot be read')
         assert (await blind.list("Secret", "team"))["items"] == []
-        assert (await blind.get("ConfigMap", "x", "default"))["data"] == {}
+        assert (await blind.get("ConfigMap", "x", "default"))["metadata"]["name"] == "x"
         await blind.create(secret("mine", namespace="team"))
         assert (await blind.get("Secret", "mine", "team"))["data"]
         assert (await client.get("Secret", "x", "default"))["data"] == secret("x")["data"], "nothing was harmed"
