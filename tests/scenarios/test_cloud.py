@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from cluster.api.meta import deleting
+from cluster.api.meta import condition, deleting
 from cluster.api.views import taints
 from cluster.controllers.cloud.node import SHUTDOWN, UNINITIALIZED
 from cluster.errors import StatusError
@@ -32,6 +32,10 @@ async def balances_over(c, nodes, within=10):
         return next((r[5]["nodes"] for r in reversed(c.world.network.records) if r[4] == "balancer"), None)
 
     await eventually(lambda: last() == nodes, within=within, every=0.5)
+
+
+def is_routed(c, node):
+    return (condition(c.event_log.one("Node", node) or {}, "NetworkUnavailable") or {}).get("status") == "False"
 
 
 def tainted(c, node):
@@ -100,7 +104,7 @@ async def test_a_slow_lie_gives_a_late_address_that_leads_nowhere(c):
 
 @in_a_cloud
 async def test_a_node_follows_its_instance(c):
-    await asyncio.sleep(1)
+    await c.until(lambda: is_routed(c, "worker-0") and not tainted(c, "worker-0"), "a route to worker-0")
     await c.world.fault(CloudFault(way="refuse"))
     await c.join("worker-2")
     await c.until(lambda: tainted(c, "worker-2") == {UNINITIALIZED, "node.kubernetes.io/network-unavailable"}, "held")
