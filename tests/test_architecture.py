@@ -324,7 +324,7 @@ SHELLS_BY_FOLDER = {
 }
 SHELLS = [f"{folder}/{name}.py" for folder, names in SHELLS_BY_FOLDER.items() for name in names.split()]
 """Every module is pure unless it is listed here or in REAL_BY_NATURE. A shell does what a pure core returns."""
-REAL_PROCESSES = ("proc", "kubectl", "clients")
+REAL_PROCESSES = ("proc", "kubectl", "clients", "differential")
 """Folders of tests that start real processes."""
 DRAWERS = ("utils", "common", "helpers", "types", "misc")
 

@@ -1,0 +1,72 @@
+"""Capstan's apiserver with its store in the simulator. Requests enter where the HTTPS server hands them in."""
+
+import asyncio
+import tempfile
+import traceback
+from functools import partial
+from pathlib import Path
+from urllib.parse import parse_qs
+
+from cluster.apiserver.auth.attributes import AUTHENTICATED, UserInfo
+from cluster.apiserver.auth.config import AuthConfig
+from cluster.apiserver.component import Apiserver, Config
+from cluster.apiserver.rest.handlers import Handlers
+from cluster.apiserver.rest.http_messages import HttpRequest, StreamingResponse
+from cluster.config import PROFILES
+from cluster.pki.token_keys import new_signing_key
+from cluster.world.sim import SimWorld
+from store import member
+from store.config import Config as StoreConfig
+from tests.differential.cases import Answer
+from tests.differential.upstream import SERVICE_RANGE
+
+ADMIN = UserInfo("kubernetes-admin", ("system:masters", AUTHENTICATED))
+TIMING = PROFILES["kubernetes"]
+
+
+class Capstan:
+    """A context in which an apiserver runs, with the admission plugins and roles that `capstan up` gives it."""
+
+    def __enter__(self):
+        self._world = SimWorld(0, keep_records=False)
+        with tempfile.TemporaryDirectory() as folder:
+            key = Path(folder, "sa.key")
+            key.write_bytes(new_signing_key())
+            self._world.run(self._start(AuthConfig(str(key))))
+        return self
+
+    def __exit__(self, *_):
+        self._world.close()
+
+    def send(self, method, url, headers, body):
+        path, _, query = url.partition("?")
+        values = parse_qs(query, keep_blank_values=True)
+        first = {name: several[0] for name, several in values.items()}
+        return self._world.run(self._handle(HttpRequest(method, path, first, headers, body, ADMIN, values, url)))
+
+    def wait(self, what):
+        """Yields again and again during two simulated minutes."""
+        for pause in (0.05, 0.1, 0.25, 0.5, *[1] * 10, *[5] * 22):
+            yield
+            self._world.run(asyncio.sleep(pause))
+
+    async def _start(self, access):
+        store = ("store-0",)
+        self._world.add(store[0], "master-0", partial(member.run, config=StoreConfig(store)))
+        config = Config(store, store[0], timing=TIMING, service_cidr=SERVICE_RANGE, access=access, disable_admission=())
+        server = Apiserver(await self._world.join("apiserver-0", "master-0"), config)
+        self._running = asyncio.ensure_future(server.run())
+        await server.wait_until_roles_ready()
+        self._handlers = Handlers(server, "127.0.0.1:6443")
+
+    async def _handle(self, request):
+        try:
+            response = await self._handlers.handle(request)
+            if isinstance(response, StreamingResponse):
+                parts = []
+                await response.run(parts.append)
+                return Answer.parse(200, b"".join(parts), "")
+            body = b"".join((response.body, *(response.chunks or ())))
+        except Exception:
+            return Answer(500, {"reason": "InternalError", "message": traceback.format_exc(-2)})
+        return Answer.parse(response.status, body, response.headers.get("Warning", ""))

@@ -1,0 +1,106 @@
+"""The figures of a run, and its differences grouped by their cause."""
+
+import json
+import re
+from collections import Counter, defaultdict
+
+from tests.differential.compare import ASPECTS
+from tests.differential.suite import message_of
+
+HEADINGS = ("accepted only here", "refused only here", "other code", "other field", "other object", "other warning")
+TEMPLATE = re.compile(r"(spec\.jobTemplate\.)?(spec\.)?template\.(?=spec\b)")
+PODS = "Pod PodTemplate Deployment ReplicaSet DaemonSet StatefulSet ReplicationController Job CronJob".split()
+
+
+class Report:
+    def __init__(self, known):
+        self.verdicts = {excusing: defaultdict(Counter) for excusing in (False, True)}
+        self.creates = Counter()
+        """Counts the generated creates by whether Kubernetes accepts them."""
+        self.set_aside = Counter()
+        self.excused = Counter({entry: 0 for entry in known if entry.excuses})
+        self.causes = Counter()
+        self.examples = {}
+
+    def add(self, result):
+        case = result.case
+        if result.is_set_aside:
+            self.set_aside[case.section] += 1
+            return
+        for excusing, verdicts in self.verdicts.items():
+            verdicts[case.section][result.verdict(excusing=excusing)] += 1
+        if case.section == "create":
+            self.creates[result.theirs[0].is_success] += 1
+        self.excused.update({entry for _, entry in result.differences if entry})
+        for cause, difference in {_cause(case, each): each for each in result.unlisted}.items():
+            self.causes[cause] += 1
+            self.examples.setdefault(cause, (result, difference))
+
+    def figures(self):
+        lines = []
+        for excusing, title in ((False, "all differences"), (True, "without the listed ones")):
+            rows = [(title, "cases", *HEADINGS, "same", "set aside")]
+            for section, counts in self.verdicts[excusing].items():
+                numbers = (counts.total(), *(counts[each] for each in (*ASPECTS, "same")), self.set_aside[section])
+                rows.append((section, *map(str, numbers)))
+            lines += [*_aligned(rows), ""]
+        rows = [("", "all differences", "without the listed ones", "bar")]
+        for (title, bar, plain), (_, _, excused) in zip(self._bars(False), self._bars(True), strict=True):
+            rows.append((title, plain, excused, bar))
+        return "\n".join([*lines, *_aligned(rows)])
+
+    def _bars(self, excusing):
+        def share(part, whole):
+            return f"{part} of {whole} = {100 * part / whole:.2f} %" if whole else "-"
+
+        creates, manifests = (self.verdicts[excusing].get(section, Counter()) for section in ("create", "manifest"))
+        yield "creates that Kubernetes refuses: accepted", "0.5 %", share(creates["accepted"], self.creates[False])
+        yield "creates that Kubernetes accepts: refused", "0.3 %", share(creates["refused"], self.creates[True])
+        yield "manifests with another stored object", "0", share(manifests["object"], manifests.total())
+        alike = share(creates["same"] + creates["warning"], creates.total())
+        yield "creates with the same status, reason, fields, object", "97 %", alike
+
+    def differences(self, limit=None, *, with_requests=False):
+        """Returns the unlisted differences by cause, the most frequent first, each with one example."""
+        lines = []
+        for cause, count in self.causes.most_common(limit):
+            result, difference = self.examples[cause]
+            lines += [f"{count:4} x {' '.join(filter(None, cause))}", f"       {result.case}"]
+            step = result.case.steps[difference.step]
+            if with_requests or len(result.case.steps) > 1:
+                sent = json.dumps(step.body if step.edits is None else step.edits)
+                lines.append(f"       {step.method} {step.url} {sent if with_requests else sent[:200]}")
+            for name, answers in (("kubernetes", result.theirs), ("capstan", result.ours)):
+                value = json.dumps(getattr(difference, name))
+                message = "" if difference.aspect == "object" else message_of(answers[difference.step])
+                lines.append(f"       {name + ':':11} {_short(value)} {_short(message)}".rstrip())
+        if limit is not None and len(self.causes) > limit:
+            lines.append(f"... and {len(self.causes) - limit} more causes")
+        return "\n".join(lines)
+
+    def idle_entries(self):
+        return [entry.what for entry, count in self.excused.items() if not count]
+
+
+def _cause(case, difference):
+    """Returns the aspect, kind, field and reason. A pod's spec counts as the same place in all kinds that have one."""
+    place = re.sub(r"\[\d+\]|k:\{.*?\}", "[]", difference.place) or case.field
+    kind = case.kind
+    if kind in PODS and (kind == "Pod" or TEMPLATE.search(place)):
+        kind, place = "Pod", TEMPLATE.sub("", place)
+    elif place.startswith("metadata.") and "managedFields" not in place and place != "metadata.name":
+        kind = "*"
+    if difference.aspect == "code" and case.section in ("create", "update", "status"):
+        kind, place = "*", " ".join(re.findall(r"^[a-z ]+", case.change)).strip()
+    reason = "" if difference.aspect == "object" else f"({difference.kubernetes} / {difference.capstan})"
+    return difference.aspect, kind, place[:160], reason
+
+
+def _short(text):
+    text = re.sub(r"(.)\1{20,}", r"\1\1\1...", text).replace("\n", " ")
+    return text if len(text) <= 420 else f"{text[:270]} ... {text[-150:]}"
+
+
+def _aligned(rows):
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    return ["  ".join([row[0].ljust(widths[0]), *map(str.rjust, row[1:], widths[1:])]) for row in rows]
