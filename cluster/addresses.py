@@ -5,6 +5,7 @@ Second octet `subnet` (ClusterSpec.subnet) keeps clusters on one machine apart:
     127.S.0.(1+i)            master-i
     127.S.0.250              the balancer in front of the masters
     127.S.0.251              the pretend cloud; 127.S.14.0/24: its load balancers
+    127.S.13.x               single hosts of masters, where faults must tell their TCP connections apart
     127.S.1.(1+i)            worker-i; from i = 250 on the third octet goes up by one every 250
     127.S.(16+i).0/24        pods of worker-i; from i = 224 on the second octet goes up by one every 224
     127.S.240.0/20           Services
@@ -42,6 +43,25 @@ POD_RANGES = 224
 """Third octets 16 to 239 of one second octet."""
 _MACHINE_LOCALHOST = "127.255.0.1"
 """Where a pod reaches the 127.0.0.1 of the machine, since its own 127.0.0.1 is another."""
+_API_PORT, _ETCD_CLIENT_PORT, _ETCD_PEER_PORT = 6443, 2379, 2380
+_HOSTS_WITH_ADDRESSES = ("store", "apiserver", "controller-manager", "scheduler")
+
+
+def _host_ip(subnet: int, host: str) -> str:
+    """Returns the address from which a host of a master opens TCP connections, or "" for any other host."""
+    component, _, number = host.rpartition("-")
+    if component not in _HOSTS_WITH_ADDRESSES or not number.isdecimal() or int(number) >= 9:
+        return ""
+    return f"127.{subnet}.13.{10 * _HOSTS_WITH_ADDRESSES.index(component) + 1 + int(number)}"
+
+
+def _host_at(ip: str) -> str:
+    """Returns the host that has this address of its own, or ""."""
+    octets = ip.split(".")
+    if len(octets) != 4 or (octets[0], octets[2]) != ("127", "13") or not octets[3].isdecimal():
+        return ""
+    component, number = divmod(int(octets[3]), 10)
+    return f"{_HOSTS_WITH_ADDRESSES[component]}-{number - 1}" if number and component < 4 else ""
 
 
 def _as_pods_reach(ip: str) -> str:

@@ -156,11 +156,16 @@ PROFILES: Mapping[str, Timing] = {"kubernetes": Timing(), "fast": Timing().scale
 
 ENGINES = ("raft", "eventual", "etcd", "raftos")
 ADDONS = ("dns", "ingress", "cloud")
+_UPSTREAM = "upstream"
+"""The value in `ClusterSpec.replace` that stands for Kubernetes' own program."""
+_UPSTREAM_COMPONENTS = ("scheduler", "controller-manager")
+_ETCD_OPTIONS = ("heartbeat", "election", "snapshot_entries", "quota_bytes", "max_request_bytes")
+"""The options of the store's members that etcd has too."""
 
 
 @dataclass(frozen=True, slots=True)
 class Etcd:
-    """Where a real etcd cluster is, and how to sign in. For engine `etcd` only, which needs it."""
+    """Where a real etcd cluster is, and how to sign in. For engine `etcd` only."""
 
     endpoints: tuple[str, ...]
     """A member's client URL each, or MACHINE=URL: then a partition of that machine cuts it off from the others."""
@@ -170,6 +175,8 @@ class Etcd:
     key: str = ""
     user: str = ""
     password_file: str = ""
+    hosted: bool = False
+    """Whether the members are the cluster's own hosts, store-0 and so on."""
 
     def __post_init__(self) -> None:
         checks = (
@@ -206,12 +213,12 @@ class ClusterSpec:
     bus_curve: bool = True
     """The bus is encrypted, and accepts only peers with a key of this cluster (proc world)."""
     etcd: Etcd | None = None
-    """With engine `etcd` only; the cluster runs no members of the store then."""
+    """An etcd outside of the cluster, for engine `etcd` only. Without it the cluster runs etcd's members itself."""
     stores: Mapping[str, str] = field(default_factory=dict)
     """Members of the store (store-N) with their machines, once `store member add`, `remove` or `replace` has changed
     them. Engine `raft` only."""
     store_options: Mapping[str, float] = field(default_factory=dict)
-    """Options of each member, by the names of `store.config.Config`. Engine `raft` only."""
+    """Options of each member, by the names of `store.config.Config`. For `raft` and a cluster's own etcd."""
     strict_images: bool = False
     """An image or tag that is neither built in nor built fails to be pulled."""
     dns: bool = False
@@ -223,7 +230,7 @@ class ClusterSpec:
     cloud: bool = False
     """There is a pretend cloud, and a cloud-controller-manager on each master."""
     replace: Mapping[str, str] = field(default_factory=dict)
-    """By component or host: the user's "FOLDER/module:function" that runs in its place."""
+    """By component or host: the user's "FOLDER/module:function" that runs in its place, or "upstream"."""
     without: tuple[str, ...] = ()
     """Components that are not started."""
     pack: int = 0
@@ -244,14 +251,18 @@ class ClusterSpec:
                 "1 to the number of masters",
             ),
             (not self.stores or self.engine == "raft", "stores", "none but with engine raft"),
-            (not self.store_options or self.engine == "raft", "store_options", "none but with engine raft"),
+            (
+                not self.store_options or self.engine == "raft" or self._runs_etcd,
+                "store_options",
+                "none but with engine raft, or with etcd and no URLs",
+            ),
             (self.engine in ENGINES, "engine", f"one of {', '.join(ENGINES)}"),
             (self.profile in PROFILES, "profile", f"one of {', '.join(PROFILES)}"),
             (self.runtime in ("container", "process", "simulated"), "runtime", "container, process or simulated"),
             (0 <= self.pack <= 1000, "pack", "0 to 1000"),
             (not self.pack or self.runtime == "simulated", "pack", "--pack 0, or --runtime simulated"),
             (1 <= self.subnet <= 254, "subnet", "1 to 254"),
-            ((self.engine == "etcd") == (self.etcd is not None), "etcd", "engine etcd and its URLs (--etcd) together"),
+            (self.engine == "etcd" or self.etcd is None, "etcd", "URLs (--etcd) only with engine etcd"),
         )
         for holds, name, right in checks:
             if not holds:
@@ -262,8 +273,17 @@ class ClusterSpec:
         return tuple(name for name in ADDONS if getattr(self, name))
 
     @property
+    def _runs_etcd(self) -> bool:
+        return self.engine == "etcd" and self.etcd is None
+
+    @property
+    def _runs_own_code(self) -> bool:
+        """Whether a component is replaced by Python code of the user's."""
+        return any(target != _UPSTREAM for target in self.replace.values())
+
+    @property
     def members(self) -> int:
-        """How many members of the store the cluster runs: none with a real etcd."""
+        """How many members of the store the cluster runs: none with an etcd outside of it."""
         if self.etcd is not None:
             return 0
         if self.stores:

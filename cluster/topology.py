@@ -7,12 +7,16 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, fields
+from pathlib import PurePath
 from typing import Any
 
 from cluster.addresses import (
+    _API_PORT,
+    _ETCD_CLIENT_PORT,
     BALANCER,
     CLOUD,
     CLOUD_HOST,
+    _host_ip,
     dns_ip,
     load_balancer_cidr,
     machine_ip,
@@ -20,7 +24,7 @@ from cluster.addresses import (
     service_cidr,
     split_machine,
 )
-from cluster.config import ClusterSpec, default_pack
+from cluster.config import _UPSTREAM, _UPSTREAM_COMPONENTS, ClusterSpec, Etcd, default_pack
 from cluster.world.host import Address
 from cluster.world.interface import Spec
 from store.engines import ENGINES
@@ -67,7 +71,7 @@ UNINITIALIZED = {"key": "node.cloudprovider.kubernetes.io/uninitialized", "value
 """The taint with which a kubelet registers its node in a cloud."""
 
 MEMBER_TARGETS = {name: engine.target for name, engine in ENGINES.items()}
-"""What each member of the store runs, by engine. "": nothing, its members are not hosts of the cluster."""
+"""What each member of the store runs, by engine. "": no component of this project."""
 GLOBAL_REVISION_ENGINES = tuple(name for name, engine in ENGINES.items() if "shared" in engine.promises)
 """Engines whose revisions mean the same on every member. With the others an apiserver stays with one member."""
 
@@ -122,7 +126,7 @@ def workers(spec: ClusterSpec) -> list[str]:
 
 
 def members(spec: ClusterSpec) -> tuple[Address, ...]:
-    """Names of the store's members. Those of a real etcd are not hosts of the cluster."""
+    """Names of the store's members. Those of an etcd outside of the cluster are not its hosts."""
     if spec.etcd is not None:
         return tuple(f"etcd-{i}" for i in range(len(spec.etcd.endpoints)))
     return tuple(store_machines(spec))
@@ -142,7 +146,10 @@ def apiservers(spec: ClusterSpec, first: int = 0) -> tuple[Address, ...]:
 
 def placements(spec: ClusterSpec, folders: ClusterPaths | None = None) -> list[Placement]:
     """Every host of the cluster, in the order in which to start them."""
-    result = [Placement(name, machine, store_spec(spec, name)) for name, machine in store_machines(spec).items()]
+    result = [
+        Placement(name, machine, _etcd_member(spec, name, folders) if spec._runs_etcd else store_spec(spec, name))
+        for name, machine in store_machines(spec).items()
+    ]
     for i in range(spec.masters):
         result += master_hosts(spec, i, folders)
     for machine in workers(spec):
@@ -160,10 +167,47 @@ def _as_chosen(spec: ClusterSpec, hosts: list[Placement]) -> list[Placement]:
 
 def _replaced(spec: ClusterSpec, component: str, name: Address, ours: Spec) -> Spec:
     target = spec.replace.get(name) or spec.replace.get(component)
-    return Spec(REPLACEMENT, {"target": target, "original": ours.target, "config": ours.config}) if target else ours
+    if not target or target == _UPSTREAM:
+        return ours
+    return Spec(REPLACEMENT, {"target": target, "original": ours.target, "config": ours.config})
 
 
-API_PORT = 6443
+def _programs(spec: ClusterSpec) -> dict[Address, str]:
+    """Returns the hosts that run a program of Kubernetes' own, each with the name of that program."""
+    found = dict.fromkeys(store_machines(spec), "etcd") if spec._runs_etcd else {}
+    for component in (each for each in _UPSTREAM_COMPONENTS if each not in spec.without):
+        for name in (f"{component}-{i}" for i in range(spec.masters)):
+            if (spec.replace.get(name) or spec.replace.get(component)) == _UPSTREAM:
+                found[name] = f"kube-{component}"
+    return found
+
+
+def _program_spec(spec: ClusterSpec, name: Address, folders: ClusterPaths | None, **more: Any) -> Spec:
+    program = _programs(spec)[name]
+    config = {
+        "program": program,
+        "folder": str(PurePath(folders.pki).parent) if folders else "",
+        "address": _host_ip(spec.subnet, name),
+        "timing": asdict(spec.timing),
+    }
+    return Spec(f"cluster._upstream.hosts:{program.removeprefix('kube-').replace('-', '_')}", config | more)
+
+
+def _etcd_member(spec: ClusterSpec, name: Address, folders: ClusterPaths | None) -> Spec:
+    addresses = {member: _host_ip(spec.subnet, member) for member in members(spec)}
+    return _program_spec(spec, name, folders, members=addresses, options=dict(spec.store_options))
+
+
+def _etcd_of(spec: ClusterSpec, pki: str) -> Etcd | None:
+    """Returns how clients reach the cluster's etcd, or None for another engine. `pki` is its folder of certificates."""
+    if not spec._runs_etcd:
+        return spec.etcd
+    placed = store_machines(spec).items()
+    urls = tuple(f"{machine}=https://{_host_ip(spec.subnet, name)}:{_ETCD_CLIENT_PORT}" for name, machine in placed)
+    return Etcd(urls, f"{pki}/ca.crt", f"{pki}/etcd-client.crt", f"{pki}/etcd-client.key", hosted=True)
+
+
+API_PORT = _API_PORT
 """HTTPS port of each apiserver, on its machine's address."""
 
 
@@ -171,14 +215,14 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
     """The hosts of a master, except its member of the store."""
     timing = asdict(spec.timing)
     machine = f"master-{i}"
-    prefer = nearest(spec, i)
+    prefer, etcd = nearest(spec, i), _etcd_of(spec, folders.pki if folders else "")
     server: dict[str, Any] = {
         "store": members(spec) if spec.engine in GLOBAL_REVISION_ENGINES else (prefer,),
         "prefer": prefer,
         "timing": timing,
         "service_cidr": service_cidr(spec.subnet),
         "engine": spec.engine,
-        "etcd": None if spec.etcd is None else asdict(spec.etcd),
+        "etcd": None if etcd is None else asdict(etcd),
         "encryption": {"configuration": EXERCISE_KEYS},
     }
     common = {"apiservers": apiservers(spec, i), "timing": timing}
@@ -213,6 +257,12 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
         Placement(f"controller-manager-{i}", machine, Spec("cluster.controllers.manager:run", manager)),
         Placement(f"scheduler-{i}", machine, Spec("cluster.scheduler.component:run", scheduler)),
     ]
+    for at, host in enumerate(hosts):
+        if host.name in _programs(spec):
+            url = f"https://{machine_ip(spec.subnet, machine)}:{API_PORT}"
+            options = dict(getattr(spec, "scheduler_config", {})) if host.component == "scheduler" else {}
+            upstream = _program_spec(spec, host.name, folders, **common, server=url, options=options)
+            hosts[at] = Placement(host.name, machine, upstream)
     if spec.cloud:
         cloud = Spec("cluster.controllers.cloud.manager:run", common)
         hosts.append(Placement(f"cloud-controller-manager-{i}", machine, cloud))

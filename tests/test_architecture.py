@@ -65,6 +65,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._moved_0ca710d": (),
     "cluster._moved_table": (),
     "cluster._simulated": ("cluster.api", "cluster.images._entry_point", "cluster.images.catalogue"),
+    "cluster._upstream": ("cluster.controllers", *REACH),
     "cluster.backoff": (),
     "cluster.compiled": (),
     "cluster.durable": (),
@@ -246,6 +247,7 @@ REAL_BY_NATURE = (
     "capstan/",
     "cluster/_admin/",
     "cluster/_legacy/",
+    "cluster/_upstream/process.py",
     "cluster/cli/",
     "cluster/campaign/",
     "cluster/compiled/",
@@ -284,6 +286,7 @@ EFFECTS = ("asyncio", "msgpack", "logging", "uuid")
 CLOCKS = ("datetime.datetime.now", "datetime.datetime.utcnow", "datetime.datetime.today", "datetime.date.today")
 SHELLS_BY_FOLDER = {
     "cluster": "rpc rpc_batching stream wire",
+    "cluster/_upstream": "hosts",
     "cluster/addons": "install",
     "cluster/apiserver": "bootstrap bus call component fault_injection offload pipeline turnstile",
     "cluster/apiserver/admission": "controller quota_accessor",

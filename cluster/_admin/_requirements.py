@@ -15,6 +15,8 @@ from cluster.program import _command_line, _install_command
 from cluster.scenario._images import named_images, required_images
 from cluster.scenario._own_client import missing_extras
 from cluster.scenario.model import Scenario
+from cluster.topology import _programs
+from cluster.world.proc._programs import check_programs
 
 
 def with_own_images(scenario: Scenario) -> Scenario:
@@ -26,9 +28,11 @@ def with_own_images(scenario: Scenario) -> Scenario:
 
 
 def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
-    """Raises UsageError, with the commands that mend it, if a run on real processes lacks a real image or the library
-    of a ready client. `cluster` is the folder of the running cluster in which it will run, if it gets none of its own.
-    """
+    """Raises UsageError, with the commands that mend it, if a run on real processes lacks a program, a real image or
+    the library of a ready client. `cluster` is the folder of the running cluster in which it will run, if it gets none
+    of its own."""
+    if cluster is None:
+        check_programs(_programs(cluster_spec(scenario, RunEnvironment("proc"))).values())
     state = Path.cwd() / STATE if cluster is None else cluster.absolute().parent
     folder = None if state.parent == Path.cwd() else state.parent
     images = _missing_images(scenario, cluster, Registry(state / REGISTRY)) if scenario.real_images else []

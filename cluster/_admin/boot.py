@@ -40,11 +40,13 @@ from cluster.topology import (
     PORTS,
     ClusterPaths,
     Placement,
+    _programs,
     masters,
     placements,
     store_machines,
     workers,
 )
+from cluster.world.proc._programs import check_programs
 from cluster.world.proc._remove_tree import remove_tree
 from cluster.world.proc.launch import down, end_orphans, is_running, launch
 from cluster.world.proc.layout import Layout
@@ -98,6 +100,7 @@ async def up(where: Path, boot: Boot, *, stop_on_failure: bool = False) -> Boote
     """Checks that the cluster can start, starts it, waits for its nodes and installs its add-ons. Raises UsageError;
     processes that have started by then go on for `doctor` to look at, unless `stop_on_failure` is set."""
     spec, stamp = boot.spec, time.time()
+    check_programs(_programs(spec).values())
     if spec.pack:
         notice(describe_packs(spec))
     if warning := engine(spec.engine).warning:
@@ -189,7 +192,7 @@ def proc_config(spec: ClusterSpec) -> ProcConfig:
     placed = list(reversed(first.values()))
     ports = {p.name: PORTS[p.component] for p in placed}
     places = {p.name: p.machine for p in placed}
-    preload = (*MODULES, *ENGINE_MODULES.get(spec.engine, ()))
+    preload = (*MODULES, *ENGINE_MODULES.get(spec.engine, ()), *(["cluster._upstream.hosts"] * bool(_programs(spec))))
     return ProcConfig(
         preload=preload,
         machines=machines,
@@ -226,7 +229,7 @@ def _launch(spec: ClusterSpec, where: Path, log_level: str) -> ProcWorld:
     new = not where.exists()
     config = replace(proc_config(spec), log_level=log_level, retention=True, journal_bytes=JOURNAL_FILE_BYTES)
     try:
-        return launch(where, config, cores=_cores(replaced=bool(spec.replace)))
+        return launch(where, config, cores=_cores(replaced=spec._runs_own_code))
     except (UsageError, OSError):
         if new:
             remove_tree(where)
@@ -244,8 +247,8 @@ def worker_folders(where: Path, world: ProcWorld) -> ClusterPaths:
 
 
 def scenario_folders(where: Path, world: ProcWorld, spec: ClusterSpec) -> ClusterPaths:
-    """The cluster of a run serves HTTPS only if the pods of an add-on need it."""
-    if not (spec.dns or spec.ingress):
+    """The cluster of a run serves HTTPS only if the pods of an add-on or Kubernetes' own programs need it."""
+    if not (spec.dns or spec.ingress or _programs(spec)):
         return replace(folders(where, world), pki="")
     make_identities(where, spec)
     return folders(where, world)

@@ -7,13 +7,13 @@ from ipaddress import IPv4Network
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cluster.addresses import BALANCER, machine_ip, service_cidr
+from cluster.addresses import BALANCER, _host_ip, machine_ip, service_cidr
 from cluster.config import ClusterSpec
 from cluster.durable import replace_file
 from cluster.errors import UsageError
 from cluster.pki import encryption_at_rest
 from cluster.pki.certificate_store import ENCRYPTION_FILE, CertificateStore
-from cluster.topology import API_PORT, masters, workers
+from cluster.topology import API_PORT, masters, members, workers
 
 if TYPE_CHECKING:
     from cluster.pki.certificate_store import CertificateRequest, CertificateStore
@@ -42,6 +42,10 @@ def certificate_requests(spec: ClusterSpec) -> dict[str, CertificateRequest]:
     for i, machine in enumerate(masters(spec)):
         hosts = (machine_ip(spec.subnet, machine), machine, *inside)
         found[f"apiserver-{i}"] = CertificateRequest(Subject("kube-apiserver"), hosts)
+    if spec._runs_etcd:
+        found["etcd-client"] = CertificateRequest(Subject("etcd-client"), ("etcd",))
+        for member in members(spec):
+            found[member] = CertificateRequest(Subject("etcd"), (_host_ip(spec.subnet, member), "etcd"))
     return found
 
 

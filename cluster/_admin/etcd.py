@@ -17,7 +17,7 @@ from cluster.world.host import Host
 from store.mvcc.values import prefix_end
 
 FLAGS = {
-    "etcd": "Client URLs of a real etcd cluster, comma-separated; or MACHINE=URL,...",
+    "etcd": "Client URLs of an etcd that runs already, comma-separated; or MACHINE=URL,...",
     "etcd_cacert": "PEM file: CA of etcd's certificates.",
     "etcd_cert": "PEM file: client certificate for etcd.",
     "etcd_key": "PEM file: key of the client certificate.",
@@ -31,8 +31,8 @@ FILES = ("cacert", "cert", "key", "password_file")
 
 
 def etcd_of(flags: Mapping[str, Any]) -> Etcd | None:
-    """The etcd that the options name; None for another engine. UsageError for options that do not fit together, or for
-    files that cannot be used."""
+    """The etcd that the options name; None for another engine, and for an etcd that the cluster is to run itself.
+    UsageError for options that do not fit together, or for files that cannot be used."""
     given = {name: str(flags.get(name, "")) for name in FLAGS}
     if flags["engine"] != "etcd":
         stray = next((name for name, value in given.items() if value), "")
@@ -46,7 +46,6 @@ def etcd_of(flags: Mapping[str, Any]) -> Etcd | None:
     words = tuple(word.strip() for word in given.pop("etcd").split(",") if word.strip())
     rest = {name.removeprefix("etcd_"): value for name, value in given.items()}
     rest |= {name: str(Path(rest[name]).absolute()) for name in FILES if rest[name]}
-    found = Etcd(words, **rest)
     try:
         from store.engines.etcd.endpoints import endpoints
         from store.engines.etcd.transport import password_of, tls_context
@@ -54,6 +53,9 @@ def etcd_of(flags: Mapping[str, Any]) -> Etcd | None:
         raise UsageError(
             f"engine etcd needs {error.name}", place="--store", remedy="pip install 'capstan[etcd]'"
         ) from None
+    if not words and not any(rest.values()):
+        return None
+    found = Etcd(words, **rest, hosted=False)
     where = endpoints(words)
     if where[0].tls:
         tls_context(found)

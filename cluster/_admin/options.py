@@ -52,6 +52,10 @@ def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> di
         if name in given and flags[name] != before[name]:
             remedy = "`down --wipe` first, or another --name"
             raise UsageError(f"cluster {where.name!r} has {before[name]}", place=option, remedy=remedy)
+    if old.engine == "etcd" and "etcd" in given and bool(flags["etcd"]) == old._runs_etcd:
+        has = "runs its own etcd" if old._runs_etcd else "has its objects in an etcd outside of it"
+        remedy = "`down --wipe` first, or another --name"
+        raise UsageError(f"cluster {where.name!r} {has}", place="--etcd", remedy=remedy)
     now = {name: value if name in given else before[name] for name, value in flags.items()}
     numbers = old.worker_numbers if now.get("workers") == old.workers else ()
     return {**now, "stores": old.stores, "worker_numbers": numbers}
@@ -130,7 +134,11 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
 @click.option("--dns-upstream", default="", help="For names outside of the cluster: IP[:PORT] or /etc/resolv.conf.")
 @click.option("--ingress/--no-ingress", help="Install a controller for Ingresses and the Gateway API.")
 @click.option("--cloud/--no-cloud", help="Run a pretend cloud, which gives LoadBalancer Services an address.")
-@click.option("--replace", multiple=True, help="Run your own component: scheduler=MODULE:FUNCTION; `none` ends it.")
+@click.option(
+    "--replace",
+    multiple=True,
+    help="Run your own component, scheduler=MODULE:FUNCTION, or Kubernetes' own, scheduler=upstream; `none` ends it.",
+)
 @click.option("--without", multiple=True, type=click.Choice((*DISPENSABLE, NONE)), help="Do not start a component.")
 @click.option("--zones", default="", help="Zones, comma-separated: the workers are in them in turn.")
 @click.option("--subnet", type=int, default=0, help="Use the addresses 127.SUBNET.x.y.  [default: a free subnet]")

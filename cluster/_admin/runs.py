@@ -9,7 +9,7 @@ import shutil
 import tempfile
 import textwrap
 import time
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
@@ -28,6 +28,7 @@ from cluster.experiments.run_log import ProgressCallback, ignore_progress
 from cluster.experiments.runner import Runner, simulate
 from cluster.history.run import Meta, Run
 from cluster.scenario import files
+from cluster.scenario._upstream import component_options, with_components
 from cluster.scenario.model import WORLDS, Scenario
 from cluster.scenario.semantics import possible_worlds, walk_steps
 from cluster.world.proc._platform import require_linux
@@ -188,16 +189,21 @@ def run(
     world: str = "",
     seed: int | None = None,
     out: str | os.PathLike[str] | None = None,
+    store: str = "",
+    replace: Mapping[str, str] | None = None,
 ) -> Result:
     """Runs a scenario in a new cluster, simulated (`world="sim"`) or of processes ("proc"), as `capstan run` does.
 
-    `scenario` is a file, the name of a shipped one, or YAML text. `out` is a folder for its record and report."""
+    `scenario` is a file, the name of a shipped one, or YAML text. `out` is a folder for its record and report.
+    `store="etcd"` and `replace={"scheduler": "upstream"}` run it on Kubernetes' own programs."""
     from cluster._admin.loops import ThreadLoop
 
     loaded, file = _load(scenario)
+    loaded = with_components(loaded, store, replace or {})
     chosen, place = world_for(loaded, world, "world"), None if out is None else Path(out)
     check_supported(loaded, chosen)
-    seed, environment = _prepare(loaded, file, chosen, seed, place, None, repeatable=True)
+    more = component_options(store, replace or {})
+    seed, environment = _prepare(loaded, file, chosen, seed, place, None, repeatable=True, more=more)
 
     async def work() -> Run:
         if chosen == "sim":  # in a thread without a loop
@@ -247,13 +253,14 @@ def _prepare(
     cluster: Path | None,
     *,
     repeatable: bool,
+    more: Sequence[str] = (),
 ) -> tuple[int, RunEnvironment]:
     if world == "proc":
         require_linux()
         check_requirements(scenario, cluster)
     seed = scenario.seed if seed is None else seed
     environment = RunEnvironment(
-        world, replay=replaying(file, world, seed) if file and repeatable else "", started_at=now()
+        world, replay=replaying(file, world, seed, more=more) if file and repeatable else "", started_at=now()
     )
     if place is not None:
         begin_record(place, scenario, file, environment, seed)

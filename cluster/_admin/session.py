@@ -15,12 +15,12 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
 from cluster.client.client import Client
-from cluster.config import ClusterSpec, parse
+from cluster.config import ClusterSpec, Etcd, parse
 from cluster.durable import replace_file
 from cluster.errors import StatusError, UsageError
 from cluster.program import _cluster_command
 from cluster.rpc import Rpc
-from cluster.topology import apiservers, members
+from cluster.topology import _etcd_of, apiservers, members
 from cluster.world.proc._platform import require_linux
 from cluster.world.proc.launch import is_running
 from cluster.world.proc.layout import Layout
@@ -156,12 +156,16 @@ class Session:
             self._client = Client(await self.rpc(), servers, timeout=API_TIMEOUT, user="admin")
         return self._client
 
+    @property
+    def _etcd(self) -> Etcd | None:
+        return _etcd_of(self.spec, str(self.folder / "pki"))
+
     async def store(self) -> Store:
         """A client of the store's members."""
         if self._store is None:
             from store.engines import engine
 
-            self._store = engine(self.spec.engine, self.spec.etcd).client(await self.rpc(), members(self.spec), None)
+            self._store = engine(self.spec.engine, self._etcd).client(await self.rpc(), members(self.spec), None)
         return self._store
 
     async def _servers(self) -> list[str]:

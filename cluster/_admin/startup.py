@@ -14,7 +14,7 @@ from cluster._admin.session import SPEC, Session, has_run, save_spec, suggest
 from cluster.backoff import Backoff
 from cluster.config import ClusterSpec
 from cluster.errors import UsageError
-from cluster.topology import members
+from cluster.topology import _programs, members
 from cluster.world.proc.child import BEGUN, LISTENING, RECOVERED
 from cluster.world.proc.layout import Layout
 
@@ -64,7 +64,7 @@ def _last_step(spec: ClusterSpec, host: str) -> str:
     component = host.rpartition("-")[0]
     if component == "store" and spec.engine in ("raft", "eventual"):
         return RECOVERED
-    return LISTENING if component in ("apiserver", "balancer") else BEGUN
+    return LISTENING if component in ("apiserver", "balancer") or host in _programs(spec) else BEGUN
 
 
 async def wait_started(session: Session, names: Sequence[str]) -> None:

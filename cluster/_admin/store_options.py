@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from cluster.config import ClusterSpec, parse
 from cluster.errors import UsageError
+from cluster.scenario._upstream import check_etcd_options
 from cluster.scenario.sections import STORE_OPTIONS
 from cluster.scenario.yaml_source import suggest
 from cluster.topology import store_config
@@ -42,7 +43,9 @@ def _number(name: str, text: str, *, whole: bool) -> float:
 
 def check_options(spec: ClusterSpec) -> None:
     """UsageError if a member would not start with these options."""
-    if spec.store_options:
+    if spec._runs_etcd:
+        check_etcd_options(spec.store_options, spec.timing, PLACE)
+    elif spec.store_options:
         try:
             parse(Config, store_config(spec), place=PLACE)
         except UsageError as error:

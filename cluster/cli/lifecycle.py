@@ -111,10 +111,11 @@ async def status_command(cluster: str, output: str) -> int:
         print(out.to_json(status))
         return 0
     rows = [
-        [h["machine"], h["name"], str(h["pid"] or "-"), str(h["boot"]), h["state"], _memory(h)]
+        [h["machine"], h["name"], str(h["pid"] or "-"), str(h["boot"]), h["state"], _memory(h), h.get("program", "")]
         for h in sorted(status["hosts"], key=lambda h: (h["machine"], h["name"]))
     ]
-    print(out.render_table(["MACHINE", "HOST", "PID", "BOOT", "STATE", "RSS"], rows))
+    header = ["MACHINE", "HOST", "PID", "BOOT", "STATE", "RSS", *(["PROGRAM"] if any(row[-1] for row in rows) else [])]
+    print(out.render_table(header, [row[: len(header)] for row in rows]))
     print(f"\nstore leader: {status['leader'] or 'none'}; faults in force: {'?' if hidden else len(status['rules'])}")
     for problem in status["problems"]:
         print(problem)

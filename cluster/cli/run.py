@@ -27,6 +27,7 @@ from cluster.checkers.registry import CHECKS
 from cluster.cli import output as out
 from cluster.errors import UsageError
 from cluster.experiments import run_directory
+from cluster.experiments.cluster_setup import check_supported
 from cluster.experiments.context import RunEnvironment
 from cluster.experiments.runner import Runner, simulate
 from cluster.history.run import Run
@@ -35,6 +36,7 @@ from cluster.report._printable import printable
 from cluster.report.summary import summary
 from cluster.report.verdict import to_data
 from cluster.scenario import files
+from cluster.scenario._upstream import component_options, programs_of, with_components
 from cluster.scenario.model import Scenario
 from cluster.units import parse_share
 from cluster.world.journal import Record
@@ -62,6 +64,8 @@ _WHY_DIFFERENT = {
 @click.option(
     "--world", "world", default="", help="sim (simulated) or proc (real processes); else the scenario's first."
 )
+@click.option("--store", "store", default="", help="Use this store engine, such as etcd, and not the scenario's.")
+@click.option("--replace", "replace", multiple=True, help="Use Kubernetes' own: scheduler=upstream; repeatable.")
 @click.option("--seed", type=int, default=None, help="Seed of all random choices, if not the scenario's own.")
 @click.option(
     "--out", "directory", default="", help="Folder to record the run in.  [default: a new one in .capstan/runs]"
@@ -99,6 +103,8 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
             raise UsageError("is for a campaign, and this is one run", place=f"--{name}", remedy="add --seeds N")
     if flags["schedule"] and chosen != "sim":
         raise UsageError("is for the simulator only", place="--schedule", remedy="--world sim")
+    if programs_of(scenario.shape):  # before anything is written
+        check_supported(scenario, chosen)
     if chosen == "proc":
         require_linux()
         check_requirements(scenario, cluster_folder(flags["on"]) if flags["on"] else None)
@@ -121,7 +127,7 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
 
 
 def _load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path, ...]]:
-    """Returns the scenario with what -f, --url and --at-least add, and these options for a command that repeats it."""
+    """Returns the scenario as options such as -f and --store change it, and these for a command that repeats it."""
     manifests, url, share = flags.get("manifests", ()), flags.get("url", ""), flags.get("at_least", "")
     if share and not url:
         raise UsageError("is for the clients of --url", place="--at-least", remedy="add --url http://SERVICE/")
@@ -130,7 +136,9 @@ def _load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path,
     for note in files._conversion_notes(scenario):
         print(printable(f"note: {note}"), file=sys.stderr)
     given = [*(("-f", Path(each)) for each in manifests), ("--url", url), ("--at-least", share)]
-    return with_own_images(scenario), tuple(word for option in given if option[1] for word in option)
+    store, replaced = flags.get("store", ""), dict(word.partition("=")[::2] for word in flags.get("replace", ()))
+    words = (*(word for option in given if option[1] for word in option), *component_options(store, replaced))
+    return with_own_images(with_components(scenario, store, replaced)), words
 
 
 def _new_folder(scenario: Scenario, world: str, seed: int) -> Path:

@@ -7,8 +7,6 @@ import selectors
 import signal
 import socket
 import subprocess
-import time
-from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
 import click
@@ -19,11 +17,13 @@ from cluster.errors import UsageError
 from cluster.world.proc._syscalls import pidfd_open
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.network import seccomp
+from cluster.world.proc.network._intercepted import start_intercepted
 from cluster.world.proc.network.interceptor import Interceptor, Origin
-from cluster.world.proc.supervisor.control_protocol import call_blocking
-from cluster.world.proc.supervisor.os_process import adopt_orphans, descendants, die_with
+from cluster.world.proc.supervisor.control_protocol import Message, SelectorConnection, call_blocking
+from cluster.world.proc.supervisor.os_process import adopt_orphans, descendants, is_stopped
 
 POWER_CHECK_SECONDS = 0.25
+"""No longer used: the supervisor reports when a machine goes off."""
 RESOLVER = _SEARCH_LIKE_A_POD
 
 
@@ -34,7 +34,7 @@ RESOLVER = _SEARCH_LIKE_A_POD
 @click.option("--cluster-dns", is_flag=True, help="Ask kube-dns for names, like a pod of the namespace default.")
 def run_on_command(machine: str, argv: tuple[str, ...], cluster: str, cluster_dns: bool = False) -> int:
     """Run COMMAND on a MACHINE of the cluster: its network faults hold for the command's connections to the API, to
-    Services and to pods, and the command is killed when the machine goes off.
+    Services and to pods. The command pauses with the machine, and is killed when the machine goes off.
 
     \b
     run-on worker-1 -- kubectl get pods --watch
@@ -52,11 +52,8 @@ def run_on_command(machine: str, argv: tuple[str, ...], cluster: str, cluster_dn
         raise UsageError(f"no machine {machine!r} is on", place="MACHINE", remedy=f"one of {', '.join(addresses)}")
     if why := seccomp.unavailable():
         raise UsageError(f"faults cannot reach a command here: {why}", remedy="see docs/faults.md", status=1)
-    if not layout.network.exists():
-        remedy = f"{suggest(layout.root, 'up --runtime container')}, with a worker"
-        raise UsageError("this cluster has no data path", remedy=remedy, status=1)
     adopt_orphans()
-    child, listener = _start(argv, {**os.environ, **resolver, "KUBECONFIG": str(layout.root / "kubeconfig")})
+    child, listener = start_intercepted(argv, {**os.environ, **resolver, "KUBECONFIG": str(layout.root / "kubeconfig")})
     try:
         _serve(layout, Origin(addresses[machine], machine, nameserver=nameserver), child, listener)
     finally:
@@ -72,36 +69,30 @@ def _machines_that_are_on(layout: Layout) -> dict[str, str]:
     return dict(sorted((host["machine"], host["ip"]) for host in hosts if host["state"] not in ("dead", "exited")))
 
 
-def _start(argv: Sequence[str], env: Mapping[str, str]) -> tuple[subprocess.Popen[bytes], int]:
-    ours, theirs = socket.socketpair()
-    parent = os.getpid()
-
-    def prepare() -> None:
-        die_with(parent)
-        seccomp._hand_over(theirs, b".", [seccomp.install()])
-
-    with ours, theirs:
-        try:
-            child = subprocess.Popen(argv, env=env, preexec_fn=prepare)
-        except OSError as error:
-            raise UsageError(str(error.strerror), place=argv[0], remedy="name a program", status=127) from None
-        except subprocess.SubprocessError:
-            remedy = "call run-on outside of pods and of another run-on"
-            raise UsageError("a seccomp filter is refused", remedy=remedy, status=1) from None
-        return child, socket.recv_fds(ours, 1, 1)[1][0]
-
-
 def _serve(layout: Layout, origin: Origin, child: subprocess.Popen[bytes], listener: int) -> None:
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the terminal sends it to the command too
-    signal.signal(signal.SIGTERM, lambda number, frame: child.terminate())
-    with selectors.DefaultSelector() as selector:
+    """Answers the command's calls until it ends. Raises UsageError if the machine or the cluster has ended it."""
+
+    def on_signal(number: int, frame: object) -> None:
+        if is_stopped(child.pid):  # its machine is paused, so it would not react
+            child.kill()
+        elif number == signal.SIGTERM:  # the terminal sends SIGINT to the command too
+            child.terminate()
+
+    def on_message(supervisor: SelectorConnection | None = None, message: Message | None = None) -> None:
+        if message is None or message.get("event") == "off":
+            raise UsageError(f"{origin.machine} has gone off, and the command with it", status=137)
+
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, on_signal)
+    with selectors.DefaultSelector() as selector, socket.socket(socket.AF_UNIX) as sock:
+        if sock.connect_ex(str(layout.control)):
+            on_message()
+        supervisor = SelectorConnection(selector, sock, on_message, on_message)
+        supervisor.send({"op": "guest", "req": 1, "machine": origin.machine, "pid": os.getpid()})
         Interceptor(selector, layout.network).add(origin, listener)
         selector.register(pidfd_open(child.pid), selectors.EVENT_READ, lambda events: None)
-        checked = time.monotonic()
-        while child.poll() is None:
-            for key, events in selector.select(POWER_CHECK_SECONDS):
+        ended = False
+        while not ended:
+            ended = child.poll() is not None  # and then one more look, at what the supervisor has said before
+            for key, events in selector.select(0 if ended else None):
                 key.data(events)
-            if time.monotonic() - checked >= POWER_CHECK_SECONDS:
-                checked = time.monotonic()
-                if origin.machine not in _machines_that_are_on(layout):
-                    raise UsageError(f"{origin.machine} has gone off, and the command with it", status=137)

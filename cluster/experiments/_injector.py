@@ -68,6 +68,7 @@ async def act(action: ActionContext) -> ActionResult:
                 await undo(action._half_done)
         raise
     result._installed = action._installed
+    result.hits += action._out_of_reach
     if ACTIONS[name].group in ("clock", "disk") and _names_machines_by_pods(targets):
         why = f"its containers have a {ACTIONS[name].group} of their own; name them with pod: or pods:"
         result.hits.append((", ".join(target.text for target in targets), OUT_OF_REACH + why, 0, 1))

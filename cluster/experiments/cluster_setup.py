@@ -22,6 +22,7 @@ from cluster.experiments.observer import Observer, leader_of
 from cluster.experiments.workloads.objects import KIND, LABEL, NAMESPACE
 from cluster.experiments.workloads.register import PREFIX
 from cluster.rpc import Rpc
+from cluster.scenario._upstream import programs_of
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import ClusterShape, Scenario, Step
 from cluster.scenario.semantics import _NO_COMMANDS, POD_ADDONS, _misfits, _queries
@@ -47,6 +48,8 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
         raise UsageError(text, place=scenario.place, remedy=remedy)
     if world != "proc" and (addon := next((name for name in scenario.shape.addons if name in POD_ADDONS), "")):
         raise UsageError(f"the add-on {addon} needs real processes", place=scenario.place, remedy="--world proc")
+    if world != "proc" and (programs := programs_of(scenario.shape)):
+        raise UsageError(f"the simulator cannot run {programs[0]}", place=scenario.place, remedy="--world proc")
     if world != "proc" and scenario.real_images:
         raise UsageError("the simulator runs no real images", place=scenario.place, remedy="--world proc")
     if (world != "proc" or (joined and joined.runtime == "simulated")) and (places := _queries(scenario)):
@@ -65,6 +68,7 @@ def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
     missing = [f"{count} {name}" for name, count in wanted.items() if getattr(spec, name) < count]
     if shape.engine != spec.engine:
         missing.append(f"engine {shape.engine}")
+    missing += [f"`up --replace {name}={by}`" for name, by in shape.replace.items() if spec.replace.get(name) != by]
     missing += [f"`up --{name}`" for name in shape.addons if name not in spec.addons]
     if shape.dns and not spec.dns and spec.runtime != "simulated" and "dns" not in shape.addons:
         missing.append("`up --dns`")
@@ -142,7 +146,8 @@ async def wait_ready(context: RunContext, observer: Observer) -> None:
     """Wait until the store has a leader and every node is Ready. TimeoutError says what is missing."""
     loop = asyncio.get_running_loop()
     end = loop.time() + READY_TIMEOUT
-    while context.spec.engine == "raft" and not leader_of(await observer.member_statuses()):
+    elects = context.spec.engine == "raft" or context.spec._runs_etcd
+    while elects and not leader_of(await observer.member_statuses()):
         if loop.time() >= end:
             raise TimeoutError(f"the store has no leader after {READY_TIMEOUT:g} s")
         await observer.wait_change(0.05)

@@ -15,6 +15,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any
 
 from cluster.api._pod_selectors import parse_pods
+from cluster.api.coordination._holder import holder_of
 from cluster.api.kinds import lookup
 from cluster.api.meta import condition as condition_of
 from cluster.api.meta import deleting, generation_of, key_of, labels_of, name_of, parse_time, revision_of
@@ -171,7 +172,7 @@ class ConditionEvaluator:
             if condition.predicate == "changed":
                 self._before["role", condition.name] = await self.resolver.resolve_one(condition.name)
             elif condition.predicate == "changed hands":
-                self._before["lease", condition.name] = _holder(self._lease(condition.name)) or ""
+                self._before["lease", condition.name] = holder_of(self._lease(condition.name))
 
     # ── objects ──────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -300,7 +301,7 @@ class ConditionEvaluator:
 
     async def lease(self, c: Condition) -> ConditionValue:
         lease = self._lease(c.name)
-        holder = _holder(lease)
+        holder = holder_of(lease)
         match c.predicate:
             case "is held by":
                 return None if lease is None else holder == c.value
@@ -522,10 +523,6 @@ POD_COUNTS: Mapping[str, Callable[[Sequence[Object]], int]] = {
     "restarts": _restarts,
     "nodes": lambda pods: len({_spec(p)["nodeName"] for p in pods if _spec(p).get("nodeName")}),
 }
-
-
-def _holder(lease: Object | None) -> str:
-    return str(_spec(lease or {}).get("holderIdentity") or "")
 
 
 def _is_about(about: Object, object_name: str) -> bool:

@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.api.meta import revision_of
 from cluster.client.client import Client
-from cluster.config import PROFILES, ClusterSpec, default_pack
+from cluster.config import PROFILES, ClusterSpec, Etcd, default_pack
 from cluster.errors import UsageError
 from cluster.experiments._holds import Holds
 from cluster.experiments.run_log import RunLog
 from cluster.rpc import Rpc
 from cluster.scenario.model import ClusterShape, Scenario
-from cluster.topology import ClusterPaths, Placement, apiservers, members, store_machines, workers
+from cluster.topology import ClusterPaths, Placement, _etcd_of, apiservers, members, store_machines, workers
 from cluster.world.host import Address, Host
 from cluster.world.interface import HostStatus, Spec, World
 
@@ -86,6 +86,8 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
             dns=environment.dns or "dns" in shape.addons,
             ingress="ingress" in shape.addons,
             cloud="cloud" in shape.addons,
+            replace=shape.replace,
+            store_options=shape.options if shape.engine == "etcd" else {},
         )
     except UsageError as error:
         raise UsageError(error.args[0], place=scenario.place, remedy=error.remedy) from None
@@ -209,10 +211,14 @@ class RunContext:
     async def host(self, name: Address, machine: str) -> Host:
         return (await self.connect(name, machine)).host
 
+    @property
+    def _etcd(self) -> Etcd | None:
+        return _etcd_of(self.spec, self.environment.folders.pki if self.environment.folders else "")
+
     def store_client(self, rpc: Rpc, prefer: Address | None = None, timeout: float = 1.0) -> Store:
         from store.engines import engine  # a slow import that few commands need
 
-        return engine(self.spec.engine, self.spec.etcd).client(rpc, self.members, prefer, timeout)
+        return engine(self.spec.engine, self._etcd).client(rpc, self.members, prefer, timeout)
 
     def api_client(self, rpc: Rpc, servers: tuple[Address, ...] = (), timeout: float = API_TIMEOUT) -> Client:
         return Client(rpc, servers or apiservers(self.spec), timeout=timeout, user=rpc.host.name)

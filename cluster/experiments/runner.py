@@ -22,6 +22,7 @@ from cluster.experiments.timeline import Timeline
 from cluster.experiments.workloads.runner import WorkloadRunner
 from cluster.history.run import Meta, Run, _ContainerLog
 from cluster.scenario.model import Condition, Scenario, Step
+from cluster.topology import _programs
 from cluster.world.host import Address
 from cluster.world.interface import World
 from cluster.world.journal import Record
@@ -218,6 +219,7 @@ class Runner:
             stand_ins=scenario.stand_ins,
             own_images=scenario._own_images if context.environment.name == "sim" else (),
             own_clients={each.name or each.type: each.type for each in scenario.workloads if each.client},
+            programs=_programs(context.spec),
         )
 
 

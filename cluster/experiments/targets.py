@@ -13,12 +13,14 @@ from random import Random
 from typing import Any, Literal
 
 from cluster.api._pod_selectors import parse_pods, split_namespace
+from cluster.api.coordination._holder import holder_of
 from cluster.api.meta import labels_of, name_of, namespace_of
 from cluster.errors import UsageError
 from cluster.experiments import _pod_answers
 from cluster.experiments.observer import Observer, leader_of
 from cluster.scenario.model import Target, TargetTerm, _PodQuery
 from cluster.scenario.target import LEASES, _or_pod, describe, parse
+from cluster.topology import _programs
 from cluster.world.faults import POD
 from cluster.world.host import Address
 from cluster.world.interface import HostStatus
@@ -64,6 +66,7 @@ class TargetResolver:
             if drawn is not None:
                 drawn[key] = names
             self._reject_external_etcd(target, names)
+            self._reject_foreign_holder(target, names)
             if want != "ends" and any(name.startswith(POD) for name in names):
                 remedy = "name its machine: node-of:POD"
                 raise UsageError("this action is not for pods", place=target.text, remedy=remedy)
@@ -180,6 +183,17 @@ class TargetResolver:
             remedy = "stop or kill it where it runs, or cut machines off from it with `partition`"
             raise UsageError(text, place=target.text, remedy=remedy, status=1)
 
+    def _reject_foreign_holder(self, target: Target, names: Sequence[str]) -> None:
+        """Raises UsageError for the holder of a Lease that is no host, since no fault would reach it by that name."""
+        if any(term.role in ("holder", "leader") for term in target.included):
+            for name in names:
+                if name not in self._hosts and name not in self._machines() and not name.startswith(POD):
+                    remedy = (
+                        "name its pod or its machine; `up --replace scheduler=upstream` makes kube-scheduler a host"
+                    )
+                    text = f"the Lease is held by {name!r}, which is no host of this cluster"
+                    raise UsageError(text, place=target.text, remedy=remedy, status=1)
+
     def _convert(self, names: Sequence[str], want: TargetKind) -> list[str]:
         if want == "machines":
             return list(dict.fromkeys(self.machine(name) for name in names))
@@ -244,8 +258,7 @@ class TargetResolver:
 
     async def holder(self, lease: str) -> Sequence[str]:
         await self.observer.load("Lease")
-        found = self.observer.object("Lease", lease, "kube-system")
-        return [str((found or {}).get("spec", {}).get("holderIdentity") or "")]
+        return [holder_of(self.observer.object("Lease", lease, "kube-system"))]
 
     async def node_of(self, pod: str) -> Sequence[str]:
         await self.observer.load("Pod")
@@ -291,6 +304,11 @@ class TargetResolver:
         """The host that matches `pattern` and received the latest request of `host`, which may be a role."""
         host = await self.resolve_one(host) if ":" in host else host
         await self.by_name(host)
+        if pattern == "store-*" and self.context.spec.engine == "etcd":
+            remedy = "name a member, such as store-0 or leader:store"
+            raise UsageError("the journal does not show which member of etcd a host asks", remedy=remedy, status=1)
+        if _programs(self.context.spec).get(host, "").startswith("kube-"):
+            return [self.machine(host).replace("master", "apiserver")]
         return [await self.context.world.latest_peer(host, pattern)]
 
 

@@ -53,6 +53,8 @@ class Meta:
     """The names of built-in images under which the user had an image of their own. Only a simulated run has any."""
     own_clients: Mapping[str, str] = field(default_factory=dict)
     """The type of each workload whose operations a program of the user performed, by the workload's name."""
+    programs: Mapping[str, str] = field(default_factory=dict)
+    """The hosts that ran one of Kubernetes' own programs, each with the name of that program."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -131,6 +131,8 @@ class ClusterShape:
     stated: frozenset[str] | None = field(default=None, compare=False)
     """The fields among masters, workers and engine that the scenario's file states; None stands for all three. A
     running cluster has to match only these."""
+    replace: Mapping[str, str] = field(default_factory=dict)
+    """The components in whose place Kubernetes' own programs run, each with the value "upstream"."""
 
 
 @dataclass(frozen=True, slots=True)

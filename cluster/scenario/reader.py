@@ -15,6 +15,7 @@ from cluster import units
 from cluster.api.formats import label_value
 from cluster.errors import UsageError
 from cluster.scenario import _limits, fields, semantics, timeline, yaml_source
+from cluster.scenario._upstream import check_options, check_replace
 from cluster.scenario.actions import FieldSpec
 from cluster.scenario.model import WORLDS, CheckSpec, ClusterShape, Scenario, SteadyState, Workload
 from cluster.scenario.parse_context import CheckSchemas, ParseContext
@@ -131,6 +132,11 @@ def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
     if "options" in found:
         engine = found.get("engine", ClusterShape().engine)
         found["options"] = _store_options(found["options"], given["options"], engine, reading)
+    for name, check in (("replace", check_replace), ("options", check_options)):
+        try:
+            check(ClusterShape(**found))
+        except UsageError as error:
+            reading.problems.add(given[name], error.args[0], error.remedy)
     if found.get("dns") is False and "dns" in found.get("addons", ()):
         reading.problems.add(given["dns"], "the add-on dns is asked for too", "leave out one of the two")
     return ClusterShape(**found, stated=frozenset(found.keys() & {"masters", "workers", "engine"}))
@@ -145,7 +151,7 @@ def _store_options(options: Mapping[str, Any], part: YamlPart, engine: str, read
             reading.problems.add(item, f"the store has no option {name!r}", suggest(plain, STORE_OPTIONS))
             continue
         value = options[name]
-        if engine == "raft" and (isinstance(value, bool) or not isinstance(value, int | float)):
+        if engine in ("raft", "etcd") and (isinstance(value, bool) or not isinstance(value, int | float)):
             try:
                 value = units.parse_duration(item.text or "?")
             except UsageError:

@@ -50,9 +50,8 @@ CLUSTER: Mapping[str, FieldSpec] = {
     "profile": FieldSpec(
         "word", "timeouts and intervals of all components", ClusterShape().profile, choices=tuple(PROFILES)
     ),
-    "engine": FieldSpec(
-        "word", "store engine", ClusterShape().engine, choices=tuple(e for e in ENGINES if e != "etcd")
-    ),
+    "engine": FieldSpec("word", "store engine; etcd needs real processes", ClusterShape().engine, choices=ENGINES),
+    "replace": FieldSpec("mapping", "Kubernetes' programs: {scheduler: upstream, controller-manager: upstream}", {}),
     "objects": FieldSpec("objects", "applied before the steady state: manifests (paths) and inline objects", ()),
     "options": FieldSpec("mapping", "options of the store's members, such as snapshotEntries", {}),
     "journal": FieldSpec(

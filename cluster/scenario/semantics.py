@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from cluster.program import program
 from cluster.scenario import _http_options, _limits, _own_client, target_semantics
+from cluster.scenario._upstream import programs_of
 from cluster.scenario.actions import _LONGEST, ACTIONS
 from cluster.scenario.condition_subjects import CLUSTER_ONLY
 from cluster.scenario.model import Condition, Scenario, Step, Target, Workload, WorldName
@@ -66,7 +67,7 @@ def possible_worlds(scenario: Scenario) -> tuple[WorldName, ...]:
     needs += [("proc",) for workload in scenario.workloads if workload.client]
     needs += [ACTIONS[step.action].worlds for step in walk_steps(scenario.timeline)]
     needs += [("proc",) for name in scenario.shape.addons if name in POD_ADDONS]
-    needs += [("proc",)] if scenario.real_images else []
+    needs += [("proc",)] if scenario.real_images or programs_of(scenario.shape) else []
     needs += [("proc",) for _ in _queries(scenario)]
     return tuple(world for world in scenario.worlds if all(world in worlds for worlds in needs))
 

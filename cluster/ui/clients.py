@@ -46,8 +46,8 @@ class Clients:
                     self._machines.add(machine)
                     rpc = await context.connect(f"ui-{machine}", machine)
                     for row in ROWS:
-                        asked = (near,) if row == LOCAL_READ and spec.etcd is None else context.members
-                        store = engine(spec.engine, spec.etcd).client(rpc, asked, near, TIMEOUT)
+                        asked = (near,) if row == LOCAL_READ and spec.engine != "etcd" else context.members
+                        store = engine(spec.engine, context._etcd).client(rpc, asked, near, TIMEOUT)
                         group.create_task(self._ask(store, machine, row))
                 await asyncio.sleep(PAUSE)
 

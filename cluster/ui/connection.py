@@ -62,7 +62,7 @@ class Connection:
     def shape(self) -> ClusterShape:
         """Returns a new cluster like this one, in which the simulator can repeat the clicks."""
         spec, numbers = self.context.spec, [split_machine(name)[1] for name in self.context.workers_ever]
-        masters, engine = max(spec.masters, len(self.context.members)), "raft" if spec.etcd else spec.engine
+        masters, engine = max(spec.masters, len(self.context.members)), spec.engine.replace("etcd", "raft")
         addons = tuple(name for name in spec.addons if name not in POD_ADDONS)
         return ClusterShape(
             "cluster", masters, max(numbers, default=-1) + 1, spec.zones, spec.profile, engine, addons=addons

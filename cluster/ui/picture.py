@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from cluster.addresses import BALANCER
+from cluster.api.coordination._holder import holder_of
 from cluster.api.meta import name_of, namespace_of
 from cluster.ui import explain, network, objects
 from cluster.ui._application import Answer, Application
@@ -175,10 +176,10 @@ class Picture:
                 (obj.get("source") or {}).get("component") or obj.get("reportingComponent") or "",
             )
         elif kind == "Lease" and namespace_of(obj) == "kube-system":
-            key, holder = f"holder/{name_of(obj)}", (obj.get("spec") or {}).get("holderIdentity")
+            key, holder = f"holder/{name_of(obj)}", holder_of(obj)
             if holder and self.values.get(key, holder) != holder:
                 self.event(now, "election", f"{holder} takes over", self.machine_of.get(holder, ""))
-            self.put(key, None if gone else holder or "")
+            self.put(key, None if gone else holder)
 
     def _show_object(self, id: str, summary: Mapping[str, Any] | None) -> None:
         self.put(f"object/{id}", summary)

@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from cluster.addresses import BALANCER, DNS_PORT, PORT_SHIFT
+from cluster.addresses import BALANCER, DNS_PORT, PORT_SHIFT, _host_ip
 from cluster.world._protocol_rules import PROTOCOL_RULES
 from cluster.world.faults import Rule
 from cluster.world.host import Host
@@ -169,6 +169,8 @@ class DataPath:
         peer = self._network.peers.get(name)
         if peer is not None and peer.machine.startswith(("master-", "worker-", BALANCER)):
             self._router.machines[peer.ip] = End(peer.ip, peer.machine)
+            if own := _host_ip(int(peer.ip.split(".")[1]), name):
+                self._router._hosts[own] = End(own, peer.machine, host=name)
         if name == "observer" and peer is not None:  # a run begins, and reads only what is noted from now on
             self._note_unenforced()
         if name.startswith("apiserver-"):

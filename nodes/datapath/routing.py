@@ -12,6 +12,7 @@ from random import Random
 from typing import Any
 from zlib import crc32
 
+from cluster.addresses import _API_PORT
 from cluster.api.network_policy import Decision, Direction, Peer, PolicySet
 from cluster.world.faults import OUTSIDE, POD
 from nodes.proxy.balance import EndpointBalancer
@@ -20,16 +21,17 @@ from nodes.proxy.table import Endpoint, ForwardingRule, ServiceAddress
 
 @dataclass(frozen=True, slots=True)
 class End:
-    """A pod ("namespace/name"), a machine itself, or with the machine OUTSIDE any other program."""
+    """A pod ("namespace/name"), a host, a machine itself, or with the machine OUTSIDE any other program."""
 
     ip: str
     machine: str
     pod: str = ""
+    host: str = ""
 
     @property
     def name(self) -> str:
         """What fault rules and their counts call it."""
-        return POD + self.pod if self.pod else self.machine
+        return POD + self.pod if self.pod else self.host or self.machine
 
 
 @dataclass(slots=True)
@@ -93,6 +95,8 @@ class Router:
         self.machines: dict[str, End] = {}
         self.pods: dict[str, End] = {}
         """Both by address."""
+        self._hosts: dict[str, End] = {}
+        """The hosts that have an address of their own, by that address."""
         self.balancers: dict[ServiceAddress, LoadBalancer] = {}
         self._awaited: set[str] = set()
         """Nodes whose proxies have yet to tell this process their policies. Nothing reaches or leaves their pods."""
@@ -123,7 +127,7 @@ class Router:
         return [*removed, *rules]
 
     def end(self, ip: str, machine: str = "") -> End:
-        return self.machines.get(ip) or self.pods.get(ip) or End(ip, machine or OUTSIDE)
+        return self.machines.get(ip) or self.pods.get(ip) or self._hosts.get(ip) or End(ip, machine or OUTSIDE)
 
     def is_service(self, address: ServiceAddress) -> bool:
         return any(address in node.rules for node in self.nodes.values())
@@ -146,6 +150,8 @@ class Router:
         target = self.end(to.ip)
         if target.machine == OUTSIDE:
             return self._to_cluster_ip(source, to, now, peek)
+        if source.host and to.port == _API_PORT and target.machine.startswith("master-"):
+            target = replace(target, host=target.machine.replace("master", "apiserver"))
         entry = self.nodes.get(target.machine)
         if entry is None or to not in entry.rules:
             return Route((source, target), source, to.port, to.protocol)

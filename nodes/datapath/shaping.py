@@ -86,7 +86,7 @@ class TrafficFaults:
                 yield replace(rule, queue_seconds=math.inf) if tcp and isinstance(rule, Bandwidth) else rule, state
 
     def _matches(self, rule: Rule, src: End, dst: End) -> bool:
-        link = Link(src.name if src.pod else "", src.machine, dst.name if dst.pod else "", dst.machine)
+        link = Link(src.name if src.pod else src.host, src.machine, dst.name if dst.pod else dst.host, dst.machine)
         if rule.matches_traffic(link):
             return True
         if BALANCER not in link or not self.masters:

@@ -123,7 +123,7 @@ them."""
 
 class Engine(Protocol):
     """`target`: the component that each member runs, as in `Spec`, and `config` its configuration. With target "" the
-    cluster starts no store members."""
+    members are no components of this project."""
 
     @property
     def name(self) -> str: ...
@@ -201,7 +201,7 @@ class EventualEngine(SelfMaintained):
 
 @dataclass(frozen=True, slots=True)
 class EtcdEngine:
-    """An existing etcd cluster: consistent during partitions (CP). It cannot be used in the simulator, which has no
+    """A real etcd cluster: consistent during partitions (CP). It cannot be used in the simulator, which has no
     sockets."""
 
     name: str = "etcd"

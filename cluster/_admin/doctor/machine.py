@@ -11,7 +11,7 @@ from pathlib import Path
 
 from cluster._admin.doctor.finding import Finding
 from cluster._admin.packs import count_processes
-from cluster.addresses import machine_ip
+from cluster.addresses import _ETCD_CLIENT_PORT, _ETCD_PEER_PORT, _host_ip, machine_ip
 from cluster.config import ClusterSpec
 from cluster.topology import API_PORT, PORTS, ClusterPaths, Placement, placements
 from cluster.world.proc.process_table import listener, name_of
@@ -34,6 +34,9 @@ def check_ports(spec: ClusterSpec, running: Collection[str] = ()) -> Iterator[Fi
     for host in _hosts(spec):
         for port in (PORTS[host.component], *((API_PORT,) if host.component in ("apiserver", "balancer") else ())):
             wanted.setdefault((machine_ip(spec.subnet, host.machine), port), host.name)
+        if host.component == "store" and spec._runs_etcd:
+            own = _host_ip(spec.subnet, host.name)
+            wanted |= {(own, port): host.name for port in (_ETCD_CLIENT_PORT, _ETCD_PEER_PORT)}
     seen = set()
     for (ip, port), name in wanted.items():
         if name not in running and not is_free(ip, port) and (pid := listener(ip, port)) not in seen:

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from cluster.apiserver.auth.defaultroles import (
+    _RESOURCE,
     APPS,
     BATCH,
     CERTIFICATES,
@@ -16,6 +17,7 @@ from cluster.apiserver.auth.defaultroles import (
     DISCOVERY,
     EVENT_RULE,
     METRICS,
+    NETWORK,
     POLICY,
     RBAC,
     SCALING,
@@ -55,7 +57,7 @@ CONTROLLERS: Mapping[str, tuple[Object, ...]] = {
         rule("get list update watch", BATCH, "cronjobs"),
         rule("create delete get list patch update watch", BATCH, "jobs"),
         rule("update", BATCH, "cronjobs/finalizers cronjobs/status"),
-        rule("delete list", "-", "pods"),
+        rule("delete list watch", "-", "pods"),
     ),
     "daemon-set-controller": (
         rule(R, APPS, "daemonsets"),
@@ -82,19 +84,24 @@ CONTROLLERS: Mapping[str, tuple[Object, ...]] = {
     ),
     "endpoint-controller": (
         rule(R, "-", "pods services"),
-        rule("create delete get list update", "-", "endpoints"),
+        rule("create delete get list update watch", "-", "endpoints"),
         rule("create", "-", "endpoints/restricted"),
     ),
     "endpointslice-controller": (
         rule(R, "-", "nodes pods services"),
         rule("update", "-", "services/finalizers"),
-        rule("create delete get list update", DISCOVERY, "endpointslices"),
+        rule("create delete get list update watch", DISCOVERY, "endpointslices"),
         rule("create", DISCOVERY, "endpointslices/restricted"),
     ),
     "endpointslicemirroring-controller": (
         rule(R, "-", "endpoints services"),
         rule("update", "-", "endpoints/finalizers services/finalizers"),
-        rule("create delete get list update", DISCOVERY, "endpointslices"),
+        rule("create delete get list update watch", DISCOVERY, "endpointslices"),
+    ),
+    "ephemeral-volume-controller": (
+        rule(R, "-", "pods"),
+        rule("update", "-", "pods/finalizers"),
+        rule("create get list watch", "-", "persistentvolumeclaims"),
     ),
     "expand-controller": (
         rule("get list patch update watch", "-", "persistentvolumes"),
@@ -107,25 +114,29 @@ CONTROLLERS: Mapping[str, tuple[Object, ...]] = {
         rule(R, SCALING, "horizontalpodautoscalers"),
         rule("update", SCALING, "horizontalpodautoscalers/status"),
         rule("get update", "*", "*/scale"),
-        rule("list", "-", "pods"),
-        rule("list", METRICS, "pods"),
-        rule("get list", "custom.metrics.k8s.io external.metrics.k8s.io", "*"),
+        rule("list watch", "-", "pods"),
+        rule("list watch", METRICS, "pods"),
+        rule(R, "custom.metrics.k8s.io external.metrics.k8s.io", "*"),
     ),
     "job-controller": (
         rule("get list patch update watch", BATCH, "jobs"),
         rule("update", BATCH, "jobs/finalizers jobs/status"),
         rule("create delete list patch watch", "-", "pods"),
     ),
+    "legacy-service-account-token-cleaner": (
+        rule("get", "-", "configmaps", "kube-apiserver-legacy-service-account-token-tracking"),
+        rule("delete patch", "-", "secrets"),
+    ),
     "namespace-controller": (
         rule("delete get list watch", "-", "namespaces"),
         rule("update", "-", "namespaces/finalize namespaces/status"),
-        rule("delete deletecollection get list", "*", "*"),
+        rule("delete deletecollection get list watch", "*", "*"),
     ),
     "node-controller": (
-        rule("delete get list patch update", "-", "nodes"),
+        rule("delete get list patch update watch", "-", "nodes"),
         rule("patch update", "-", "nodes/status"),
         rule("patch update", "-", "pods/status"),
-        rule("delete get list", "-", "pods"),
+        rule("delete get list watch", "-", "pods"),
         rule("get list watch", COORDINATION, "leases"),
     ),
     "persistent-volume-binder": (
@@ -135,11 +146,12 @@ CONTROLLERS: Mapping[str, tuple[Object, ...]] = {
         rule("update", "-", "persistentvolumeclaims/status"),
         rule("create delete get list watch", "-", "pods"),
         rule(R, STORAGE, "storageclasses"),
-        rule("get list", "-", "nodes"),
+        rule(R, "-", "nodes"),
+        rule("watch", "-", "events"),
     ),
     "pod-garbage-collector": (
         rule("delete list watch", "-", "pods"),
-        rule("get list", "-", "nodes"),
+        rule(R, "-", "nodes"),
         rule("patch", "-", "pods/status"),
     ),
     "pv-protection-controller": (rule("get list update watch", "-", "persistentvolumes"),),
@@ -157,22 +169,42 @@ CONTROLLERS: Mapping[str, tuple[Object, ...]] = {
         rule("update", "-", "replicationcontrollers/finalizers replicationcontrollers/status"),
         rule("create delete list patch watch", "-", "pods"),
     ),
+    "resource-claim-controller": (
+        rule(R, "-", "pods"),
+        rule("update", "-", "pods/finalizers"),
+        rule("patch update", "-", "pods/status"),
+        rule("create delete get list patch update watch", _RESOURCE, "resourceclaims"),
+        rule("patch update", _RESOURCE, "resourceclaims/status"),
+    ),
     "resourcequota-controller": (rule("list watch", "*", "*"), rule("update", "-", "resourcequotas/status")),
     "root-ca-cert-publisher": (rule("create update", "-", "configmaps"),),
     "service-account-controller": (rule("create", "-", "serviceaccounts"),),
+    "service-cidrs-controller": (
+        rule(R, NETWORK, "ipaddresses servicecidrs"),
+        rule("patch update", NETWORK, "servicecidrs servicecidrs/finalizers servicecidrs/status"),
+    ),
     "statefulset-controller": (
         rule("list watch", "-", "pods"),
+        rule("update", "-", "pods/finalizers"),
         rule(R, APPS, "statefulsets"),
         rule("update", APPS, "statefulsets/finalizers statefulsets/status"),
         rule("create delete get patch update", "-", "pods"),
         rule("create delete get list patch update watch", APPS, "controllerrevisions"),
-        rule("create get", "-", "persistentvolumeclaims"),
+        rule("create delete get list update watch", "-", "persistentvolumeclaims"),
     ),
     "ttl-after-finished-controller": (rule("delete get list watch", BATCH, "jobs"),),
     "ttl-controller": (rule("list patch update watch", "-", "nodes"),),
+    "validatingadmissionpolicy-status-controller": (
+        rule(R, "admissionregistration.k8s.io", "validatingadmissionpolicies"),
+        rule("get patch update", "admissionregistration.k8s.io", "validatingadmissionpolicies/status"),
+    ),
+    "volumeattributesclass-protection-controller": (
+        rule(R, "-", "persistentvolumeclaims persistentvolumes"),
+        rule("get list update watch", STORAGE, "volumeattributesclasses"),
+    ),
 }
 """Each becomes system:controller:NAME, bound to the ServiceAccount NAME in kube-system."""
-CONTROLLERS_WITHOUT_EVENTS = ("clusterrole-aggregation-controller", "root-ca-cert-publisher")
+CONTROLLERS_WITHOUT_EVENTS = ("clusterrole-aggregation-controller", "legacy-service-account-token-cleaner")
 """They record no Events, and may not."""
 
 

@@ -469,6 +469,8 @@ def _note(host: Host, write: ObjectWrite, revision: int, call: Call) -> None:
     """Note a write with the message that caused it; for checkers, which compare both."""
     request = call.request
     message = [request.src, request.boot, request.id] if request is not None else [host.name, host.boot, 0]
+    if _over_https(call) and call.user is not None and call.client not in ("", call.user.name):
+        message = [call.client, 0, 0]  # a host that runs one of Kubernetes' own programs
     verb = call.verb or ("create" if write.expected == 0 else "update")
     about = {"kind": write.kind.kind, "key": write.key, "revision": revision, "verb": verb}
     host.note("write", {**about, "user": message[0], "message": message})

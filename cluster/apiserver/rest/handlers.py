@@ -10,6 +10,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from cluster.addresses import _host_at
 from cluster.api.kinds import KINDS, Kind
 from cluster.api.warnings import DEPRECATED_KINDS, warnings_about
 from cluster.apiserver import errors
@@ -178,7 +179,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             user=self.user,
             annotations=self.audit.annotations,
             verb=self._operation.verb,
-            client=self.user.name,
+            client=_host_at(http.client_address) or self.user.name,
             size=len(http.body),
         )
 

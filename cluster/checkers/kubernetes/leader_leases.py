@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from cluster.api.coordination._holder import holder_of
 from cluster.checkers.checker import Check, Finding
 from cluster.checkers.object_checks import ViolationCollector, journal_events, observer_events
 from cluster.checkers.options import Option, Options
@@ -48,9 +49,9 @@ def _lease_holders(run: Run) -> dict[str, list[tuple[float, str]]]:
         if data["kind"] == "Lease" and namespace == "kube-system" and LEASES.get(host.rpartition("-")[0]) == name:
             changes.setdefault(name, {})[int(data["revision"])] = (now, host)
     for event in observer_events(run, "Lease"):
-        meta, spec = event.object["metadata"], event.object.get("spec") or {}
+        meta = event.object["metadata"]
         if meta.get("namespace") == "kube-system":
-            holder = "" if event.type == "DELETED" else str(spec.get("holderIdentity") or "")
+            holder = "" if event.type == "DELETED" else holder_of(event.object)
             revision = int(meta.get("resourceVersion") or 0)
             known = changes.setdefault(meta["name"], {})
             known[revision] = (known.get(revision, (event.time, ""))[0], holder)

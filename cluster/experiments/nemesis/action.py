@@ -10,10 +10,12 @@ from typing import Any, Literal, TypeVar
 
 from cluster.errors import UsageError
 from cluster.experiments.context import _COMMANDS, RunContext
+from cluster.experiments.nemesis._programs import Hit, Reach
 from cluster.experiments.observer import Observer
 from cluster.experiments.targets import TargetKind, TargetResolver, _Drawn
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import Condition, Step, Target
+from cluster.topology import _programs
 from cluster.world.faults import Rule
 
 Found = TypeVar("Found")
@@ -56,6 +58,13 @@ class ActionContext:
     _half_done: ActionResult | None = field(default=None, init=False)
     """Undoes what the action has changed so far, in case it fails before it returns its result."""
 
+    _out_of_reach: dict[Hit, None] = field(default_factory=dict, init=False)
+    """The notes on hosts that the action names and cannot reach, which become part of its result."""
+
+    async def _reach(self) -> Reach:
+        statuses = await self.context.world.host_statuses()
+        return Reach(_programs(self.context.spec), {host: status.machine for host, status in statuses.items()})
+
     def _if_it_fails(self, undo: Undo) -> None:
         self._half_done = ActionResult(self.step.action, args=self.plain_args(), undo=undo)
 
@@ -97,6 +106,11 @@ class ActionContext:
     async def install_rules(self, rules: Sequence[Rule]) -> tuple[str, ...]:
         """Install rules and return their ids. They expire after the entry's `for`, or at the run's deadline, even if
         this process has ended."""
+        if _programs(self.context.spec):
+            reach = await self._reach()
+            narrowed = [reach.narrow(rule) for rule in rules]
+            rules = [rule for rule, _ in narrowed]
+            self._out_of_reach.update(dict.fromkeys(hit for _, missed in narrowed for hit in missed))
         left = max(1.0, self.context.deadline - self.context.world.time())
         duration = min(self.step.lasting, left) if self.step.lasting else left
         ids = await self.context.world.faults(rules, duration=duration if duration < math.inf else 0.0)

@@ -8,6 +8,7 @@ from functools import partial
 
 from cluster.experiments.context import OBSERVER, RunContext
 from cluster.experiments.nemesis.action import ActionContext, ActionResult, change, join_names
+from cluster.topology import _programs
 
 MIN_SKEW = 0.02
 """Seconds. A smaller skew cannot be distinguished from the time that it takes to read two clocks."""
@@ -23,6 +24,10 @@ async def _measure_skew(context: RunContext, machine: str) -> float:
 async def _skewed_targets(act: ActionContext) -> tuple[str, ...]:
     """The machines whose clocks the action changes. They are set right at the end of the run in any case."""
     machines = await act.targets("machines")
+    if _programs(act.context.spec):
+        reach = await act._reach()
+        for names in (await act.targets("any"), machines):  # a host's clock is that of its whole machine
+            act._out_of_reach.update(dict.fromkeys(reach.missed(names, "reads the true clock")))
     act.context.skewed_machines.update(dict.fromkeys(machines))
     return machines
 

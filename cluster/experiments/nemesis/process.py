@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 from cluster.experiments.context import RunContext
 from cluster.experiments.nemesis.action import ActionContext, ActionResult, change, join_names
+from cluster.topology import _programs
 from cluster.world.faults import KillAfter
 
 
@@ -107,6 +108,9 @@ async def kill_after(act: ActionContext) -> ActionResult:
     """Kill each target once: the rule is removed when the target has ended, so that it can boot again."""
     targets, kinds, n = await act.targets("hosts"), tuple(act.arg("kinds")), act.arg("n")
     world, restart_delay = act.context.world, act.arg("restart")
+    if programs := _programs(act.context.spec):
+        act._out_of_reach.update(dict.fromkeys((await act._reach()).narrow(KillAfter(src=targets))[1]))
+        targets = tuple(host for host in targets if host not in programs)
     rules = [(await act.install_rules([KillAfter(src=(host,), kinds=kinds, n=n)]))[0] for host in targets]
 
     async def wait_and_restart(host: str, rule: str) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import socket
 import time
 from collections.abc import Callable, Mapping
 from contextlib import closing
@@ -10,11 +11,14 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
+from cluster.addresses import _host_ip, machine_ip
 from cluster.world.api_faults import ApiFaultInjector
 from cluster.world.disk_faults import DiskFaultInjector
 from cluster.world.host import Host, power_of
 from cluster.world.proc.disk.disk import ProcDisk
 from cluster.world.proc.journal import Journal
+from cluster.world.proc.layout import NETWORK_SOCKET
+from cluster.world.proc.network.client import _ensure_data_path, connect
 from cluster.world.proc.supervisor.control_protocol import ControlClient
 from cluster.world.proc.text_log import EventHook
 from cluster.world.proc.transport.bus import BusOptions, ZmqBus
@@ -41,8 +45,22 @@ class ProcClock:
 
 
 class ProcLinks:
-    def __init__(self, network: NetworkState) -> None:
+    def __init__(self, network: NetworkState, control: Path | None = None) -> None:
         self._network = network
+        self._control = control
+
+    async def _connect(self, ip: str, port: int) -> socket.socket | None:
+        """Opens a TCP connection over the data path, where faults reach it.
+
+        Returns None on a machine outside of the cluster, such as the observer's, which is to connect directly."""
+        network = self._network
+        if self._control is None or not network.machine.startswith(("master-", "worker-")):
+            return None
+        subnet = int(ip.split(".")[1])
+        source = _host_ip(subnet, network.name) or machine_ip(subnet, network.machine)
+        path = self._control.with_name(NETWORK_SOCKET)
+        await _ensure_data_path(path)
+        return await connect(ip, port, source, path)
 
     @property
     def network(self) -> NetworkState:
@@ -112,7 +130,7 @@ def build_host(
         rng=Random(f"{seed}/{name}/{boot}"),
         bus=bus,
         disk=disk,
-        links=ProcLinks(network),
+        links=ProcLinks(network, Path(settings["control"])),
         note=note,
         power=power,
         faults=ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}")),

@@ -8,8 +8,10 @@ request: END_STREAM was never sent, the stream was refused, or its number is abo
 from __future__ import annotations
 
 import asyncio
+import socket
 import ssl
 from collections import deque
+from collections.abc import Awaitable, Callable
 from typing import Any, cast
 
 from store.engines.etcd.endpoints import Endpoint
@@ -340,14 +342,23 @@ def _framed(message: bytes) -> bytes:
     return b"\0" + len(message).to_bytes(4, "big") + message
 
 
-async def dial(endpoint: Endpoint, tls: ssl.SSLContext | None, timeout: float) -> Channel:
-    """Connect, and wait for the server's first frames. RpcError if that takes longer than `timeout` seconds."""
+async def dial(
+    endpoint: Endpoint,
+    tls: ssl.SSLContext | None,
+    timeout: float,
+    connect: Callable[[str, int], Awaitable[socket.socket | None]] | None = None,
+) -> Channel:
+    """Connect, and wait for the server's first frames. RpcError if that takes longer than `timeout` seconds.
+
+    `connect` may return a connected socket for the endpoint's host and port, which is then used."""
     loop = asyncio.get_running_loop()
     channel = Channel(endpoint, loop)
     options: dict[str, Any] = {"ssl": tls, "server_hostname": endpoint.host} if tls is not None else {}
     try:
         async with asyncio.timeout(timeout):
-            await loop.create_connection(lambda: channel, endpoint.host, endpoint.port, **options)
+            sock = await connect(endpoint.host, endpoint.port) if connect is not None else None
+            options |= {"host": endpoint.host, "port": endpoint.port} if sock is None else {"sock": sock}
+            await loop.create_connection(lambda: channel, **options)
             await channel.ready
     except TimeoutError:
         failure = RpcError(UNAVAILABLE, f"{endpoint.url} did not answer within {timeout:g} s", maybe_applied=False)

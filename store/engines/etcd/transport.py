@@ -8,8 +8,10 @@ no new ones are opened.
 from __future__ import annotations
 
 import asyncio
+import socket
 import ssl
 from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -81,6 +83,10 @@ class Transport:
                 remedy="`up --store etcd` with real processes, or engine raft in the simulator",
             )
         self.endpoints: Sequence[Endpoint] = endpoints(config.endpoints)
+        self._connect: Callable[[str, int], Awaitable[socket.socket | None]] | None = None
+        if config.hosted:
+            self.endpoints = [replace(each, name=f"store-{i}") for i, each in enumerate(self.endpoints)]
+            self._connect = getattr(links, "_connect", None)  # over the data path, where all network faults reach it
         self._tls = tls_context(config) if self.endpoints[0].tls else None
         self._user, self._password = config.user, password_of(config)
         self._links = links
@@ -154,7 +160,7 @@ class Transport:
             raise RpcError(UNAVAILABLE, f"{self.endpoints[at].url} cannot be reached", maybe_applied=False) from None
 
     async def _dial(self, at: int) -> Channel:
-        channel = await dial(self.endpoints[at], self._tls, DIAL)
+        channel = await dial(self.endpoints[at], self._tls, DIAL, self._connect)
         self._channels[at] = channel
         self._close_if_partitioned(at)  # a partition may have begun meanwhile
         return channel

@@ -9,7 +9,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from cluster.errors import UsageError
-from cluster.world.proc.network._link import TICK, TIMEOUT, UNREACHABLE
+from cluster.world.proc.layout import CONTROL_SOCKET
+from cluster.world.proc.network._link import TICK, TIMEOUT, UNREACHABLE, start_request
 from cluster.world.proc.network.ports import bind_source, local_port
 from cluster.world.proc.supervisor.control_protocol import ControlClient, Message
 
@@ -19,7 +20,7 @@ async def ask(path: Path, op: str, request: Message | None = None) -> Message:
     try:
         client = await ControlClient.open(path)
         try:
-            return dict(await client.call(op, **request or {}))
+            return dict(await client.call(op, **request or {}) or {})
         finally:
             client.close()
     except UsageError:
@@ -29,6 +30,13 @@ async def ask(path: Path, op: str, request: Message | None = None) -> Message:
 def _has_started(path: Path) -> bool:
     """Returns whether the cluster has a data path. One that has ended leaves its socket behind."""
     return path.exists()
+
+
+async def _ensure_data_path(path: Path) -> None:
+    """Has the supervisor start the data path, unless it runs, and waits until it has made its socket."""
+    await ask(path.with_name(CONTROL_SOCKET), "daemon", start_request(path))
+    while not _has_started(path):  # noqa: ASYNC110
+        await asyncio.sleep(TICK / 10)
 
 
 async def _open(path: Path, request: Message) -> Message:

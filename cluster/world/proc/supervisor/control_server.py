@@ -12,6 +12,7 @@ Operations, each {op, req, ...} -> ok:
     join {name, machine} -> settings (this connection is the new host's control socket from now on)   leave {name} -> {}
     leash {end} -> {}: do "down" or "heal" when this connection ends; "": nothing
     hosts {} -> {name: {machine, ip, port, state, boot, reached, reason}}     address {machine} -> {ip}
+    guest {machine, pid} -> {}: the descendants of pid pause and end with the machine; then event: {event: off}
     clear {limits} -> {}: remove old journals now (`retention.py`), unless a run needs them
     status {} -> {hosts: {...}, daemons, seats, rules: [...], started, now, config, ...}   ping {} -> {pid, time, epoch}
     wait-events {after: n, timeout} -> {events: [...], last: n}                          down {} -> {}
@@ -71,6 +72,7 @@ class Connection:
 
     def _ended(self) -> None:
         self.service.runs.discard(self)
+        self.service.supervisor._guests.remove(self.protocol)
         if self.channel is not None:
             self.service.spawn(self.service.supervisor.leave(self.channel.record.name))
         if self.leash == "down":
@@ -97,6 +99,7 @@ class ControlServer:
             "evidence": self._evidence,
             "drift": lambda c, m: s.faults.drift(m["machine"], float(m["rate"])),
             "leash": self._leash,
+            "guest": self._guest,
             "clear": self._clear,
             "remove": lambda c, m: s.remove(m["name"]),
             "pause": lambda c, m: s.pause(m["name"]),
@@ -145,6 +148,10 @@ class ControlServer:
             raise UsageError(f"unknown end {message['end']!r}")
         connection.leash = message["end"]
         (self.runs.add if connection.leash else self.runs.discard)(connection)
+        return {}
+
+    async def _guest(self, connection: Connection, message: Message) -> Message:
+        self.supervisor._guests.add(connection.protocol, message["machine"], int(message["pid"]))
         return {}
 
     async def _clear(self, connection: Connection, message: Message) -> Message:
@@ -250,7 +257,8 @@ def describe(record: HostRecord) -> Message:
         "state": record.ending if record.state == "exited" else record.state,
         "reason": record.reason or record.failure,
         "since": record.since,
-        "rss": resident_bytes(record.pid) if record.lives and not record.pack else 0,
+        "rss": sum(map(resident_bytes, record._pids())) if record.lives and not record.pack else 0,
+        **({"program": record._program} if record._program else {}),
         **({"pack": record.pack.name} if record.pack else {}),
         "ip": record.ip,
         "port": record.port,

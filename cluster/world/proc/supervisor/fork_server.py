@@ -5,7 +5,7 @@ It has no event loop, no ZeroMQ and no threads, because a process with any of th
 The supervisor's requests come over a socketpair (control_protocol.py):
 
     {op: spawn, req, name, log}  with one end of the child's control socket as SCM_RIGHTS  -> {req, ok: {pid}}
-    {op: signal, req, pid, signal}        -> {req, ok: true}, or ok: false when it has ended
+    {op: signal, req, pid, signal, group} -> {req, ok: true}, or ok: false when it has ended
     {op: poweroff, req, machine, forget}  -> {req, ok: number of containers killed}
     {op: container-faults, req, version, rules}  -> {req, ok: {settled, counts}}     see _container_faults.py
     {op: shutdown, req}                   -> {req, ok: true} after all have been killed and reaped
@@ -23,6 +23,7 @@ import sys
 import time
 import traceback
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, NoReturn
 
@@ -177,6 +178,9 @@ class ForkServer:
         if message["pid"] not in self._children:
             return False
         os.kill(message["pid"], message["signal"])
+        if message.get("group"):
+            with suppress(ProcessLookupError):  # it has not called setsid yet
+                os.killpg(message["pid"], message["signal"])
         return True
 
     def _poweroff(self, message: Message) -> int:

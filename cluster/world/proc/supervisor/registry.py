@@ -16,6 +16,7 @@ from cluster.world.proc.boots import BootCounter
 from cluster.world.proc.journal import MAX_BYTES
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.supervisor.control_protocol import FrameProtocol
+from cluster.world.proc.supervisor.os_process import children
 from cluster.world.proc.transport.curve_keys import CLIENT_KEY_NAME, KeyFolder
 
 FIRST_PORT = 7001
@@ -96,6 +97,15 @@ class HostRecord:
     @property
     def lives(self) -> bool:
         return self.state in ("starting", "running", "stopped")
+
+    @property
+    def _program(self) -> str:
+        """The program that it runs as a child in its process group, such as etcd, or ""."""
+        return str(self.config.get("program", ""))
+
+    def _pids(self) -> list[int]:
+        """Returns its process, and that of its program."""
+        return [self.pid, *(children(self.pid) if self._program else ())]
 
     def entry(self) -> list[Any]:
         """Its row in the table of peers (`network_state.PeerAddress`)."""

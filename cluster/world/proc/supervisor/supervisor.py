@@ -22,12 +22,13 @@ from cluster.world.proc._remove_tree import remove_tree
 from cluster.world.proc.journal import Journal
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.retention import Retention, clear_old
+from cluster.world.proc.supervisor._guests import Guests
 from cluster.world.proc.supervisor.broadcast import Broadcaster, FaultRegistry
 from cluster.world.proc.supervisor.containers import kill_group
 from cluster.world.proc.supervisor.control_protocol import FrameProtocol, Message
 from cluster.world.proc.supervisor.event_log import SUPERVISOR, EventLog
 from cluster.world.proc.supervisor.fork_client import ForkClient
-from cluster.world.proc.supervisor.os_process import is_stopped
+from cluster.world.proc.supervisor.os_process import is_stopped, parent_of
 from cluster.world.proc.supervisor.registry import HostRecord, ProcConfig, ProcessChannel, Registry, set_done
 from cluster.world.proc.transport.network_state import VersionPage, WorldTime
 
@@ -47,6 +48,7 @@ class Supervisor:
         self.layout = context.layout
         self.config = context.config
         self.registry = Registry(context.layout, context.config)
+        self._guests = Guests(self.registry)
         self.time = WorldTime(WorldTime.new_epoch())
         self.started = self.time()
         self.fork = ForkClient(context.link, self._fork_event, self._fork_server_gone)
@@ -179,10 +181,18 @@ class Supervisor:
     async def crash(self, name: str) -> None:
         """SIGKILL, and wait until it is reaped. Does nothing if it does not run."""
         record = self.registry.get(name)
+        await self._kill(record)
+        self._guests.end_if_off(record.machine)
+
+    async def _kill(self, record: HostRecord) -> None:
         if record.lives and record.gone is not None:
-            record.killed = True
+            record.killed, gone, programs = True, record.gone, record._pids()[1:]
             await self._signal(record, signal.SIGKILL)
-            await record.gone
+            await gone
+            # Or the next boot could find the program's ports and files still taken. Its first thread is a zombie while
+            # the others still end, so this waits until the fork server has reaped it.
+            while any(parent_of(pid) for pid in programs):  # noqa: ASYNC110
+                await asyncio.sleep(0.002)
 
     async def wait_ended(self, name: str) -> None:
         record = self.registry.get(name)
@@ -190,8 +200,8 @@ class Supervisor:
             await asyncio.shield(record.gone)
 
     async def restart(self, name: str, *, wipe: bool = False) -> None:
-        await self.crash(name)
         record = self.registry.get(name)
+        await self._kill(record)
         if wipe:
             self._note(record, "wipe", {})
             await self._erase(record)
@@ -216,7 +226,7 @@ class Supervisor:
             return
         await self._signal(record, signal.SIGSTOP)
         for _ in range(200):  # after the signal its threads stop one by one
-            if record.pack or is_stopped(record.pid) or not record.lives or sys.platform != "linux":
+            if record.pack or all(map(is_stopped, record._pids())) or not record.lives or sys.platform != "linux":
                 break
             await asyncio.sleep(0.0005)
         if record.lives:
@@ -263,7 +273,7 @@ class Supervisor:
                 await self.restart(record.name)
 
     async def _signal(self, record: HostRecord, number: int) -> None:
-        await self.fork.call("signal", pid=record.pid, signal=int(number))
+        await self.fork.call("signal", pid=record.pid, signal=int(number), group=bool(record._program))
 
     # ── hosts of scenarios and commands ──────────────────────────────────────────────────────────────────────
 
@@ -379,6 +389,7 @@ class Supervisor:
 
     def _change(self, record: HostRecord, state: str, event: str = "", data: Mapping[str, Any] | None = None) -> None:
         record.state, record.since = state, self.time()
+        self._guests.follow_pauses(record.machine)
         if event:
             self._note(record, event, {"pid": record.pid, **(data or {})})
 
