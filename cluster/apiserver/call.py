@@ -40,7 +40,7 @@ class Call:
     verb: str = ""
     """As handlers are named: "update-status"; "" for this apiserver's own."""
     client: str = ""
-    """The host that sent the request, or the name of a user over HTTPS who is no host."""
+    """The host that sent the request, or else the name of the user over HTTPS."""
     size: int = 0
     """Bytes of its body, for `Offload`."""
 

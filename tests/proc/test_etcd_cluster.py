@@ -110,7 +110,7 @@ def test_a_partition_cuts_an_apiserver_from_etcd(shell: Shell, etcd: EtcdServers
 
 def test_up_checks_its_options_before_it_starts_anything(shell: Shell, etcd: EtcdServers) -> None:
     for words, saying in (
-        (("--store", "etcd"), "--etcd"),
+        (("--store", "etcd", "--etcd-user", "anna"), "--etcd"),
         (("--etcd", etcd.urls[0]), "--store etcd"),
         (("--store", "etcd", "--etcd", "ftp://here"), "client URL"),
         (("--store", "etcd", "--etcd", f"{etcd.urls[0]},{etcd.urls[0]}"), "twice"),

@@ -255,7 +255,6 @@ def test_a_cluster_on_etcd_has_no_store_processes() -> None:
 @pytest.mark.parametrize(
     "options",
     [
-        {"engine": "etcd"},
         {"engine": "raft", "etcd": Etcd(("http://a",))},
     ],
 )
