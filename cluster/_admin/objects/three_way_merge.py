@@ -27,7 +27,7 @@ MERGE_KEYS = {
 
 
 def merge_key(kind: str, field: str, items: Sequence[Any]) -> str:
-    if not kind:
+    if not kind or (kind, field) == ("ServiceAccount", "imagePullSecrets"):
         return ""
     if field == "ports":
         return "port" if kind == "Service" else "containerPort"
@@ -47,14 +47,12 @@ def _maps(kind: str, last: Object, wanted: Object, live: Object) -> Object:
         if value == have:
             continue
         before = last.get(key)
-        if isinstance(value, dict) and isinstance(have, dict):
+        if isinstance(value, dict) and isinstance(have, dict) and (kind, key) != ("PodDisruptionBudget", "selector"):
             inner = _maps(kind, before if isinstance(before, dict) else {}, value, have)
             if inner:
                 patch[key] = inner
         elif isinstance(value, list) and isinstance(have, list):
-            difference = _lists(kind, key, before if isinstance(before, list) else [], value, have)
-            if difference is not None:
-                patch[key] = difference
+            patch |= _lists(kind, key, before if isinstance(before, list) else [], value, have)
         else:
             patch[key] = value
     for key in last:
@@ -63,11 +61,11 @@ def _maps(kind: str, last: Object, wanted: Object, live: Object) -> Object:
     return patch
 
 
-def _lists(kind: str, field: str, last: list[Any], wanted: list[Any], live: list[Any]) -> list[Any] | None:
-    """The patch of a list; None if nothing changes."""
+def _lists(kind: str, field: str, last: list[Any], wanted: list[Any], live: list[Any]) -> Object:
+    """Returns the part of a patch that changes the list `field`. Without an order, new entries would come first."""
     key = merge_key(kind, field, wanted)
     if not key or not all(isinstance(i, dict) and key in i for i in [*last, *wanted, *live]):
-        return wanted if wanted != live else None
+        return {field: wanted}
     have = {item[key]: item for item in live}
     before = {item[key]: item for item in last}
     patch: list[Any] = []
@@ -80,4 +78,6 @@ def _lists(kind: str, field: str, last: list[Any], wanted: list[Any], live: list
             patch.append(item)
     names = [item[key] for item in wanted]
     patch += [{key: name, "$patch": "delete"} for name in before if name not in names and name in have]
-    return patch or None
+    if not patch and [item[key] for item in live if item[key] in names] == names:
+        return {}
+    return {f"$setElementOrder/{field}": [{key: name} for name in names], **({field: patch} if patch else {})}

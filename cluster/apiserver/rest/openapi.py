@@ -13,6 +13,7 @@ from collections.abc import Iterable
 from functools import cache
 from typing import Any
 
+from cluster.api._strategic_merge import is_replaced, merge_keys
 from cluster.api.conversion import served_versions
 from cluster.api.kinds import Kind
 from cluster.api.schema import REGISTRY, Enum, ListOf, MapOf, Struct, Type
@@ -92,6 +93,8 @@ def add_struct_schema(struct: Struct, schemas: dict[str, Object]) -> None:
     schema: Object = {"type": "object", "properties": {}}
     if struct.doc:
         schema["description"] = struct.doc
+    if struct.atomic:
+        schema["x-kubernetes-map-type"] = "atomic"
     schemas[struct.name] = schema
     required = []
     for field in (struct.fields or {}).values():
@@ -99,11 +102,12 @@ def add_struct_schema(struct: Struct, schemas: dict[str, Object]) -> None:
         notes: Object = {"description": field.doc} if field.doc else {}
         if field.default is not None:
             notes["default"] = field.default
-        if isinstance(field.type, ListOf) and field.type.keys:
+        keys = merge_keys(struct, field.name)
+        if keys:
             strategy = "merge,retainKeys" if field.retain else "merge"
-            notes |= {"x-kubernetes-patch-strategy": strategy, "x-kubernetes-patch-merge-key": field.type.keys[0]}
-        elif isinstance(field.type, ListOf) and field.type.set:
-            notes["x-kubernetes-patch-strategy"] = "merge"
+            notes |= {"x-kubernetes-patch-strategy": strategy, "x-kubernetes-patch-merge-key": keys[0]}
+        elif keys is not None or is_replaced(struct, field.name):
+            notes["x-kubernetes-patch-strategy"] = "replace" if keys is None else "merge"
         if "$ref" in shape and notes:
             shape = {"allOf": [shape]}
         schema["properties"][field.name] = {**notes, **shape}

@@ -8,8 +8,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from cluster.api._strategic_merge import EXCEPTIONS
 from cluster.api.meta import deep_copy
 from cluster.api.patch import apply, merge
+from cluster.api.schema import REGISTRY
 from cluster.errors import StatusError
 from tests.cluster.api.samples import Object
 from tests.cluster.api.test_meta import JSON
@@ -61,7 +63,17 @@ PORTS = [{"port": 53, "protocol": "TCP"}, {"port": 53, "protocol": "UDP"}]
 STRATEGIC: list[tuple[str, Object, Object, Object]] = [
     ("list maps merge by key", {"containers": [A, B]}, {"containers": [{"name": "b", "image": "2"}]},
      {"containers": [A, {"name": "b", "image": "2"}]}),
-    ("new entries go to the end", {"containers": [A]}, {"containers": [C, B]}, {"containers": [A, C, B]}),
+    ("new entries come first", {"containers": [A]}, {"containers": [C, B]}, {"containers": [C, B, A]}),
+    ("named entries take the order of the patch", {"containers": [A, B, C]}, {"containers": [C, A]},
+     {"containers": [B, C, A]}),
+    ("a new entry takes the place of a deleted one", {"containers": [A, B]},
+     {"$setElementOrder/containers": [{"name": "c"}], "containers": [C, {"name": "a", "$patch": "delete"}]},
+     {"containers": [B, C]}),
+    ("a port is found by its number alone", {"containers": [{**A, "ports": [{"containerPort": 1, "protocol": "TCP"}]}]},
+     {"containers": [{"name": "a", "ports": [{"containerPort": 1, "protocol": "UDP"}]}]},
+     {"containers": [{**A, "ports": [{"containerPort": 1, "protocol": "UDP"}]}]}),
+    ("claims have keys and are replaced", {"resources": {"claims": [{"name": "a"}]}},
+     {"resources": {"claims": [{"name": "b"}]}}, {"resources": {"claims": [{"name": "b"}]}}),
     ("an entry is deleted", {"containers": [A, B]}, {"containers": [{"name": "a", "$patch": "delete"}]},
      {"containers": [B]}),
     ("a list is replaced", {"containers": [A, B]}, {"containers": [{"$patch": "replace"}, C]}, {"containers": [C]}),
@@ -74,7 +86,7 @@ STRATEGIC: list[tuple[str, Object, Object, Object]] = [
      {"tolerations": [{"key": "z"}]}),
     ("nested lists merge too", {"containers": [{**A, "env": [{"name": "X", "value": "1"}]}]},
      {"containers": [{"name": "a", "env": [{"name": "Y", "value": "2"}]}]},
-     {"containers": [{**A, "env": [{"name": "X", "value": "1"}, {"name": "Y", "value": "2"}]}]}),
+     {"containers": [{**A, "env": [{"name": "Y", "value": "2"}, {"name": "X", "value": "1"}]}]}),
     ("the order is the patch's", {"containers": [A, B]},
      {"$setElementOrder/containers": [{"name": "c"}, {"name": "b"}, {"name": "a"}], "containers": [C]},
      {"containers": [C, B, A]}),
@@ -87,7 +99,7 @@ STRATEGIC: list[tuple[str, Object, Object, Object]] = [
      {"volumes": [{"name": "v", "hostPath": {"path": "/"}, "$retainKeys": ["name", "hostPath"]}]},
      {"volumes": [{"name": "v", "hostPath": {"path": "/"}}]}),
     ("nulls and directives do not get in", {}, {"affinity": {"nodeAffinity": None, "podAffinity": {"$patch": "merge"}}},
-     {"affinity": {"podAffinity": {}}}),
+     {"affinity": {}}),
     ("unknown lists are replaced", {"what": [1]}, {"what": [{"name": "x"}]}, {"what": [{"name": "x"}]}),
 ]  # fmt: skip
 
@@ -104,6 +116,8 @@ def test_strategic_merge_of_sets() -> None:
     pod["metadata"]["finalizers"] = ["a/1", "a/2"]
     more = apply(pod, {"metadata": {"finalizers": ["a/2", "a/3"]}}, "strategic")
     assert more["metadata"]["finalizers"] == ["a/1", "a/2", "a/3"]
+    first = apply(pod, {"metadata": {"finalizers": ["a/3"]}}, "strategic")
+    assert first["metadata"]["finalizers"] == ["a/3", "a/1", "a/2"]
     less = apply(pod, {"metadata": {"$deleteFromPrimitiveList/finalizers": ["a/1"]}}, "strategic")
     assert less["metadata"]["finalizers"] == ["a/2"]
 
@@ -122,7 +136,10 @@ def test_lists_with_keys_merge_like_a_dict(names: list[str], patched: list[str])
     for entry in patch:
         twin.setdefault(entry["name"], {}).update(entry)
     result = apply(_pod(containers=containers), {"spec": {"containers": patch}}, "strategic")
-    assert result["spec"]["containers"] == list(twin.values())
+    merged = result["spec"]["containers"]
+    assert sorted(merged, key=str) == sorted(twin.values(), key=str)
+    assert [entry["name"] for entry in merged if entry["name"] in patched] == patched
+    assert [entry["name"] for entry in merged if entry["image"] == "old"] == [n for n in names if n not in patched]
 
 
 @given(st.permutations("abcd"), st.permutations("abcd"))
@@ -167,14 +184,42 @@ def test_json_patch() -> None:
     assert result["spec"]["containers"][0]["image"] == "2"
 
 
+def test_json_patch_reads_an_absent_field_as_null_and_counts_from_the_end() -> None:
+    patch = [
+        {"op": "test", "path": "/metadata/finalizers", "value": None},
+        {"op": "replace", "path": "/spec/containers/-1/args", "value": ["a"]},
+        {"op": "add", "path": "/spec/containers/-1", "value": C},
+        {"op": "move", "from": "/spec/containers/-3", "path": "/spec/containers/-"},
+    ]
+    assert apply(_pod(containers=[A, B]), patch, "json")["spec"]["containers"] == [{**B, "args": ["a"]}, C, A]
+
+
+def test_the_selector_of_a_budget_is_replaced() -> None:
+    budget = {
+        "apiVersion": "policy/v1",
+        "kind": "PodDisruptionBudget",
+        "spec": {"selector": {"matchLabels": {"a": "1"}}},
+    }
+    patch = {"spec": {"selector": {"matchLabels": {"b": "2"}}}}
+    assert apply(budget, patch, "strategic")["spec"] == patch["spec"]
+
+
+def test_the_lists_with_a_merge_strategy_of_their_own_exist() -> None:
+    assert [(struct, name) for struct, name in EXCEPTIONS if not REGISTRY.struct(struct).field(name)] == []
+
+
 @pytest.mark.parametrize(
     ("type", "patch", "reason"),
     [
         ("json", {}, "BadRequest"),
         ("json", [1], "BadRequest"),
-        ("json", [{"op": "jump", "path": "/a"}], "BadRequest"),
-        ("json", [{"op": "add"}], "BadRequest"),
-        ("json", [{"op": "add", "path": "a", "value": 1}], "BadRequest"),
+        ("json", [{"op": "jump", "path": "/a"}], "Invalid"),
+        ("json", [{"op": "add"}], "Invalid"),
+        ("json", [{"op": "add", "path": "a", "value": 1}], "Invalid"),
+        ("json", [{"op": "add", "path": 1}], "BadRequest"),
+        ("json", [{"op": "replace", "path": "/status/phase", "value": "x"}], "Invalid"),
+        ("json", [{"op": "remove", "path": "/spec/containers/-2"}], "Invalid"),
+        ("json", [{"op": "add", "path": "/a", "value": 1}, {"op": "test", "path": "/a", "value": True}], "Invalid"),
         ("json", [{"op": "remove", "path": "/nowhere"}], "Invalid"),
         ("json", [{"op": "test", "path": "/kind", "value": "Node"}], "Invalid"),
         ("json", [{"op": "replace", "path": "", "value": []}], "Invalid"),
@@ -184,7 +229,7 @@ def test_json_patch() -> None:
         ("merge", None, "BadRequest"),
         ("strategic", "x", "BadRequest"),
         ("strategic", {"spec": {"$patch": "explode"}}, "BadRequest"),
-        ("strategic", {"spec": {"$order": []}}, "BadRequest"),
+        ("strategic", {"spec": {"$setElementOrder/containers": [A, B], "containers": [B, A]}}, "BadRequest"),
         ("strategic", {"spec": {"containers": [{"image": "x"}]}}, "BadRequest"),
         ("strategic", {"spec": {"containers": ["x"]}}, "BadRequest"),
         ("strategic", {"spec": {"$retainKeys": ["a"], "b": 1}}, "BadRequest"),

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cluster._admin.objects.three_way_merge import three_way
+from cluster.api.patch import apply
 
 
 def test_nothing_to_do_is_an_empty_patch() -> None:
@@ -22,7 +25,18 @@ def test_containers_merge_by_name_and_removed_ones_are_deleted() -> None:
     newer = {"name": "a", "image": "a2"}
     live = {"containers": [dict(a, terminationMessagePath="/x"), b, dict(c, injected=True)]}
     patch = three_way("Pod", {"containers": [a, b]}, {"containers": [newer]}, live)
-    assert patch == {"containers": [{"name": "a", "image": "a2"}, {"name": "b", "$patch": "delete"}]}
+    assert patch == {
+        "$setElementOrder/containers": [{"name": "a"}],
+        "containers": [{"name": "a", "image": "a2"}, {"name": "b", "$patch": "delete"}],
+    }
+
+
+@pytest.mark.parametrize("wanted", ["ab", "ba", "abc", "acb", "cb"])
+def test_a_list_gets_the_order_of_the_file(wanted):
+    def pod(names):
+        return {"apiVersion": "v1", "kind": "Pod", "spec": {"initContainers": [{"name": name} for name in names]}}
+
+    assert apply(pod("ab"), three_way("Pod", pod("ab"), pod(wanted), pod("ab")), "strategic") == pod(wanted)
 
 
 def test_lists_without_a_key_are_replaced() -> None:
