@@ -239,6 +239,8 @@ class ClusterSpec:
     """The N of each worker-N, once `node add` or `node remove` has left a gap in the numbers."""
     pull: bool = False
     """Whether kubelets download the images that were neither loaded nor built. If not, they contact no registry."""
+    scheduler_config: Mapping[str, Any] = field(default_factory=dict)
+    """The schedulers' KubeSchedulerConfiguration as plain data. It is empty for the default profile."""
 
     def __post_init__(self) -> None:
         checks = (

@@ -228,6 +228,8 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
     common = {"apiservers": apiservers(spec, i), "timing": timing}
     manager: dict[str, Any] = dict(common)
     scheduler: dict[str, Any] = dict(common)
+    if spec.scheduler_config:
+        scheduler["configuration"] = dict(spec.scheduler_config)
     if default_pack(spec.workers):  # a large cluster, in either world
         server["window_seconds"] = 5 * spec.timing.watch_keepalive  # a broken watch is noticed within four
         scheduler["percentage_of_nodes_to_score"] = 5

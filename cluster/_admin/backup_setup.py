@@ -13,6 +13,7 @@ from cluster._admin import audit_policy
 from cluster._admin.stored_objects import objects, service_subnets
 from cluster.addons import ingress, kube_dns
 from cluster.addresses import machine_ip
+from cluster.api.scheduling._configuration import profiles_of
 from cluster.apiserver.audit.policy import parse_policy
 from cluster.config import PROFILES, ClusterSpec, default_pack, parse
 from cluster.errors import UsageError
@@ -45,6 +46,7 @@ class Setup:
         """Raises ValueError or UsageError for what this version cannot start."""
         setup = parse(cls, json.loads(text), place="its cluster")
         _checked(setup.audit)
+        profiles_of(setup.spec.scheduler_config, "its scheduler's configuration")
         if setup.spec.engine != "raft":
             raise ValueError(f"its cluster has engine {setup.spec.engine}")
         for member, machine in store_machines(setup.spec).items():

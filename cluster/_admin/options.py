@@ -12,6 +12,7 @@ from typing import Any, TypeVar
 import click
 from click.core import ParameterSource
 
+from cluster._admin import _scheduler_config
 from cluster._admin.addons import upstream_servers
 from cluster._admin.certificates import DAYS
 from cluster._admin.etcd import FLAGS, etcd_of, flags_of
@@ -31,7 +32,18 @@ from store.engines import engine
 F = TypeVar("F", bound=Callable[..., Any])
 LIFETIME = click.IntRange(1, 36500)
 """Range of a certificate's lifetime in days."""
-SIMULATED = ("masters", "workers", "store", "profile", "zones", "cloud", "strict_images", "store_option", "without")
+SIMULATED = (
+    "masters",
+    "workers",
+    "store",
+    "profile",
+    "zones",
+    "cloud",
+    "strict_images",
+    "store_option",
+    "without",
+    "scheduler_config",
+)
 FIXED = {"masters": "--masters", "engine": "--store", "subnet": "--subnet"}
 """Options that cannot change while there is data: it depends on the members, their engine and the addresses."""
 
@@ -92,6 +104,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         ingress=flags.get("ingress", False),
         cloud=flags.get("cloud", False),
         replace=parse_replace(flags.get("replace", ())),
+        scheduler_config=flags.get("scheduler_config", {}),
         without=tuple(name for name in flags.get("without", ()) if name != NONE),
     )
     if spec.ingress and spec.runtime == "simulated":
@@ -99,6 +112,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
     check_runtime(spec)
     check_options(spec)
     check_replacements(spec)
+    _scheduler_config.check(spec)
     return spec
 
 
@@ -140,6 +154,12 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
     help="Run your own component, scheduler=MODULE:FUNCTION, or Kubernetes' own, scheduler=upstream; `none` ends it.",
 )
 @click.option("--without", multiple=True, type=click.Choice((*DISPENSABLE, NONE)), help="Do not start a component.")
+@click.option(
+    _scheduler_config.OPTION,
+    default="",
+    callback=lambda context, parameter, value: _scheduler_config.read(value),
+    help="File with a KubeSchedulerConfiguration, or `none` for the default profile.",
+)
 @click.option("--zones", default="", help="Zones, comma-separated: the workers are in them in turn.")
 @click.option("--subnet", type=int, default=0, help="Use the addresses 127.SUBNET.x.y.  [default: a free subnet]")
 @click.option(
@@ -205,6 +225,8 @@ def from_keywords(keywords: Mapping[str, Any]) -> dict[str, Any]:
         if option.secondary_opts:
             words.append(option.opts[0] if value else option.secondary_opts[0])
             continue
+        if isinstance(value, Mapping) and name == "scheduler_config":
+            value = _scheduler_config.as_word(value)
         if isinstance(value, Mapping):
             value = [f"{key}={item}" for key, item in value.items()]
         items = [str(item) for item in (value if isinstance(value, list | tuple) else [value])]

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Any
 
 from cluster.api.meta import condition, name_of
+from cluster.api.scheduling._configuration import profiles_of
 from cluster.client.client import Client
 from cluster.config import ClusterSpec
 from cluster.errors import StatusError, UsageError
@@ -72,6 +73,8 @@ def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
     missing += [f"`up --{name}`" for name in shape.addons if name not in spec.addons]
     if shape.dns and not spec.dns and spec.runtime != "simulated" and "dns" not in shape.addons:
         missing.append("`up --dns`")
+    if shape.scheduler is not None and profiles_of(shape.scheduler) != profiles_of(spec.scheduler_config):
+        missing.append("the profiles of its `scheduler` (`up --scheduler-config`)")
     if missing:
         text = f"this scenario needs {' and '.join(missing)}, which the cluster does not have"
         remedy = "give it a `cluster:` section that fits this cluster, or run it in a new one (without --on)"

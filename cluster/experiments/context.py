@@ -88,6 +88,7 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
             cloud="cloud" in shape.addons,
             replace=shape.replace,
             store_options=shape.options if shape.engine == "etcd" else {},
+            scheduler_config=shape.scheduler or {},
         )
     except UsageError as error:
         raise UsageError(error.args[0], place=scenario.place, remedy=error.remedy) from None

@@ -220,6 +220,7 @@ class Runner:
             own_images=scenario._own_images if context.environment.name == "sim" else (),
             own_clients={each.name or each.type: each.type for each in scenario.workloads if each.client},
             programs=_programs(context.spec),
+            scheduler_config=context.spec.scheduler_config,
         )
 
 

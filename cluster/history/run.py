@@ -55,6 +55,8 @@ class Meta:
     """The type of each workload whose operations a program of the user performed, by the workload's name."""
     programs: Mapping[str, str] = field(default_factory=dict)
     """The hosts that ran one of Kubernetes' own programs, each with the name of that program."""
+    scheduler_config: Mapping[str, Any] = field(default_factory=dict)
+    """The cluster's KubeSchedulerConfiguration as plain data. It is empty for the default profile."""
 
 
 @dataclass(frozen=True, slots=True)

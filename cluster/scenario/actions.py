@@ -33,6 +33,7 @@ FieldType = Literal[
     "command",
     "variables",
     "client",
+    "scheduler",
     "conditions",
     "objects",
     "workloads",

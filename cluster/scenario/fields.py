@@ -12,7 +12,7 @@ from typing import Any
 
 from cluster import units
 from cluster.errors import UsageError
-from cluster.scenario import condition, target
+from cluster.scenario import _scheduler_file, condition, target
 from cluster.scenario._ready_clients import READY_CLIENTS
 from cluster.scenario.actions import _LONGEST, FieldSpec
 from cluster.scenario.model import Condition, Target, _OwnClient
@@ -212,6 +212,18 @@ def _objects(_: FieldSpec, part: YamlPart, reading: ParseContext) -> tuple[Mappi
     return reading.objects(part)
 
 
+def _scheduler(_: FieldSpec, part: YamlPart, reading: ParseContext) -> Mapping[str, Any] | None:
+    if part.is_mapping:
+        reading.problems.found += _scheduler_file.errors_of(part)
+        return dict(part.data())
+    _text(part, "a KubeSchedulerConfiguration or its path")
+    text, file = reading._manifest(part)
+    try:
+        return _scheduler_file.read_text(text, file)
+    except UsageError as error:
+        raise UsageError(f"{error.place}: {error.args[0]}", remedy=error.remedy) from None
+
+
 def _mapping(_: FieldSpec, part: YamlPart, __: ParseContext) -> dict[str, Any]:
     if not part.is_mapping:
         raise UsageError(f"{part.describe_type()} where a mapping is meant", remedy="field: value")
@@ -298,4 +310,5 @@ _READERS: Mapping[str, Callable[[FieldSpec, YamlPart, ParseContext], Any]] = {
     "command": _command,
     "variables": _variables,
     "client": _client,
+    "scheduler": _scheduler,
 }

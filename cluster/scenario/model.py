@@ -133,6 +133,8 @@ class ClusterShape:
     running cluster has to match only these."""
     replace: Mapping[str, str] = field(default_factory=dict)
     """The components in whose place Kubernetes' own programs run, each with the value "upstream"."""
+    scheduler: Mapping[str, Any] | None = None
+    """The schedulers' KubeSchedulerConfiguration as plain data, or None if the scenario states none."""
 
 
 @dataclass(frozen=True, slots=True)

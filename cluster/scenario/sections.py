@@ -62,6 +62,7 @@ CLUSTER: Mapping[str, FieldSpec] = {
     ),
     "addons": FieldSpec("words", "as the options of `up`; dns and ingress need real processes", (), choices=ADDONS),
     "dns": FieldSpec("flag", "kube-dns on real processes; default: on if a pod could look up a name"),
+    "scheduler": FieldSpec("scheduler", "a KubeSchedulerConfiguration, or the path of one; as `up --scheduler-config`"),
     "pack": FieldSpec("integer", "as `up --pack`: 0 to 1000; 0 keeps real containers beyond 200 workers"),
 }
 

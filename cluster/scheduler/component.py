@@ -12,6 +12,8 @@ from functools import partial
 from typing import Any
 
 from cluster.api import meta, views
+from cluster.api.scheduling._configuration import profiles_of
+from cluster.api.scheduling._profiles import Profile, scheduler_name
 from cluster.client.cache import Cache
 from cluster.client.client import Client
 from cluster.client.election import lead
@@ -26,7 +28,7 @@ from cluster.scheduler.pod_writes import PodWrites
 from cluster.scheduler.preemption import Candidate
 from cluster.scheduler.queue import SchedulingQueue
 from cluster.scheduler.reservations import VolumePlan
-from cluster.scheduler.scores import STRATEGIES
+from cluster.scheduler.scores import STRATEGIES, _as_profile
 from cluster.scheduler.snapshot import PodInfo, Snapshot
 from cluster.scheduler.volume_binding import VolumeBinder
 from cluster.world.host import Host
@@ -55,8 +57,16 @@ class Config:
     """More names that are ours, each with the score_strategy of its pods."""
     percentage_of_nodes_to_score: int = 0
     """Of all nodes, but at least 100 of them; 0: Kubernetes' default, which falls from 50 with the cluster's size."""
+    configuration: Mapping[str, Any] = field(default_factory=dict)
+    """A KubeSchedulerConfiguration. Its profiles take the place of `name`, `score_strategy` and `profiles`."""
+
+    def _all_profiles(self) -> dict[str, Profile]:
+        if self.configuration:
+            return profiles_of(self.configuration)
+        return {name: _as_profile(each) for name, each in {**self.profiles, self.name: self.score_strategy}.items()}
 
     def __post_init__(self) -> None:
+        profiles_of(self.configuration)
         if not 0 <= self.percentage_of_nodes_to_score <= 100:
             raise UsageError("percentage_of_nodes_to_score is no percentage", place="scheduler", remedy="0 to 100")
         for strategy in (self.score_strategy, *self.profiles.values()):
@@ -149,8 +159,8 @@ class LeaderSession:
         self._snapshot = Snapshot(cache)
         self._volumes = VolumeBinder(client, cache, self._snapshot, timing.volume_bind)
         self._cycles = {
-            name: SchedulingCycle(self._snapshot, host.rng, strategy, config.percentage_of_nodes_to_score)
-            for name, strategy in {**config.profiles, config.name: config.score_strategy}.items()
+            name: SchedulingCycle(self._snapshot, host.rng, profile, config.percentage_of_nodes_to_score)
+            for name, profile in config._all_profiles().items()
         }
         """One for each schedulerName that is ours."""
         self._queue = SchedulingQueue(
@@ -282,7 +292,7 @@ class LeaderSession:
             and not meta.deleting(pod)
             and not views.pod_terminal(pod)
             and not spec.get("schedulingGates")
-            and _profile(pod) in self._cycles
+            and scheduler_name(pod) in self._cycles
         )
 
     # ── one pod ──────────────────────────────────────────────────────────────────────────────────────────────
@@ -301,7 +311,7 @@ class LeaderSession:
         if await self._scheduler.follow(kinds_needed(info, self._snapshot)):
             return await self._schedule_one(key)  # the pod may have changed meanwhile
         with self._deciding:
-            decision = self._cycles[_profile(pod)].schedule(info)
+            decision = self._cycles[scheduler_name(pod)].schedule(info)
         if decision.node:
             self._snapshot.assume(info, decision.node)
             self._snapshot.drop_nomination(key)
@@ -313,7 +323,7 @@ class LeaderSession:
         self._queue.add_unschedulable(key, self._loop.time())
         if _depends_on_other_pods(pod):
             self._waiting_for_pods[key] = None
-        self._client.event(pod, "Warning", "FailedScheduling", decision.message, source=_profile(pod))
+        self._client.event(pod, "Warning", "FailedScheduling", decision.message, source=scheduler_name(pod))
         preemption = decision.preemption
         if preemption is not None and preemption.candidate is not None:
             self._snapshot.nominate(info, preemption.candidate.node)
@@ -364,7 +374,7 @@ class LeaderSession:
         self._undo(info)
         current = self._cache.get("Pod", *meta.split_key(info.key))
         if current is not None and meta.uid_of(current) == info.uid:
-            self._client.event(pod, "Warning", "FailedScheduling", message, source=_profile(pod))
+            self._client.event(pod, "Warning", "FailedScheduling", message, source=scheduler_name(pod))
             await self._writes.unschedulable(current, message, reason="SchedulerError")
 
     async def _bind(self, info: PodInfo, pod: Object, node: str) -> None:
@@ -375,7 +385,7 @@ class LeaderSession:
             return
         self._host.note("bound", {"pod": info.key, "node": node})
         why = f"Successfully assigned {info.key} to {node}"
-        self._client.event(pod, "Normal", "Scheduled", why, source=_profile(pod))
+        self._client.event(pod, "Normal", "Scheduled", why, source=scheduler_name(pod))
         self._cache.record_write(bound)
         current = self._cache.get("Pod", *meta.split_key(info.key))
         if current is not None and self._needs_scheduling(current):
@@ -392,10 +402,6 @@ class LeaderSession:
             self._note_nomination(None, pod)
         self._queue.add_backoff(info.key, self._loop.time())
         self.cluster_changed()
-
-
-def _profile(pod: Object) -> str:
-    return pod["spec"].get("schedulerName") or "default-scheduler"
 
 
 def _node_facts(node: Object) -> tuple[Any, ...]:

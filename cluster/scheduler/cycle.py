@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from random import Random
 
+from cluster.api.scheduling._profiles import Profile
 from cluster.scheduler import scores, volumes
 from cluster.scheduler.filters import Reasons, StaticVerdicts
 from cluster.scheduler.pod_filters import PodFilters
@@ -33,12 +34,12 @@ class ScheduleResult:
 class SchedulingCycle:
     """Decides for one pod at a time; remembers static verdicts and where in the list of nodes it last stopped."""
 
-    def __init__(self, snapshot: Snapshot, rng: Random, strategy: str = "least", percentage: int = 0) -> None:
-        self._percentage = percentage
+    def __init__(self, snapshot: Snapshot, rng: Random, strategy: str | Profile = "least", percentage: int = 0) -> None:
+        self._profile = profile = scores._as_profile(strategy)
+        self._percentage = percentage if profile.percentage is None else profile.percentage
         self._snapshot = snapshot
         self._rng = rng
-        self._strategy = strategy
-        self._static = StaticVerdicts()
+        self._static = StaticVerdicts(profile)
         self._start = 0
 
     def schedule(self, pod: PodInfo) -> ScheduleResult:
@@ -48,19 +49,22 @@ class SchedulingCycle:
         check = self.filters(pod)
         if check.blocked:
             count = len(snapshot.nodes)
-            message = f"0/{count} nodes are available: {check.blocked}. preemption: "
-            return ScheduleResult("", message + fit_error(count, {NOT_HELPFUL: count}))
+            message = f"0/{count} nodes are available: {check.blocked}."
+            if self._profile.preemption:
+                message += f" preemption: {fit_error(count, {NOT_HELPFUL: count})}"
+            return ScheduleResult("", message)
         nominated = snapshot.nodes.get(snapshot.nominated_node(pod.key))
         if nominated is not None and not check(nominated):
             return self._chosen(nominated, 1, check)
         rejected: dict[str, Reasons] = {}
-        named = [snapshot.nodes[name] for name in pod.only_nodes or () if name in snapshot.nodes]
+        only = pod.only_nodes if self._profile.named_nodes_only else None
+        named = [snapshot.nodes[name] for name in only or () if name in snapshot.nodes]
         fitting = [node for node in named if not check(node)] or self._find_feasible_nodes(check, rejected)
         if not fitting:
             return self._make_room(pod, rejected)
         if len(fitting) == 1:
             return self._chosen(fitting[0], 1, check)
-        totals = scores.score_nodes(pod, fitting, snapshot, self._strategy)
+        totals = scores.score_nodes(pod, fitting, snapshot, self._profile)
         best = max(totals)
         ties = [node for node, total in zip(fitting, totals, strict=True) if total == best]
         return self._chosen(self._rng.choice(ties), len(fitting), check)
@@ -70,7 +74,7 @@ class SchedulingCycle:
         return ScheduleResult(node.name, feasible_nodes=feasible, volumes=check.volume_plan(node))
 
     def filters(self, pod: PodInfo) -> PodFilters:
-        return PodFilters(pod, self._snapshot, self._static.of(pod))
+        return PodFilters(pod, self._snapshot, self._static.of(pod), self._profile)
 
     def _make_room(self, pod: PodInfo, rejected: dict[str, Reasons]) -> ScheduleResult:
         counts: dict[str, int] = {}
@@ -78,6 +82,8 @@ class SchedulingCycle:
             for reason in reasons:
                 counts[reason] = counts.get(reason, 0) + 1
         message = fit_error(len(self._snapshot.nodes), counts)
+        if not self._profile.preemption:
+            return ScheduleResult("", message)
         budgets = self._snapshot.objects.list("PodDisruptionBudget")
         found = preempt(pod, self._snapshot, rejected, lambda node: self.filters(pod)(node), budgets)
         return ScheduleResult("", f"{message} {found.message}".rstrip(), preemption=found)

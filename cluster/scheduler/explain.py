@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from random import Random
 
 from cluster.api import meta, views
+from cluster.api.scheduling._profiles import Profile
 from cluster.api.views import Object
 from cluster.scheduler import scores
 from cluster.scheduler.cycle import SchedulingCycle
@@ -63,32 +64,32 @@ class Explanation:
     nodes: tuple[NodeExplanation, ...]
 
 
-def explain(pod: Object, snapshot: Snapshot, strategy: str = "least") -> Explanation:
+def explain(pod: Object, snapshot: Snapshot, strategy: str | Profile = "least") -> Explanation:
     """The snapshot is as it was afterwards."""
     placed = snapshot.placed(meta.key_of(pod))
     if placed is not None:
         snapshot.take_out(placed)
     try:
-        return _explain(pod, snapshot, strategy)
+        return _explain(pod, snapshot, scores._as_profile(strategy))
     finally:
         if placed is not None:
             snapshot.put_back(placed)
 
 
-def _explain(pod: Object, snapshot: Snapshot, strategy: str) -> Explanation:
+def _explain(pod: Object, snapshot: Snapshot, profile: Profile) -> Explanation:
     spec = pod.get("spec") or {}
     info = PodInfo.of({**pod, "spec": {key: value for key, value in spec.items() if key != "nodeName"}})
-    check = PodFilters(info, snapshot)
+    check = PodFilters(info, snapshot, profile=profile)
     nodes = [NodeExplanation(name, _refusals(info, name, snapshot, check)) for name in snapshot.nodes]
     fitting = [snapshot.nodes[each.node] for each in nodes if not each.refusals]
-    ratings = list(scores.ratings(info, fitting, snapshot, strategy)) if fitting else []
+    ratings = list(scores.ratings(info, fitting, snapshot, profile)) if fitting else []
     rated = {
         node.name: tuple(Score(each.plugin, each.weight, each.scores[index]) for each in ratings)
         for index, node in enumerate(fitting)
     }
     nodes = [_with_scores(each, rated.get(each.node, ())) for each in nodes]
     most = max((each.total for each in nodes if not each.refusals), default=0)
-    decision = SchedulingCycle(snapshot, Random(0), strategy).schedule(info)
+    decision = SchedulingCycle(snapshot, Random(0), profile).schedule(info)
     candidate = decision.preemption.candidate if decision.preemption is not None else None
     return Explanation(
         pod=info.key,

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from cluster.api import views
+from cluster.api.scheduling._profiles import DEFAULT, Profile
 from cluster.scheduler.snapshot import UNSCHEDULABLE, NodeInfo, PodInfo
 
 Reasons = tuple[str, ...]
@@ -99,19 +100,29 @@ DYNAMIC: tuple[Filter, ...] = (node_ports, node_resources_fit)
 """Depend on the pods that are on the node."""
 
 
+def _plugin_of(check: Filter) -> str:
+    return "".join(word.capitalize() for word in check.__name__.split("_"))
+
+
+def _enabled(checks: tuple[Filter, ...], profile: Profile) -> tuple[Filter, ...]:
+    return tuple(c for c in checks if profile.filters_by(_plugin_of(c))) if profile.disabled_filters else checks
+
+
 class StaticVerdicts:
     """The static filters' verdicts by pod shape and node, worked out once for each version of a node."""
 
     LIMIT = 512
     """Shapes that are kept; the oldest goes first."""
 
-    def __init__(self) -> None:
+    def __init__(self, profile: Profile = DEFAULT) -> None:
+        self._profile = profile
         self._shapes: dict[str, dict[str, tuple[NodeInfo, int, Reasons]]] = {}
 
     def of(self, pod: PodInfo) -> Callable[[NodeInfo], Reasons]:
-        if pod.only_nodes is not None:
+        checks = _enabled(STATIC, self._profile)
+        if pod.only_nodes is not None and self._profile.named_nodes_only:
             named = pod.only_nodes
-            return lambda node: run(STATIC, pod, node) if node.name in named else AFFINITY
+            return lambda node: run(checks, pod, node) if node.name in named else AFFINITY
         known = self._shapes.get(pod.static_filter_key)
         if known is None:
             if len(self._shapes) >= self.LIMIT:
@@ -122,7 +133,7 @@ class StaticVerdicts:
             kept = known.get(node.name)
             if kept is not None and kept[0] is node and kept[1] == node.version:
                 return kept[2]
-            reasons = run(STATIC, pod, node)
+            reasons = run(checks, pod, node)
             known[node.name] = (node, node.version, reasons)
             return reasons
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 
+from cluster.api.scheduling._profiles import DEFAULT, Profile
 from cluster.scheduler import affinity, filters, volumes
 from cluster.scheduler.filters import FITS, Reasons
 from cluster.scheduler.reservations import VolumePlan
@@ -15,11 +16,15 @@ Check = Callable[[NodeInfo], Reasons]
 class PodFilters:
     """Called with a node it gives the reasons of the first filter that has any."""
 
-    def __init__(self, pod: PodInfo, snapshot: Snapshot, static: Check | None = None) -> None:
+    def __init__(
+        self, pod: PodInfo, snapshot: Snapshot, static: Check | None = None, profile: Profile = DEFAULT
+    ) -> None:
         """`static`: the static filters' verdicts, if they are known."""
         self._pod = pod
         self._nominated = snapshot.nominated
-        self._static = static or (lambda node: filters.run(filters.STATIC, pod, node))
+        self._profile = profile
+        self._static = static or filters.StaticVerdicts(profile).of(pod)
+        self._dynamic = filters._enabled(filters.DYNAMIC, profile)
         self.blocked = ""
         """Why no node at all can take it for now."""
         self._steps: list[tuple[str, Check]] = []
@@ -33,14 +38,15 @@ class PodFilters:
         self.rules = rules = affinity.constraints(pod, snapshot)
         if rules is not None:
             self._steps += [("PodTopologySpread", rules.check_spreads), ("InterPodAffinity", rules.check_affinity)]
+        self._steps = [(plugin, step) for plugin, step in self._steps if profile.filters_by(plugin)]
 
     def __call__(self, node: NodeInfo) -> Reasons:
         if self.blocked:
             return (self.blocked,)
-        against = self._static(node) or filters.run(filters.DYNAMIC, self._pod, node)
+        against = self._static(node) or filters.run(self._dynamic, self._pod, node)
         if against:
             return against
-        if self._nominated and (against := self._beside_nominated(node, filters.DYNAMIC)):
+        if self._nominated and (against := self._beside_nominated(node, self._dynamic)):
             return against
         for _, check in self._steps:
             if against := check(node):
@@ -49,8 +55,11 @@ class PodFilters:
 
     def each(self, node: NodeInfo) -> Iterator[tuple[str, Reasons]]:
         """Every filter by the name of its plugin, with what it has against the node."""
-        for check in (*filters.STATIC, *filters.DYNAMIC):
-            name = "".join(word.capitalize() for word in check.__name__.split("_"))
+        named = self._pod.only_nodes if self._profile.named_nodes_only else None
+        if named is not None and node.name not in named and not self._profile.filters_by("NodeAffinity"):
+            yield "NodeAffinity", filters.AFFINITY
+        for check in (*filters._enabled(filters.STATIC, self._profile), *self._dynamic):
+            name = filters._plugin_of(check)
             alone = check(self._pod, node)
             yield name, alone or (self._beside_nominated(node, (check,)) if check in filters.DYNAMIC else FITS)
         if self.blocked:

@@ -9,11 +9,13 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from cluster.api import views
+from cluster.api.scheduling._profiles import DEFAULT, DEFAULT_WEIGHTS, LEAST, MOST, Profile, Strategy
+from cluster.scheduler import _allocation
 from cluster.scheduler.affinity import preferred_affinity
-from cluster.scheduler.snapshot import DEFAULT_CPU, DEFAULT_MEMORY, NodeInfo, PodInfo, Snapshot
+from cluster.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
 from cluster.scheduler.spreading import default_spread, preferred_spread
 
-MAX = 100
+MAX = _allocation.MAX
 Score = Callable[[PodInfo, Sequence[NodeInfo], Snapshot], list[int] | None]
 """One whole number per node, in their order; None if it says nothing about this pod."""
 
@@ -24,43 +26,17 @@ IMAGE_MAX_BYTES = 1000 * 1024 * 1024
 
 def least_allocated(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
     """The share of cpu and of memory that would stay free, on average."""
-    cpu, memory = pod.cpu or DEFAULT_CPU, pod.memory or DEFAULT_MEMORY
-    return [
-        (_free(node.scored_cpu + cpu, node.cpu) + _free(node.scored_memory + memory, node.memory)) // 2
-        for node in nodes
-    ]
+    return _allocation.fit(pod, nodes, Strategy(LEAST))
 
 
 def most_allocated(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
-    """The share that would be in use, on average: packs nodes full. Over-full counts as nothing."""
-    cpu, memory = pod.cpu or DEFAULT_CPU, pod.memory or DEFAULT_MEMORY
-    return [
-        (_used(node.scored_cpu + cpu, node.cpu) + _used(node.scored_memory + memory, node.memory)) // 2
-        for node in nodes
-    ]
-
-
-def _free(used: int, capacity: int) -> int:
-    return (capacity - used) * MAX // capacity if used <= capacity and capacity else 0
-
-
-def _used(used: int, capacity: int) -> int:
-    return used * MAX // capacity if used <= capacity and capacity else 0
+    """The share that would be in use, on average: packs nodes full."""
+    return _allocation.fit(pod, nodes, Strategy(MOST))
 
 
 def balanced_allocation(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
     """The closer the shares of cpu and of memory are to each other, the better."""
-    cpu, memory = pod.cpu or DEFAULT_CPU, pod.memory or DEFAULT_MEMORY
-    result = []
-    for node in nodes:
-        if not node.cpu or not node.memory:
-            result.append(0)
-            continue
-        first, second = (node.scored_cpu + cpu) / node.cpu, (node.scored_memory + memory) / node.memory
-        if first > 1 or second > 1:
-            first, second = min(1.0, first), min(1.0, second)
-        result.append(int((1 - abs(first - second) / 2) * MAX))
-    return result
+    return _allocation.balance(pod, nodes, DEFAULT.balanced) or [0] * len(nodes)
 
 
 def image_locality(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int] | None:
@@ -99,16 +75,27 @@ def node_affinity(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) -
 
 STRATEGIES: Mapping[str, Score] = {"least": least_allocated, "most": most_allocated}
 
-WEIGHTS: tuple[tuple[str, Score, int], ...] = (
-    ("TaintToleration", taint_toleration, 3),
-    ("NodeAffinity", node_affinity, 2),
-    ("PodTopologySpread", preferred_spread, 2),
-    ("PodTopologySpread", default_spread, 2),
-    ("InterPodAffinity", preferred_affinity, 2),
-    ("NodeResourcesBalancedAllocation", balanced_allocation, 1),
-    ("ImageLocality", image_locality, 1),
+_SHORT_NAMES = {"least": DEFAULT, "most": Profile(strategy=Strategy(MOST))}
+
+WEIGHTS: tuple[tuple[str, Score, int], ...] = tuple(
+    (plugin, score, DEFAULT_WEIGHTS[plugin])
+    for plugin, score in (
+        ("TaintToleration", taint_toleration),
+        ("NodeAffinity", node_affinity),
+        ("PodTopologySpread", preferred_spread),
+        ("PodTopologySpread", default_spread),
+        ("InterPodAffinity", preferred_affinity),
+        ("NodeResourcesBalancedAllocation", balanced_allocation),
+        ("ImageLocality", image_locality),
+        ("NodeResourcesFit", least_allocated),
+    )
 )
-"""Kubernetes' names and default weights. The strategy, NodeResourcesFit, weighs 1."""
+"""Kubernetes' names, with the scores and weights of the default profile."""
+
+
+def _as_profile(strategy: str | Profile) -> Profile:
+    """Returns a profile as it is, and for a key of STRATEGIES the default profile with that strategy."""
+    return _SHORT_NAMES[strategy] if isinstance(strategy, str) else strategy
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,15 +107,24 @@ class Rating:
     scores: list[int]
 
 
-def ratings(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot, strategy: str) -> Iterator[Rating]:
-    """Those that say anything about this pod."""
-    for plugin, score, weight in (*WEIGHTS, ("NodeResourcesFit", STRATEGIES[strategy], 1)):
-        rated = score(pod, nodes, snapshot)
+def ratings(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot, strategy: str | Profile) -> Iterator[Rating]:
+    """Yields the profile's scores that say anything about this pod."""
+    profile = _as_profile(strategy)
+    for plugin, score, _ in WEIGHTS:
+        if plugin not in profile.weights or (score is default_spread and not profile.default_spread):
+            continue
+        rated: list[int] | None
+        if plugin == "NodeResourcesFit":
+            rated = _allocation.fit(pod, nodes, profile.strategy)
+        elif plugin == "NodeResourcesBalancedAllocation":
+            rated = _allocation.balance(pod, nodes, profile.balanced)
+        else:
+            rated = score(pod, nodes, snapshot)
         if rated is not None:
-            yield Rating(plugin, weight, rated)
+            yield Rating(plugin, profile.weights[plugin], rated)
 
 
-def score_nodes(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot, strategy: str) -> list[int]:
+def score_nodes(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot, strategy: str | Profile) -> list[int]:
     """The weighted sum for each node, in their order."""
     totals = [0] * len(nodes)
     for rating in ratings(pod, nodes, snapshot, strategy):

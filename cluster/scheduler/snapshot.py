@@ -16,8 +16,9 @@ from cluster.scheduler.reservations import Reservations
 from cluster.scheduler.terms import PodTerms, pod_terms
 
 DEFAULT_CPU = 100
-"""Thousandths of a core that scores reckon for a pod that requests none (Kubernetes: DefaultMilliCPURequest)."""
+"""Thousandths of a core that scores reckon for a container that requests none (Kubernetes: DefaultMilliCPURequest)."""
 DEFAULT_MEMORY = 200 * 1024 * 1024
+_SPREAD_OWNERS = ("ReplicaSet", "StatefulSet", "ReplicationController")
 UNSCHEDULABLE: Mapping[str, str] = {"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}
 
 
@@ -58,7 +59,7 @@ class PodInfo:
     other: Mapping[str, int]
     ports: list[tuple[str, str, int]]
     owner: str
-    """uid of its controller, "" if none."""
+    """The uid of its controller, or "" if it has none whose pods are spread by default."""
     deleting: bool
     image_names: list[str]
     terms: PodTerms | None
@@ -69,6 +70,9 @@ class PodInfo:
     """Equal for pods that every static filter treats alike."""
     only_nodes: tuple[str, ...] | None
     """The only nodes that its required affinity names, None if it names none (DaemonSet pods name one)."""
+    _default_cpu: int = 0
+    """The amount that scores add to `cpu` for containers that state no request."""
+    _default_memory: int = 0
 
     @classmethod
     def of(cls, pod: Object) -> PodInfo:
@@ -79,6 +83,7 @@ class PodInfo:
         node_affinity = affinity.get("nodeAffinity")
         namespace, labels = meta.namespace_of(pod), meta.labels_of(pod)
         shape = (spec.get("nodeSelector"), node_affinity, spec.get("tolerations"), spec.get("nodeName"))
+        default_cpu, default_memory = _default_requests(pod)
         return cls(
             key=meta.key_of(pod),
             uid=meta.uid_of(pod),
@@ -91,14 +96,37 @@ class PodInfo:
             memory=requests.pop("memory", 0),
             other={name: amount for name, amount in requests.items() if amount},
             ports=views.host_ports(pod),
-            owner=owner["uid"] if owner else "",
+            owner=owner["uid"] if owner and owner.get("kind") in _SPREAD_OWNERS else "",
             deleting=meta.deleting(pod),
-            image_names=[str(c.get("image", "")) for c in views.containers(pod)],
+            image_names=[str(c.get("image", "")) for c in (*views.init_containers(pod), *views.containers(pod))],
             terms=pod_terms(affinity, namespace, labels) if affinity else None,
             claims=tuple(use.claim for use in claims_of(pod)),
             static_filter_key=repr(shape),
             only_nodes=_named_nodes(node_affinity) if node_affinity else None,
+            _default_cpu=default_cpu,
+            _default_memory=default_memory,
         )
+
+
+def _default_requests(pod: Object) -> tuple[int, int]:
+    """Returns the cpu and memory that the pod would request in addition if missing requests had their defaults."""
+    spec = pod.get("spec") or {}
+
+    def requests(container: Object) -> Object:
+        return (container.get("resources") or {}).get("requests") or {}
+
+    if not spec.get("initContainers") and not spec.get("resources"):  # the common case, in which requests just add up
+        stated = [requests(container) for container in views.containers(pod)]
+        return DEFAULT_CPU * sum("cpu" not in r for r in stated), DEFAULT_MEMORY * sum(
+            "memory" not in r for r in stated
+        )
+    defaults = {"cpu": f"{DEFAULT_CPU}m", "memory": str(DEFAULT_MEMORY)}
+    filled = {
+        name: [{**each, "resources": {"requests": {**defaults, **requests(each)}}} for each in spec.get(name) or ()]
+        for name in ("containers", "initContainers")
+    }
+    before, after = views.pod_requests(pod), views.pod_requests({**pod, "spec": {**spec, **filled}})
+    return after.get("cpu", 0) - before.get("cpu", 0), after.get("memory", 0) - before.get("memory", 0)
 
 
 def _named_nodes(node_affinity: Mapping[str, Any]) -> tuple[str, ...] | None:
@@ -138,7 +166,7 @@ class NodeInfo:
     used_memory: int = 0
     used_other: dict[str, int] = field(default_factory=dict)
     scored_cpu: int = 0
-    """As used_cpu, with DEFAULT_CPU for pods that request none."""
+    """As used_cpu, with DEFAULT_CPU for containers that request none."""
     scored_memory: int = 0
     owners: dict[str, int] = field(default_factory=dict)
     """Pods that are not being deleted, by the uid of their controller."""
@@ -172,8 +200,8 @@ class NodeInfo:
     def _count(self, pod: PodInfo, sign: int) -> None:
         self.used_cpu += sign * pod.cpu
         self.used_memory += sign * pod.memory
-        self.scored_cpu += sign * (pod.cpu or DEFAULT_CPU)
-        self.scored_memory += sign * (pod.memory or DEFAULT_MEMORY)
+        self.scored_cpu += sign * (pod.cpu + pod._default_cpu)
+        self.scored_memory += sign * (pod.memory + pod._default_memory)
         for name, amount in pod.other.items():
             self.used_other[name] = self.used_other.get(name, 0) + sign * amount
         if pod.owner and not pod.deleting:

@@ -145,7 +145,7 @@ def default_spread(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) 
     rated = [0.0] * len(nodes)
     _add(rated, [node.owners.get(pod.owner, 0) for node in nodes], nodes, DEFAULT_NODE_SKEW)
     if zones:
-        _add(rated, [zones.get(node.zone) for node in nodes], zones, DEFAULT_ZONE_SKEW)
+        _add(rated, [zones.get(node.zone) for node in nodes], {node.zone for node in nodes}, DEFAULT_ZONE_SKEW)
     return _normalized(rated)
 
 

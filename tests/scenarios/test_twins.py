@@ -15,6 +15,7 @@ FIRST_HITS = ("crash-between-writes", "duplicate-bind", "full-disk", "job-counte
 SLOW_TO_NOTICE = (
     *("cron-and-clocks", "statefulset-out-of-service", "node-lost-during-rollout", "service-while-a-node-is-lost"),
     *("scheduler-split", "zone-lost", "controller-manager-paused", "stays-terminating", "statefulset-node-deleted"),
+    "packed-node-lost",
 )
 """A short fault shows only when a long wait is over, which takes seconds to simulate."""
 

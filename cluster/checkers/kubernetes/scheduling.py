@@ -1,16 +1,18 @@
 """The scheduler: each binding is checked against the nodes and pods at that moment.
 
 A scheduler works on a cache; the option `slack` is how stale that may be. Source: the filters of Kubernetes' scheduler
-framework.
+framework. A binding is not held to a filter that the pod's profile disables.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 
 from cluster.api import meta, views
 from cluster.api.core.volume_views import claims_of, is_bound, reachable_from
+from cluster.api.scheduling._configuration import profiles_of
+from cluster.api.scheduling._profiles import Profile, scheduler_name
 from cluster.api.selectors import from_label_selector
 from cluster.checkers.checker import Check, Finding, Violation, nothing_to_check, summarize
 from cluster.checkers.object_checks import (
@@ -67,12 +69,19 @@ def newly_bound(before: Object | None, event: ObjectEvent) -> bool:
     return same and not views.pod_node(before) and bool(views.pod_node(event.object))
 
 
+def _bound_through(run: Run, plugin: str) -> Callable[[Object | None, ObjectEvent], bool]:
+    """Returns a test like `newly_bound` that passes over the pods whose profile disables this filter."""
+    exempt = {name for name, each in profiles_of(run.meta.scheduler_config).items() if not each.filters_by(plugin)}
+    return lambda before, event: newly_bound(before, event) and scheduler_name(event.object) not in exempt
+
+
 def check_taints(run: Run, options: Options) -> Finding:
     """Kubernetes, "Taints and Tolerations": NoSchedule and NoExecute."""
     violations, nodes = ViolationCollector("taints-respected"), SchedulerView()
+    is_binding = _bound_through(run, "TaintToleration")
     for event in observer_events(run, "Node", "Pod"):
         before = nodes.apply(event)
-        if not newly_bound(before, event):
+        if not is_binding(before, event):
             continue
         violations.looked_at += 1
         node = views.pod_node(event.object)
@@ -91,9 +100,10 @@ def check_taints(run: Run, options: Options) -> Finding:
 def check_node_affinity(run: Run, options: Options) -> Finding:
     """Kubernetes, "Assigning Pods to Nodes": nodeSelector and required node affinity."""
     violations, nodes = ViolationCollector("placed-as-asked"), SchedulerView()
+    is_binding = _bound_through(run, "NodeAffinity")
     for event in observer_events(run, "Node", "Pod"):
         before = nodes.apply(event)
-        node = nodes.objects.by_kind("Node").get(views.pod_node(event.object)) if newly_bound(before, event) else None
+        node = nodes.objects.by_kind("Node").get(views.pod_node(event.object)) if is_binding(before, event) else None
         if node is None:
             continue
         violations.looked_at += 1
@@ -131,9 +141,10 @@ def check_node_exists(run: Run, options: Options) -> Finding:
 def check_host_ports(run: Run, _: Options) -> Finding:
     """Kubernetes, filter NodePorts."""
     violations, nodes = ViolationCollector("ports-distinct"), SchedulerView()
+    is_binding = _bound_through(run, "NodePorts")
     for event in observer_events(run, "Node", "Pod"):
         before = nodes.apply(event)
-        if not newly_bound(before, event):
+        if not is_binding(before, event):
             continue
         pod, mine = event.object, views.host_ports(event.object)
         violations.looked_at += bool(mine)
@@ -152,9 +163,10 @@ def check_host_ports(run: Run, _: Options) -> Finding:
 def check_resources_fit(run: Run, _: Options) -> Finding:
     """Kubernetes, filter NodeResourcesFit: the requests of a node's pods are within its allocatable resources."""
     violations, nodes = ViolationCollector("no-overcommit"), SchedulerView()
+    is_binding = _bound_through(run, "NodeResourcesFit")
     for event in observer_events(run, "Node", "Pod"):
         before = nodes.apply(event)
-        name = views.pod_node(event.object) if newly_bound(before, event) else ""
+        name = views.pod_node(event.object) if is_binding(before, event) else ""
         node = nodes.objects.by_kind("Node").get(name)
         if node is None:
             continue
@@ -183,6 +195,7 @@ _NOT_READY = (
 def check_node_ready(run: Run, options: Options) -> Finding:
     """Kubernetes, "Taint Nodes by Condition"."""
     violations, nodes = ViolationCollector("nothing-new-on-not-ready-nodes"), SchedulerView()
+    is_binding = _bound_through(run, "TaintToleration")
     since: dict[str, float] = {}
     for event in observer_events(run, "Node", "Pod"):
         before = nodes.apply(event)
@@ -193,7 +206,7 @@ def check_node_ready(run: Run, options: Options) -> Finding:
             else:
                 since.setdefault(name, event.time)
             continue
-        if not newly_bound(before, event):
+        if not is_binding(before, event):
             continue
         violations.looked_at += 1
         node, tolerated = views.pod_node(event.object), views.tolerations(event.object)
@@ -224,10 +237,11 @@ def check_pending_pods(run: Run, options: Options) -> Finding:
         if event.kind == "Pod" and event.type == "ADDED":
             changed[meta.uid_of(event.object)] = event.time
     latest = run.meta.seconds - options["within"]
-    undecided = []
+    undecided, profiles = [], profiles_of(run.meta.scheduler_config)
     for pod in nodes.objects.by_kind("Pod").values():
         violations.looked_at += 1
-        if not _is_pending(pod) or changed[meta.uid_of(pod)] > latest:
+        profile = profiles.get(scheduler_name(pod))
+        if profile is None or not _is_pending(pod) or changed[meta.uid_of(pod)] > latest:
             continue
         claims = _claims(pod, nodes.objects)
         if claims is None:
@@ -238,7 +252,9 @@ def check_pending_pods(run: Run, options: Options) -> Finding:
         room = [
             n
             for n in nodes.objects.by_kind("Node").values()
-            if changed[meta.name_of(n)] < latest and _fits(pod, n, nodes) and all(reachable_from(v, n) for v in volumes)
+            if changed[meta.name_of(n)] < latest
+            and _fits(pod, n, nodes, profile)
+            and all(reachable_from(v, n) for v in volumes)
         ]
         if not room:
             continue
@@ -246,7 +262,7 @@ def check_pending_pods(run: Run, options: Options) -> Finding:
             f"{describe_object(pod)} has been unscheduled since {changed[meta.uid_of(pod)]:.3f} s, though "
             f"{meta.name_of(room[0])} has had room for it since {changed[meta.name_of(room[0])]:.3f} s"
         )
-        if rule := _rule_not_computed(pod, claims, nodes.objects):
+        if rule := _rule_not_computed(pod, claims, nodes.objects, profile):
             undecided.append(f"{sentence}; this check does not work out whether {rule} keeps it from there")
         else:
             violations.add_violation(sentence, pod, room[0])
@@ -260,9 +276,7 @@ def _scheduling_state(node: Object | None) -> tuple[object, ...]:
 
 
 def _is_pending(pod: Object) -> bool:
-    spec = pod["spec"]
-    default = (spec.get("schedulerName") or "default-scheduler") == "default-scheduler"
-    return default and not views.pod_node(pod) and views.is_pod_active(pod) and not spec.get("schedulingGates")
+    return not views.pod_node(pod) and views.is_pod_active(pod) and not pod["spec"].get("schedulingGates")
 
 
 def _claims(pod: Object, objects: ObjectCache) -> list[Object] | None:
@@ -282,15 +296,18 @@ def _required_terms(pod: Object, kind: str) -> list[Object]:
     return list(affinity.get("requiredDuringSchedulingIgnoredDuringExecution") or ())
 
 
-def _rule_not_computed(pod: Object, claims: Iterable[Object], objects: ObjectCache) -> str:
+def _rule_not_computed(pod: Object, claims: Iterable[Object], objects: ObjectCache, profile: Profile) -> str:
     """Returns the name of a rule that `_fits` leaves out and that may keep this pod waiting, or "" if none applies."""
-    if _required_terms(pod, "podAffinity") or _required_terms(pod, "podAntiAffinity"):
+    affinity = profile.filters_by("InterPodAffinity")
+    if affinity and (_required_terms(pod, "podAffinity") or _required_terms(pod, "podAntiAffinity")):
         return "its required pod affinity or anti-affinity"
     spread = pod["spec"].get("topologySpreadConstraints") or ()
-    if any(each.get("whenUnsatisfiable") != "ScheduleAnyway" for each in spread):
+    if profile.filters_by("PodTopologySpread") and any(
+        each.get("whenUnsatisfiable") != "ScheduleAnyway" for each in spread
+    ):
         return "its topology spread constraint"
     placed = [each for each in objects.by_kind("Pod").values() if views.pod_node(each) and not views.pod_terminal(each)]
-    for other in placed:
+    for other in placed if affinity else ():
         terms = _required_terms(other, "podAntiAffinity")
         if any(from_label_selector(term.get("labelSelector")).matches(meta.labels_of(pod)) for term in terms):
             return f"the anti-affinity of {describe_object(other)}"
@@ -303,14 +320,26 @@ def _rule_not_computed(pod: Object, claims: Iterable[Object], objects: ObjectCac
     return ""
 
 
-def _fits(pod: Object, node: Object, nodes: SchedulerView) -> bool:
-    if not views.node_ready(node) or views.node_unschedulable(node) or not views.node_matches(pod, node):
+def _names_nodes(pod: Object) -> bool:
+    affinity = (pod["spec"].get("affinity") or {}).get("nodeAffinity") or {}
+    terms = (affinity.get("requiredDuringSchedulingIgnoredDuringExecution") or {}).get("nodeSelectorTerms") or ()
+    return any(term.get("matchFields") for term in terms)
+
+
+def _fits(pod: Object, node: Object, nodes: SchedulerView, profile: Profile) -> bool:
+    on = profile.filters_by
+    if not views.node_ready(node) or (on("NodeUnschedulable") and views.node_unschedulable(node)):
         return False
-    if views.untolerated_taint(views.taints(node), views.tolerations(pod)) is not None:
+    if (on("NodeAffinity") or (profile.named_nodes_only and _names_nodes(pod))) and not views.node_matches(pod, node):
+        return False
+    if on("TaintToleration") and views.untolerated_taint(views.taints(node), views.tolerations(pod)) is not None:
         return False
     here = nodes.pods_on_node(meta.name_of(node))
-    if any(views.host_ports_clash(a, b) for o in here for a in views.host_ports(pod) for b in views.host_ports(o)):
+    ports = views.host_ports(pod) if on("NodePorts") else ()
+    if any(views.host_ports_clash(a, b) for other in here for a in ports for b in views.host_ports(other)):
         return False
+    if not on("NodeResourcesFit"):
+        return True
     room = {**views.node_allocatable(node)}
     for other in (*here, pod):
         for name, amount in {**views.pod_requests(other), "pods": 1}.items():

@@ -8,6 +8,8 @@ from typing import Any
 import click
 
 from cluster._admin.session import Session
+from cluster.api.scheduling._configuration import profiles_of
+from cluster.api.scheduling._profiles import DEFAULT, scheduler_name
 from cluster.cli import output as out
 from cluster.cli.kubectl.objects import namespace_options
 from cluster.cli.kubectl.pods import find_pod
@@ -40,8 +42,21 @@ async def placement_command(words: tuple[str, ...], namespace: str, cluster: str
     async with Session(cluster) as session:
         client = await session.client()
         pod = await find_pod(client, "/".join(words), namespace, silent=bool(output))
-        found = explain(pod, snapshot_of(await _listed(client, pod)))
-    print(out.to_json(as_data(found)) if output else "\n".join(as_text(found)))
+        profiles, name = profiles_of(session.spec.scheduler_config), scheduler_name(pod)
+        found = explain(pod, snapshot_of(await _listed(client, pod)), profiles.get(name, DEFAULT))
+        configured = bool(session.spec.scheduler_config)
+    if output:
+        print(out.to_json(as_data(found) | {"schedulerName": name, "hasProfile": name in profiles}))
+        return 0
+    headline, *details = as_text(found)
+    if name not in profiles:
+        details[:0] = [
+            f"The scheduler leaves it alone, because it has no profile {name} (it has {', '.join(profiles)}).",
+            "The filters and scores here are Kubernetes' defaults.",
+        ]
+    elif configured:
+        details.insert(0, f"Its profile is {name}, with the strategy {profiles[name].strategy.type}.")
+    print("\n".join((headline, *details)))
     return 0
 
 

@@ -165,6 +165,7 @@ _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "object": lambda _: _many({"$ref": "#/definitions/apiObject"}),
     "objects": lambda _: _many({"$ref": "#/definitions/apiObject"}),
     "mapping": lambda _: {"type": "object"},
+    "scheduler": lambda _: {"type": ["string", "object"]},
     "command": lambda _: {"type": "array", "items": _SCALAR, "minItems": 1},
     "variables": lambda _: {"type": "object", "additionalProperties": _SCALAR},
     "client": lambda spec: {**_object(_CLIENT, spec.doc), "oneOf": [{"required": ["command"]}, {"required": ["use"]}]},

@@ -13,13 +13,16 @@ import pytest
 
 from cluster.cli.main import COMMANDS, describe_error
 from cluster.client.client import Client
+from cluster.config import ClusterSpec
 from cluster.errors import StatusError, UsageError
 
 MODULES = ("objects", "get", "workloads", "top", "placement")
 
 
 class _Session:
-    """What a command needs of `cluster._admin.session.Session`: an API client."""
+    """What a command needs of `cluster._admin.session.Session`: an API client, and the spec."""
+
+    spec = ClusterSpec()
 
     def __init__(self, client: Client) -> None:
         self._client = client

@@ -6,10 +6,12 @@ import json
 
 import pytest
 
+from cluster.config import ClusterSpec
 from tests.cluster.apiserver.cluster import Cluster, simulate
 from tests.cluster.cli.seat import Seat
 from tests.cluster.scheduler.objects import node
 from tests.cluster.scheduler.test_component import create, fresh
+from tests.cluster.scheduler.test_configuration import PACKING
 
 
 def test_text_and_data(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
@@ -23,9 +25,9 @@ def test_text_and_data(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFi
             "default/web has no node; it fits on b now.",
             "",
             "NODE   TOTAL   NodeResourcesBalancedAllocation x1   NodeResourcesFit x1",
-            "b      174     88                                   86",
-            "a      149     77                                   72",
-            "b is 25 ahead of a: NodeResourcesFit +14, NodeResourcesBalancedAllocation +11.",
+            "b      173     87                                   86",
+            "a      147     75                                   72",
+            "b is 26 ahead of a: NodeResourcesFit +14, NodeResourcesBalancedAllocation +12.",
             "",
             "REFUSED   FILTER              REASON                       WHAT WOULD HAVE TO CHANGE",
             "c         NodeUnschedulable   node(s) were unschedulable   uncordon the node",
@@ -38,5 +40,22 @@ def test_text_and_data(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFi
         assert (data["pod"], data["best"], [n["fits"] for n in data["nodes"]]) == ("default/web", ["b"], [1, 1, 0])
         assert (await seat.run("placement", "a", "b", "c")).status == 2
         assert "not found" in (await seat.run("placement", "nothing")).error
+
+    simulate(scenario)
+
+
+def test_the_profile_of_the_pod_decides(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+    async def scenario(cluster: Cluster) -> None:
+        client = await cluster.client()
+        await create(client, node("a"), node("b"), fresh("web", "1", "2Gi"), fresh("there", "1", "2Gi"))
+        await create(client, fresh("other", schedulerName="mine"))
+        await client.bind("default", "there", "a", "")
+        seat = Seat(client, monkeypatch, capsys)
+        monkeypatch.setattr("tests.cluster.cli.seat._Session.spec", ClusterSpec(scheduler_config=PACKING))
+        assert (await seat.good("placement", "web")).splitlines()[:2] == [
+            "default/web has no node; it fits on a now.",
+            "Its profile is default-scheduler, with the strategy MostAllocated.",
+        ]
+        assert "it has no profile mine (it has default-scheduler)" in await seat.good("placement", "other")
 
     simulate(scenario)

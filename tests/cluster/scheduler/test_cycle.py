@@ -198,7 +198,7 @@ def test_least_and_most_allocated() -> None:
     made = snapshot([node("a"), node("b")], {"b": [pod("x", "2", "4Gi")]})
     assert rated(scores.least_allocated, pod("p", "1", "2Gi"), made) == [75, 25]
     assert rated(scores.most_allocated, pod("p", "1", "2Gi"), made) == [25, 75]
-    assert rated(scores.most_allocated, pod("p", "3", "6Gi"), made) == [75, 0]
+    assert rated(scores.most_allocated, pod("p", "3", "6Gi"), made) == [75, 100]
 
 
 def test_balanced_allocation_likes_equal_shares() -> None:

@@ -1,0 +1,87 @@
+"""The scores that depend on how full a node would be: NodeResourcesFit and NodeResourcesBalancedAllocation.
+
+The arithmetic rounds where Kubernetes rounds, because a single point can decide between two nodes.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Sequence
+from functools import partial
+
+from cluster.api.scheduling._profiles import LEAST, MOST, RATIO, Strategy
+from cluster.scheduler.snapshot import NodeInfo, PodInfo
+
+MAX = 100
+
+
+def fit(pod: PodInfo, nodes: Sequence[NodeInfo], strategy: Strategy) -> list[int]:
+    """Returns the weighted mean of the scores of the strategy's resources, without those that a node lacks."""
+    score: Callable[[int, int], int] = {LEAST: _free, MOST: _used, RATIO: partial(_shaped, strategy.shape)}[
+        strategy.type
+    ]
+    ratio = strategy.type == RATIO
+    sums, weights = [0] * len(nodes), [0] * len(nodes)
+    for resource, weight in strategy.resources:
+        for index, (used, capacity) in enumerate(_usage(pod, nodes, resource, with_defaults=True)):
+            if capacity and ((points := score(used, capacity)) or not ratio):
+                sums[index] += points * weight
+                weights[index] += weight
+    if ratio:
+        return [
+            (2 * total + weight) // (2 * weight) if weight else 0 for total, weight in zip(sums, weights, strict=True)
+        ]
+    return [total // weight if weight else 0 for total, weight in zip(sums, weights, strict=True)]
+
+
+def balance(pod: PodInfo, nodes: Sequence[NodeInfo], resources: Sequence[str]) -> list[int] | None:
+    """Returns more points the closer the used shares of the resources are, or None if the pod requests none of them."""
+    requests = {"cpu": pod.cpu, "memory": pod.memory, **pod.other}
+    if not any(requests.get(resource) for resource in resources):
+        return None
+    shares: list[list[float]] = [[] for _ in nodes]
+    for resource in resources:
+        for index, (used, capacity) in enumerate(_usage(pod, nodes, resource, with_defaults=False)):
+            if capacity:
+                shares[index].append(used / capacity if used < capacity else 1.0)
+    return [int((1 - _deviation(each)) * MAX) for each in shares]
+
+
+def _usage(pod: PodInfo, nodes: Sequence[NodeInfo], resource: str, *, with_defaults: bool) -> list[tuple[int, int]]:
+    """Returns what would be requested on each node, and what the node has. `with_defaults` counts a default request
+    for containers that state none."""
+    if resource == "cpu":
+        wanted = pod.cpu + pod._default_cpu * with_defaults
+        return [((node.scored_cpu if with_defaults else node.used_cpu) + wanted, node.cpu) for node in nodes]
+    if resource == "memory":
+        wanted = pod.memory + pod._default_memory * with_defaults
+        return [((node.scored_memory if with_defaults else node.used_memory) + wanted, node.memory) for node in nodes]
+    wanted = pod.other.get(resource, 0)
+    if not wanted and resource != "ephemeral-storage":  # free GPUs must not attract a pod that needs none
+        return []
+    return [(node.used_other.get(resource, 0) + wanted, node.other.get(resource, 0)) for node in nodes]
+
+
+def _free(used: int, capacity: int) -> int:
+    return (capacity - used) * MAX // capacity if used < capacity else 0
+
+
+def _used(used: int, capacity: int) -> int:
+    return used * MAX // capacity if used < capacity else MAX
+
+
+def _shaped(shape: Sequence[tuple[int, int]], used: int, capacity: int) -> int:
+    """Returns the height of the line through the shape's points, which is level before the first and after the last."""
+    utilization, (left, low) = _used(used, capacity), shape[0]
+    for right, high in shape[1:] if utilization > left else ():
+        if utilization <= right:
+            return 10 * low + math.trunc(10 * (high - low) * (utilization - left) / (right - left))
+        left, low = right, high
+    return 10 * low
+
+
+def _deviation(shares: Sequence[float]) -> float:
+    if len(shares) <= 2:
+        return abs(shares[0] - shares[1]) / 2 if len(shares) == 2 else 0.0
+    mean = sum(shares) / len(shares)
+    return math.sqrt(sum((share - mean) ** 2 for share in shares) / len(shares))
