@@ -17,9 +17,8 @@ MAX = 100
 
 def fit(pod: PodInfo, nodes: Sequence[NodeInfo], strategy: Strategy) -> list[int]:
     """Returns the weighted mean of the scores of the strategy's resources, without those that a node lacks."""
-    score: Callable[[int, int], int] = {LEAST: _free, MOST: _used, RATIO: partial(_shaped, strategy.shape)}[
-        strategy.type
-    ]
+    scores: dict[str, Callable[[int, int], int]] = {LEAST: _free, MOST: _used, RATIO: partial(_shaped, strategy.shape)}
+    score = scores[strategy.type]
     ratio = strategy.type == RATIO
     sums, weights = [0] * len(nodes), [0] * len(nodes)
     for resource, weight in strategy.resources:

@@ -244,7 +244,7 @@ def _merged(plugins: _Value, point: str, inherited: Mapping[str, int]) -> dict[s
         if not name:
             continue
         if name in seen:
-            entry["name"].invalid(f"{name} is enabled twice", "remove one of the two")
+            entry["name"].unsupported(f"{name} is enabled twice", "remove one of the two")
         elif name in ABSENT or (point in _SCORE and name not in DEFAULT_WEIGHTS):
             entry["name"].unsupported(f"{name} is not supported at {point}", "leave it out")
         elif weight and (point not in ("multiPoint", "score") or name not in DEFAULT_WEIGHTS):

@@ -47,7 +47,7 @@ def test_text_and_data(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFi
 def test_the_profile_of_the_pod_decides(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     async def scenario(cluster: Cluster) -> None:
         client = await cluster.client()
-        await create(client, node("a"), node("b"), fresh("web", "1", "2Gi"), fresh("there", "1", "2Gi"))
+        await create(client, node("a"), node("b"), fresh("web", "1"), fresh("there", "1"))
         await create(client, fresh("other", schedulerName="mine"))
         await client.bind("default", "there", "a", "")
         seat = Seat(client, monkeypatch, capsys)

@@ -104,7 +104,10 @@ def test_a_strategy_weighs_its_resources_and_leaves_out_those_that_do_not_apply(
 
 
 def test_packing_outweighs_only_a_default_spread_that_is_off():
-    made, packing = snapshot([node("a"), node("b")], [pod("old", "1", owner="web", nodeName="a")]), PACKING["profiles"]
+    made, packing = (
+        snapshot([node("a"), node("b")], [pod("old", "1", "2Gi", owner="web", nodeName="a")]),
+        PACKING["profiles"],
+    )
     wanted, (packing,) = pod("new", "1", "2Gi", owner="web"), profiles_of(configuration(*packing)).values()
     assert explain(wanted, made, packing).best == ("b",)
     assert explain(wanted, made, replace(packing, default_spread=False)).best == ("a",)
