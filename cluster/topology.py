@@ -262,7 +262,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
     for at, host in enumerate(hosts):
         if host.name in _programs(spec):
             url = f"https://{machine_ip(spec.subnet, machine)}:{API_PORT}"
-            options = dict(getattr(spec, "scheduler_config", {})) if host.component == "scheduler" else {}
+            options = dict(spec.scheduler_config) if host.component == "scheduler" else {}
             upstream = _program_spec(spec, host.name, folders, **common, server=url, options=options)
             hosts[at] = Placement(host.name, machine, upstream)
     if spec.cloud:
