@@ -3,9 +3,12 @@
 import argparse
 import re
 import sys
+from collections import Counter
+from itertools import chain
 from pathlib import Path
 
 from tests.differential.generated import load_bases
+from tests.differential.manifests import manifests
 from tests.differential.report import Report
 from tests.differential.suite import SECTIONS, Suite
 from tests.kubernetes_binaries import missing
@@ -16,7 +19,15 @@ def parse_arguments():
     add = parser.add_argument
     add("--seed", type=int, default=0)
     add("--size", type=float, default=1.0, help="scales the number of generated cases (default: 1)")
-    add("--only", nargs="+", choices=SECTIONS, default=SECTIONS, help="the sections to run")
+    add("--only", nargs="+", choices=(*SECTIONS, "manifest"), help="the sections to run (default: all)")
+    add(
+        "--manifests",
+        nargs="+",
+        type=Path,
+        default=(),
+        metavar="FOLDER",
+        help="also creates the objects there, in a dry run",
+    )
     add("--kinds", nargs="+", default=(), metavar="KIND", help="the kinds to run, such as Pod")
     add("--match", type=re.compile, default="", metavar="REGEX", help="runs only the cases whose title matches")
     add("--cache", type=Path, metavar="FOLDER", help="keeps Kubernetes' answers there, and uses those it finds")
@@ -25,6 +36,9 @@ def parse_arguments():
     options = parser.parse_args()
     if unknown := set(options.kinds) - (kinds := {base["kind"] for base in load_bases()}):
         parser.error(f"there is no base object of {', '.join(sorted(unknown))}; choose from {', '.join(sorted(kinds))}")
+    for folder in options.manifests:
+        if not folder.is_dir():
+            parser.error(f"--manifests: {folder} is not a folder")
     if reason := missing():
         parser.error(reason)
     return options
@@ -34,11 +48,18 @@ def main():
     options = parse_arguments()
     with Suite(options.cache) as suite:
         report = Report(suite.known)
-        for case in suite.cases(options.seed, options.size, options.only, options.kinds):
-            if options.match.search(str(case)):
+        generated = suite.cases(options.seed, options.size, options.only or SECTIONS, options.kinds)
+        skipped = Counter()
+        for case in chain(generated, *(manifests(suite.schemas, folder, skipped) for folder in options.manifests)):
+            if options.match.search(str(case)) and (not options.kinds or case.kind in options.kinds):
                 report.add(suite.judge(case))
     print(report.differences(options.causes, with_requests=options.requests))
     print(f"\nCapstan against {suite.version}, seed {options.seed}\n\n{report.figures()}")
+    for reason, count in skipped.items():
+        print(f"Of the manifests, {count} {reason} were left out.")
+    if options.size >= 1 and not (options.only or options.kinds or options.match.pattern):
+        for what in report.idle_entries():
+            print(f"This entry of known.yaml excused nothing: {what}")
     return 1 if report.causes else 0
 
 

@@ -8,6 +8,9 @@ from typing import Any
 
 JSON = "application/json"
 MERGE = "application/merge-patch+json"
+STRATEGIC = "application/strategic-merge-patch+json"
+JSON_PATCH = "application/json-patch+json"
+APPLY = "application/apply-patch+yaml"
 ABSENT = "<absent>"
 """Stands for a field that is not there, in an edit and in a difference."""
 REFERENCE = re.compile(r"\$\{(\d+):([\w.]+)\}")
@@ -36,6 +39,11 @@ class Fixture:
 
     setup: tuple[Step, ...] = ()
     teardown: tuple[Step, ...] = ()
+
+    @property
+    def created(self):
+        """The last object that the setup sends."""
+        return next(step.body for step in reversed(self.setup) if step.body)
 
 
 @dataclass(frozen=True)

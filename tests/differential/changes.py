@@ -124,12 +124,13 @@ class Changes:
                     if key and place.value not in self._seen[key]:
                         self._seen[key].append(place.value)
 
-    def draw(self, place, rng, count):
-        """Returns up to `count` pairs of a label and a new value for the place."""
+    def draw(self, place, rng, count, labels=()):
+        """Returns up to `count` pairs of a label and a new value for the place, of these labels or of all."""
         options = [(label, rng.choice(values)) for label, values in self._options(place, rng) if values]
         options = [(label, new) for label, new in options if new != place.value or type(new) is not type(place.value)]
         # Values that do not even decode all take the same way through a server, so few of them are enough.
         options = [each for each in options if each[0] not in ("null", "wrong type") or rng.random() < 0.3]
+        options = [each for each in options if not labels or each[0] in labels]
         return rng.sample(options, min(count, len(options)))
 
     def _options(self, place, rng):

@@ -24,6 +24,8 @@ ALLOCATED = re.compile(
     r'("(?:clusterIP|clusterIPs)": \[?)"(127\.77\.2[45]\d\.\d+)"|("\w*[nN]odePort": )(3[0-2]\d{3})\b'
 )
 OPAQUE = re.compile(r'("(?:resourceVersion|continue|token)": )"([^"]+)"')
+AGES = ("Age", "Last Seen", "First Seen", "Last Schedule", "Duration", "Restarts")
+AGE = re.compile(r"\b(\d+[smhdy]){1,2}\b")
 SUBJECT = re.compile(r'(unknown|duplicate) field ".*"|[\w.]+(\[[^\]]*\][\w.]*)*(?=: )')
 
 
@@ -92,6 +94,8 @@ def masked(body, sent):
         key, value = (group for group in match.groups() if group)
         return match[0] if re.search(rf"\b{re.escape(value)}\b", sent) else f'{key}"<allocated>"'
 
+    if isinstance(body, dict) and body.get("kind") == "Table":
+        body = _without_ages(body)
     text = json.dumps(body)
     metadata = body.get("metadata") if isinstance(body, dict) else None
     if isinstance(metadata, dict) and metadata.get("generateName") and metadata.get("name", "") not in sent:
@@ -102,11 +106,25 @@ def masked(body, sent):
     return json.loads(ALLOCATED.sub(allocated, text))
 
 
+def _without_ages(table):
+    """Returns the table without the descriptions of its columns, and with a placeholder for each age."""
+    columns = [{**column, "description": ""} for column in table.get("columnDefinitions") or ()]
+    ages = {index for index, column in enumerate(columns) if column["name"] in AGES}
+    rows = [
+        {**row, "cells": [AGE.sub("<age>", cell) if at in ages else cell for at, cell in enumerate(row["cells"])]}
+        for row in table.get("rows") or ()
+    ]
+    return {**table, "columnDefinitions": columns, "rows": rows}
+
+
 def unequal(theirs, ours, path=""):
     """Yields the path and both values wherever two JSON values differ."""
     if path.endswith("managedFields") and isinstance(theirs, list) and isinstance(ours, list):
         # Entries are ordered by the second in which they were written.
         theirs, ours = _by_manager(theirs), _by_manager(ours)
+    elif path in ("resources", "groups") and isinstance(theirs, list) and isinstance(ours, list):
+        # Discovery has more entries in a later release.
+        theirs, ours = ({entry["name"]: entry for entry in entries} for entries in (theirs, ours))
     if isinstance(theirs, dict) and isinstance(ours, dict):
         for key in {**theirs, **ours}:
             yield from unequal(theirs.get(key, ABSENT), ours.get(key, ABSENT), f"{path}.{key}" if path else key)

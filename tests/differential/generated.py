@@ -6,7 +6,7 @@ from urllib.parse import quote
 
 import yaml
 
-from tests.differential.cases import ABSENT, MERGE, Case, Fixture, Step, edited
+from tests.differential.cases import ABSENT, APPLY, MERGE, Case, Fixture, Step, edited
 from tests.differential.changes import Changes, places
 
 NAMESPACE = "shop"
@@ -28,10 +28,10 @@ def load_bases():
     return [obj for path in sorted(Path(__file__).with_name("bases").glob("*.yaml")) for obj in load(path)]
 
 
-def namespace_steps(name):
+def namespace_steps(name, account="builder"):
     """Returns the steps that create a namespace with the accounts that pods use."""
     accounts = f"/api/v1/namespaces/{name}/serviceaccounts"
-    made = [("/api/v1/namespaces", name), (accounts, "default"), (accounts, "builder")]
+    made = [("/api/v1/namespaces", name), (accounts, "default"), (accounts, account)]
     return tuple(Step("POST", url, {"metadata": {"name": each}}, is_compared=False) for url, each in made)
 
 
@@ -55,7 +55,7 @@ def collection_of(schemas, obj, namespace=NAMESPACE):
     return schemas.resource(obj).collection.format(namespace=namespace)
 
 
-def stored(schemas, base, *, purpose, with_status=False):
+def stored(schemas, base, *, purpose, with_status=False, by_apply=False):
     """Returns the URL of the base object in a namespace of its own, and the fixture that creates it there."""
     name = base["metadata"]["name"]
     namespace = f"{purpose}-{base['kind']}-{name}".lower().replace(".", "-").replace(":", "-")[:63]
@@ -65,7 +65,8 @@ def stored(schemas, base, *, purpose, with_status=False):
     obj = edited(base, (("status",), ABSENT))
     if base["kind"] == "Event":
         obj = edited(obj, (("regarding" if "regarding" in obj else "involvedObject", "namespace"), namespace))
-    setup.append(Step("POST", collection, obj))
+    applied = Step("PATCH", f"{url}?fieldManager=first", obj, {"content-type": APPLY})
+    setup.append(applied if by_apply else Step("POST", collection, obj))
     if base["kind"] in SETTLED:
         setup.append(Step("GET", url, until=SETTLED[base["kind"]]))
     elif with_status:
@@ -104,7 +105,7 @@ class Generator:
             base = rng.choice([base for base in bases if base["kind"] == kind])
             yield edited(base, (path, rng.choice(pods)), (("metadata", "name"), "borrowed"))
 
-    def draw(self, purpose, base, rate, *, of_status=False):
+    def draw(self, purpose, base, rate, *, of_status=False, labels=()):
         """Yields a place, a label and a value for each change of the base object."""
         name = base["metadata"].get("name")
         for place in places(self.schemas, base, self.schemas.of(base)):
@@ -112,7 +113,7 @@ class Generator:
                 rng = self.rng(purpose, base["kind"], name, place.path)
                 expected = rate * self.size * _weight(place) * (0.3 if name == "borrowed" else 1)
                 if count := int(expected + rng.random()):
-                    yield from ((place, *change) for change in self._changes.draw(place, rng, count))
+                    yield from ((place, *change) for change in self._changes.draw(place, rng, count, labels))
 
     def creates(self, base):
         kind, name = base["kind"], base["metadata"].get("name", "")

@@ -85,7 +85,9 @@ class Report:
 def _cause(case, difference):
     """Returns the aspect, kind, field and reason. A pod's spec counts as the same place in all kinds that have one."""
     place = re.sub(r"\[\d+\]|k:\{.*?\}", "[]", difference.place) or case.field
-    kind = case.kind
+    kind = case.kind or f"{case.field} {case.origin}"
+    if case.section in ("patch", "read") and difference.aspect != "object":
+        kind, place = "*", f"{case.change.partition(':')[0]} {place if difference.place else case.kind}"
     if kind in PODS and (kind == "Pod" or TEMPLATE.search(place)):
         kind, place = "Pod", TEMPLATE.sub("", place)
     elif place.startswith("metadata.") and "managedFields" not in place and place != "metadata.name":

@@ -6,6 +6,7 @@ import sqlite3
 import zlib
 from contextlib import ExitStack, closing
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from tests.differential import upstream
@@ -15,8 +16,11 @@ from tests.differential.generated import ENVIRONMENT, Generator
 from tests.differential.known import Known, facts_of, load_known
 from tests.differential.openapi import Schemas, condense
 from tests.differential.ours import Capstan
+from tests.differential.patches import patches
+from tests.differential.reads import discovery, reads
+from tests.differential.requests import requests
 
-SECTIONS = ("create", "update", "status")
+SECTIONS = ("create", "update", "status", "patch", "read", "request")
 
 
 @dataclass(frozen=True)
@@ -112,10 +116,15 @@ class Suite:
     def cases(self, seed, size=1.0, sections=SECTIONS, kinds=()):
         generator = Generator(self.schemas, seed, size)
         makers = {"create": generator.creates, "update": generator.updates, "status": generator.statuses}
-        for section in sections:
+        makers |= {"patch": partial(patches, generator), "read": partial(reads, generator)}
+        if "read" in sections and not kinds:
+            yield from discovery(self.schemas)
+        for section in (section for section in makers if section in sections):
             for base in generator.bases:
                 if not kinds or base["kind"] in kinds:
                     yield from makers[section](base)
+        if "request" in sections and not kinds:
+            yield from requests(generator)
 
     def judge(self, case):
         def ask():

@@ -59,7 +59,8 @@ class Kubernetes:
         self._stack.close()
 
     def send(self, method, url, headers, body):
-        if self._connection is None:
+        is_reused = self._connection is not None
+        if not is_reused:
             trust = ssl.create_default_context(cafile=self.folder / "apiserver.crt")
             self._connection = http.client.HTTPSConnection("127.0.0.1", self._port, timeout=PATIENCE, context=trust)
         try:
@@ -67,10 +68,10 @@ class Kubernetes:
             response = self._connection.getresponse()
             return Answer.parse(response.status, response.read(), response.getheader("Warning", ""))
         except (OSError, http.client.HTTPException) as error:
-            # A handler that panics ends the connection.
+            # The server ends a connection that was idle for long, and also one whose handler panics.
             self._disconnect()
             self._check_processes()
-            return Answer(599, {"message": repr(error)})
+            return self.send(method, url, headers, body) if is_reused else Answer(599, {"message": repr(error)})
 
     def wait(self, what):
         """Yields again and again, with a pause in between. Raises TimeoutError if the caller never stops."""
