@@ -32,7 +32,7 @@ from cluster.addresses import BALANCER, machine_ip
 from cluster.api.meta import name_of, parse_time
 from cluster.config import ClusterSpec
 from cluster.errors import StatusError, UsageError
-from cluster.experiments.cluster_setup import wait_nodes_ready
+from cluster.experiments.cluster_setup import _wait_controllers, wait_nodes_ready
 from cluster.images.registry import REGISTRY
 from cluster.topology import (
     ENGINE_MODULES,
@@ -255,9 +255,11 @@ def scenario_folders(where: Path, world: ProcWorld, spec: ClusterSpec) -> Cluste
 
 
 async def wait_ready(session: Session, want: list[str], limit: float = BOOT_LIMIT) -> None:
-    """Return when these nodes are Ready. UsageError, with where to look, if that takes more than `limit` seconds."""
+    """Returns when these nodes are Ready and can get pods. Raises UsageError, with where to look, if they are not Ready
+    within `limit` seconds."""
     try:
         await wait_nodes_ready(await session.client(), want, limit)
+        await _wait_controllers(await session.client(), session.spec)
     except TimeoutError as error:
         logs = f"see {suggest(session.folder, 'doctor')} and the logs in {session.folder / 'log'}"
         raise UsageError(str(error), remedy=logs, status=1) from None

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import math
 from collections.abc import Awaitable, Callable
 from functools import partial
 
 from cluster._upstream import programs
-from cluster._upstream.process import run_program
+from cluster._upstream.process import machine_load, run_program
 from cluster._upstream.programs import Command, Config, Line
 from cluster.backoff import Backoff
 from cluster.client.client import Client
@@ -25,6 +26,8 @@ RESTARTS = Backoff(0.5, 10.0)
 """The wait before a program starts again. It grows while the program ends again and again."""
 STEADY_SECONDS = 30.0
 """A program that has run this long is started again after the shortest wait."""
+EARLY_SECONDS = 15.0
+"""A program that ends so soon after it has taken its Lease may have been too busy with its start to renew it."""
 STORAGE_DRIVER = (persistentvolume_provisioner.CONTROLLER, attachdetach.CONTROLLER)
 """The controllers of Capstan's own disks, which kube-controller-manager lacks."""
 
@@ -35,6 +38,7 @@ class _Output:
     def __init__(self, host: Host, read: Callable[[str], Line]) -> None:
         self.started = False
         self.leads = asyncio.Event()
+        self.leads_since = -math.inf
         self._host = host
         self._read = read
         self._last = Line(0, "it printed nothing")
@@ -51,6 +55,7 @@ class _Output:
             self._host.note("role", line.role)
             if line.role["role"] == "leader":
                 self.leads.set()
+                self.leads_since = self._host.clock.monotonic()
 
     def describe_end(self, program: str, status: int) -> str:
         if status < 0:
@@ -67,7 +72,7 @@ async def etcd(host: Host, config: Config) -> None:
 
 async def scheduler(host: Host, config: Config) -> None:
     """Runs kube-scheduler for ever."""
-    await _keep_running(host, config, programs.scheduler_command(config))
+    await _keep_running(host, config, programs.scheduler_command)
 
 
 async def controller_manager(host: Host, config: Config) -> None:
@@ -84,11 +89,14 @@ async def controller_manager(host: Host, config: Config) -> None:
             for runner in runners:
                 group.create_task(runner.lead())
 
-    await _keep_running(host, config, programs.manager_command(config), drive_storage)
+    await _keep_running(host, config, programs.manager_command, drive_storage)
 
 
 async def _keep_running(
-    host: Host, config: Config, command: Command, while_leading: Callable[[], Awaitable[None]] | None = None
+    host: Host,
+    config: Config,
+    command: Callable[[Config, int], Command],
+    while_leading: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
     """Starts the program again whenever it ends, as a kubelet does with a static pod: it ends when it loses its Lease.
 
@@ -99,17 +107,20 @@ async def _keep_running(
         if while_leading is not None:
             await while_leading()
 
-    failures = 0
+    failures = early_losses = 0
     while True:
+        lease = programs.lease_seconds(config.timing, machine_load(), early_losses)
+        host.note("program-starts", {"program": config.program, "lease": lease})
         output, began = _Output(host, partial(programs.read_klog, config.program)), host.clock.monotonic()
         host.note("role", {"name": config.program, "role": "standby"})
         async with asyncio.TaskGroup() as group:
             leading = group.create_task(lead(output))
-            status = await run_program(host, config, command, output.take)
+            status = await run_program(host, config, command(config, lease), output.take)
             leading.cancel()
         how = output.describe_end(config.program, status)
         if not output.started and status >= 0:
             raise HaltError(how)
         host.note("program-ended", {"how": how})
         failures = 1 if host.clock.monotonic() - began > STEADY_SECONDS else failures + 1
+        early_losses = early_losses + 1 if host.clock.monotonic() - output.leads_since < EARLY_SECONDS else 0
         await asyncio.sleep(RESTARTS.delay(failures))

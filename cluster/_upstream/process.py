@@ -60,6 +60,11 @@ async def run_program(host: Host, config: Config, command: Command, on_line: Cal
         selector.close()
 
 
+def machine_load() -> float:
+    """Returns how many processes have lately been runnable for each core."""
+    return os.getloadavg()[0] / (os.cpu_count() or 1)
+
+
 def _answer_calls(selector: selectors.BaseSelector) -> None:
     for key, events in selector.select(0):
         key.data(events)

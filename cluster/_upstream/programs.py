@@ -18,6 +18,8 @@ from cluster.world.journal_text import ERROR, INFO, WARNING
 
 SHORTEST_LEASE = 2
 """Seconds. A Lease counts whole seconds, and a program that misses a renewal ends, so one second is too little."""
+SHORTEST_RETRY = 0.25
+"""Seconds between two renewals of a Lease."""
 LEFT_TO_CAPSTAN = ("persistentvolume-attach-detach-controller",)
 """Upstream's controller leaves the attaching to a storage driver. Capstan's is controller and driver in one."""
 _ETCD_FLAGS = {
@@ -105,9 +107,9 @@ def etcd_command(name: str, config: Config) -> Command:
     return Command(_arguments(flags))
 
 
-def scheduler_command(config: Config) -> Command:
+def scheduler_command(config: Config, lease_seconds: int) -> Command:
     timing = config.timing
-    lease, deadline, retry = _election(timing)
+    lease, deadline, retry = _election(timing, lease_seconds)
     settings = {
         "apiVersion": "kubescheduler.config.k8s.io/v1",
         "kind": "KubeSchedulerConfiguration",
@@ -121,10 +123,10 @@ def scheduler_command(config: Config) -> Command:
     return Command(_arguments(flags), {"config.json": json.dumps(settings), "kubeconfig": _kubeconfig(config)})
 
 
-def manager_command(config: Config) -> Command:
+def manager_command(config: Config, lease_seconds: int) -> Command:
     """Returns the command of kube-controller-manager. Each controller gets the ServiceAccount of its own role."""
     timing, pki = config.timing, f"{config.folder}/pki"
-    lease, deadline, retry = _election(timing)
+    lease, deadline, retry = _election(timing, lease_seconds)
     durations = {
         "node-monitor-period": timing.node_monitor_period,
         "node-monitor-grace-period": timing.node_monitor_grace,
@@ -156,11 +158,21 @@ def manager_command(config: Config) -> Command:
     return Command(_arguments(flags), {"kubeconfig": _kubeconfig(config)})
 
 
-def _election(timing: Timing) -> tuple[str, str, str]:
+def lease_seconds(timing: Timing, load: float, early_losses: int) -> int:
+    """Returns the duration of a program's Lease: the profile's, but up to Kubernetes' own on a busy machine.
+
+    `load` is the number of runnable processes per core, and `early_losses` how often in a row the program has lost its
+    Lease right after taking it. A new leader opens a hundred watches at once. If that delays its first renewal too
+    much it ends, and without a longer Lease each successor would do the same."""
+    shortest = max(SHORTEST_LEASE, math.ceil(timing.leader_lease))
+    wanted = shortest * max(1, math.floor(load)) * 2 ** min(early_losses, 4)
+    return max(shortest, min(wanted, math.ceil(Timing().leader_lease)))
+
+
+def _election(timing: Timing, lease: int) -> tuple[str, str, str]:
     """Returns the duration of the Lease, the deadline for renewing it, and the time between two tries."""
-    lease = max(SHORTEST_LEASE, math.ceil(timing.leader_lease))
-    stretch = lease / timing.leader_lease
-    return _duration(lease), _duration(timing.leader_renew_deadline * stretch), _duration(timing.leader_retry * stretch)
+    deadline = timing.leader_renew_deadline * lease / timing.leader_lease
+    return _duration(lease), _duration(deadline), _duration(max(timing.leader_retry, SHORTEST_RETRY))
 
 
 def _faster(rate: int, timing: Timing) -> int:

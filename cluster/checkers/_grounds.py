@@ -119,6 +119,8 @@ class Grounds:
         expects_effect = name == "failover" or (name == "availability" and options["atMost"] is not None)
         if ok and not finding.looked_at:
             return "there was nothing to look at"
+        if name == "term-never-back" and "etcd" in meta.programs.values():
+            return "etcd logs a term before it has saved it, so its log does not show whether terms are durable"
         if self.false_start and name != "faults-hit" and (ok or of_pods or name in AT_THE_END):
             return f"the run {COULD_NOT_START}"
         if name in AT_THE_END and not meta.complete:

@@ -82,7 +82,9 @@ def _unseen(run: Run, seen: Sequence[ObjectEvent], writes: Sequence[_Write]) -> 
     """Yields a gap for each write that no event shows. It lasts until the observer learns the object's state."""
     kinds = {event.kind for event in seen}
     shown = {(event.kind, revision_of(event.object)) for event in seen}
-    begin, end = run.meta.phases["boot"][1], run.meta.seconds - UNDER_WAY
+    # The hosts go on writing while the journal is read, which takes seconds on a busy machine.
+    last = run.meta.phases["settle"][1] if "settle" in run.meta.phases else run.meta.seconds
+    begin, end = run.meta.phases["boot"][1], min(last, run.meta.seconds - UNDER_WAY)
     missed = [w for w in writes if begin <= w.time < end and w.kind in kinds and (w.kind, w.revision) not in shown]
     versions: dict[tuple[str, str], list[ObjectEvent]] = {}
     for event in seen if missed else ():

@@ -27,7 +27,6 @@ from cluster.errors import UsageError
 from cluster.experiments.cap.clients import spec_of, start_store
 from cluster.experiments.cap.experiment import (
     AVAILABLE_ENGINES,
-    EXTERNAL_ENGINES,
     UNJUDGED_ENGINES,
     CapSetup,
     run_cap,
@@ -259,7 +258,7 @@ def print_report(report: CapReport) -> None:
         for problem in report.consistency_failures():
             print(f"a consistent store would have failed: {problem}")
         return
-    if report.engine in EXTERNAL_ENGINES:
+    if report._external:
         print(f"\nonly links to etcd were cut: its members went on together; {report.message}")
         return
     if not available:
@@ -360,7 +359,7 @@ async def _on_running(cluster: str, seconds: float, output: str) -> int:
             hosts = {h["name"]: h["machine"] for h in (await session.world.status())["hosts"].values()}
             machines = {m: hosts[m] for m in names}
         keepalive = spec.timing.watch_keepalive
-        setup = CapSetup(names, machines, seconds, keepalive=keepalive, engine=spec.engine, etcd=spec.etcd)
+        setup = CapSetup(names, machines, seconds, keepalive=keepalive, engine=spec.engine, etcd=session._etcd)
         report = await run_cap(session.world, setup)
     if output == "json":
         print(out.to_json(report.data()))

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
@@ -27,7 +28,7 @@ from cluster.scenario._upstream import programs_of
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import ClusterShape, Scenario, Step
 from cluster.scenario.semantics import _NO_COMMANDS, POD_ADDONS, _misfits, _queries
-from cluster.topology import ClusterPaths, Placement, apiservers, placements
+from cluster.topology import ClusterPaths, Placement, _programs, apiservers, placements
 from cluster.world.interface import Spec, World
 from store.client.client import prefix_end
 from store.engines import engine
@@ -160,6 +161,23 @@ async def wait_ready(context: RunContext, observer: Observer) -> None:
         if loop.time() >= end:
             raise TimeoutError(f"not Ready within {READY_TIMEOUT:g} s: {', '.join(missing)}")
         await observer.wait_change(end - loop.time())
+
+
+async def _wait_controllers(client: Client, spec: ClusterSpec) -> None:
+    """Waits until kube-controller-manager, which takes seconds to start, has made the first ServiceAccount.
+
+    No pod can be created before that. Raises TimeoutError."""
+    if "kube-controller-manager" not in _programs(spec).values():
+        return
+    try:
+        async with asyncio.timeout(2 * READY_TIMEOUT):
+            while True:
+                with suppress(StatusError):
+                    await client.get("ServiceAccount", "default", "default")
+                    return
+                await asyncio.sleep(0.1)
+    except TimeoutError:
+        raise TimeoutError(f"kube-controller-manager has not begun its work within {2 * READY_TIMEOUT:g} s") from None
 
 
 async def start_addons(context: RunContext, observer: Observer) -> None:

@@ -145,6 +145,7 @@ def run_facts(run: Run) -> list[tuple[str, str]]:
         ("World", {"sim": "sim (virtual time)", "proc": "proc (real processes)"}.get(meta.world, meta.world)),
         ("Seed", str(meta.seed)),
         ("Engine", meta.engine),
+        *([("Kubernetes' programs", ", ".join(dict.fromkeys(meta.programs.values())))] if meta.programs else []),
         ("Timing", meta.profile),
         ("Duration", f"{meta.seconds:.3f} s"),
         ("Machines", _machines(run)),

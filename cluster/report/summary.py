@@ -36,6 +36,10 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
 
     word = painted(verdict.outcome, _outcome_word(verdict).upper())
     head = [f"{meta.world}, seed {meta.seed}, engine {meta.engine}, {meta.seconds:.1f} s, {len(run.records):,} records"]
+    if meta.programs:
+        lease = max((record[5]["lease"] for record in run.records if record[4] == "program-starts"), default=0)
+        leases = f"; their Leases lasted up to {lease} s" if lease else ""
+        head.append(f"Kubernetes' own programs: {', '.join(dict.fromkeys(meta.programs.values()))}{leases}")
     if verdict.runtime == "process":
         head.append(f"runtime {_runtime_text(verdict)}")
     head += [f"not real: {sentence}" for sentence in verdict.caveats]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 from cluster.config import _ETCD_OPTIONS, _UPSTREAM, _UPSTREAM_COMPONENTS, ENGINES, PROFILES, Timing
@@ -50,7 +51,10 @@ def check_etcd_options(options: Mapping[str, Any], timing: Timing, place: str) -
 def with_components(scenario: Scenario, store: str, replaced: Mapping[str, str]) -> Scenario:
     """Returns the scenario with another engine, unless `store` is "", and with these components replaced.
 
-    Raises UsageError if its cluster cannot have them."""
+    Its text is written anew, so that a run's record and a campaign have the scenario as it ran. Raises UsageError if
+    its cluster cannot have these components."""
+    from cluster.scenario import reader, writer  # the reader imports this module
+
     if store and store not in ENGINES:
         raise UsageError(f"unknown store engine {store!r}", place="--store", remedy=f"one of {', '.join(ENGINES)}")
     shape = replace(scenario.shape, replace={**scenario.shape.replace, **replaced})
@@ -61,7 +65,11 @@ def with_components(scenario: Scenario, store: str, replaced: Mapping[str, str])
         shape = replace(shape, engine=store, stated=None if shape.stated is None else shape.stated | {"engine"})
     check_replace(shape, "--replace")
     check_options(shape, "--store")
-    return replace(scenario, shape=shape)
+    if shape == scenario.shape:
+        return scenario
+    text = writer.dump(replace(scenario, shape=shape))
+    reader.read(text, f"{scenario.name} with engine {shape.engine}", Path.cwd())  # its timeline may need the other one
+    return replace(scenario, shape=shape, text=text)
 
 
 def component_options(store: str, replaced: Mapping[str, str]) -> list[str]:

@@ -118,7 +118,7 @@ class Connection:
 
         await self._leader_found.wait()
         for name, member in self._picture.members().items():
-            with suppress(UsageError, OSError):  # a real etcd has no log here
+            with suppress(UsageError, OSError):  # an etcd outside of the cluster has no log here
                 if member["role"] == "leader" and (time := await asyncio.to_thread(elected_at, name, member["term"])):
                     self._picture._date_election(name, member["term"], time)
 
@@ -138,7 +138,7 @@ class Connection:
         for name in picture.machine_of.keys() - hosts:
             picture.remove_host(name)
         for name, host in hosts.items():
-            picture.host(now, name, host["machine"], STATES.get(host["state"], "down"))
+            picture.host(now, name, host["machine"], STATES.get(host["state"], "down"), host.get("program", ""))
         picture.clients = {name: seat["machine"] for name, seat in status["seats"].items()}
         self._journals = [self.world.layout.journal(name, host["boot"]) for name, host in hosts.items()]
         self._tail.follow(self._journals)

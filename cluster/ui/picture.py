@@ -97,8 +97,8 @@ class Picture:
         for key in [key for key in self.values if not key.startswith(("event/", "problem", "links"))]:
             self.put(key, None)
 
-    def host(self, now: float, name: str, machine: str, state: str) -> None:
-        """`state`: running, paused or down."""
+    def host(self, now: float, name: str, machine: str, state: str, program: str = "") -> None:
+        """`state`: running, paused or down. `program` names the program of Kubernetes' own that the host runs."""
         before = self.values.get(f"host/{name}")
         state = _HIDDEN if self.concealed else state
         if before and before["state"] not in (state, _HIDDEN):
@@ -106,7 +106,7 @@ class Picture:
             if before["state"] == "down" and self._members.get(name, {}).get("role") == "leader":
                 self.member(now, name, role="follower")
         self.machine_of[name] = machine
-        self.put(f"host/{name}", {"machine": machine, "state": state})
+        self.put(f"host/{name}", {"machine": machine, "state": state, **({"program": program} if program else {})})
         self._outdated = True
 
     def remove_host(self, name: str) -> None:

@@ -50,6 +50,7 @@ class _Replay:
     def __init__(self, run: Run) -> None:
         self.run = run
         self.picture = Picture(run.meta.engine)
+        self._programs = run.meta.programs
         self.picture.clients = run.meta.machines
         self.picture.put("cluster", {"name": run.meta.scenario, "engine": run.meta.engine})
         self._hosts = {h: m for h, m in run.meta.machines.items() if h.rpartition("-")[0] in PORTS}
@@ -85,7 +86,7 @@ class _Replay:
         elif host in self._hosts and (event in STATES or host not in picture.machine_of):
             if host.startswith("store-") and host not in picture.machine_of:
                 picture.member(time, host, role="replica" if picture.engine == "eventual" else "follower")
-            picture.host(time, host, self._hosts[host], STATES.get(event, "running"))
+            picture.host(time, host, self._hosts[host], STATES.get(event, "running"), self._programs.get(host, ""))
         picture.records(time, (record,))
 
     def _toggle(self, now: float, strike: InjectedFault) -> None:

@@ -86,6 +86,7 @@ EVENTS: Mapping[str, tuple[int, str | Callable[[Data], str]]] = {
     "watch-cache": (WARNING, _watch_cache),
     "bound": (INFO, "bound pod {pod} to node {node}"),
     "failure": (WARNING, "{controller}: cannot {verb} {kind} for {key}: {reason}: {message}"),
+    "program-starts": (INFO, "starting {program} with a Lease of {lease} s"),
     "program-ended": (WARNING, "{how}; it is started again"),
     "balance": (INFO, "apiserver on {machine} is {state}"),
     # nodes

@@ -4,7 +4,7 @@
 The leader's machine is cut off from the others, or the first member's if the engine has no leader. Clients on both
 sides go on reading and writing; then the network heals. An engine that promises consistency must refuse requests on the
 minority side. One that promises availability answers on both sides, and the report lists the writes that were lost. The
-members of a real etcd (engine `etcd`) are not partitioned themselves, only the clients' links to them: each side gets
+members of an etcd outside the cluster are not partitioned themselves, only the clients' links to them: each side gets
 consistent answers from the member on its side.
 """
 
@@ -64,7 +64,7 @@ async def run_cap(world: World, setup: CapSetup) -> CapReport:
     leader in time."""
     host = await world.join("cap-scout", "client")
     store = setup.client(Rpc(host, keepalive=setup.keepalive))
-    report = CapReport(engine=setup.engine)
+    report = CapReport(engine=setup.engine, _hosted=setup.etcd is not None and setup.etcd.hosted)
     try:
         status = await wait_target_member(store, setup, leaderless=setup.engine in AVAILABLE_ENGINES)
         report.leader = status.name

@@ -62,5 +62,5 @@ class Reach:
         missed = [host for host in hosts if host in self.programs]
         if missed and missed == hosts:
             text = f"this fault cannot reach {missed[0]}, because {self.programs[missed[0]]} {why}"
-            raise UsageError(text, remedy=REMEDY, status=1)
+            raise UsageError(text, remedy=REMEDY)
         return [(host, f"{OUT_OF_REACH}{self.programs[host]} {why}", 0, 1) for host in missed]

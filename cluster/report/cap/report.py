@@ -59,6 +59,12 @@ class CapReport:
     """Seconds that a message takes from one side to the other, for the measurement without a partition."""
     latency: list[LatencyRow] = field(default_factory=list)
     """Latencies without a partition (the "else" in PACELC)."""
+    _hosted: bool = False
+    """Whether the members of an etcd are hosts of the cluster, which a partition separates like any others."""
+
+    @property
+    def _external(self) -> bool:
+        return self.engine in EXTERNAL_ENGINES and not self._hosted
 
     def row(self, side: str, what: str) -> LedgerRow:
         """The row of a side and kind of operation, with zeros if there were none."""
@@ -72,7 +78,7 @@ class CapReport:
     @property
     def leaderless(self) -> bool:
         """Whether the engine has no leader, or one that the experiment does not see."""
-        return self.engine in (*AVAILABLE_ENGINES, *EXTERNAL_ENGINES)
+        return self.engine in AVAILABLE_ENGINES or self._external
 
     @property
     def survivor(self) -> str | None:
@@ -86,7 +92,7 @@ class CapReport:
         checks = self._consistent_expectations()
         if self.engine in AVAILABLE_ENGINES:
             checks = self._available_expectations()
-        elif self.engine in EXTERNAL_ENGINES:
+        elif self._external:
             checks = self._external_expectations()
         problems = [self.problem] if self.problem else []
         return [*problems, *(problem for holds, problem in checks if not holds)]
@@ -152,7 +158,7 @@ class CapReport:
         ]
 
     def data(self) -> dict[str, Any]:
-        names = [f for f in self.__slots__ if f not in ("rows", "history", "latency")]
+        names = [f for f in self.__slots__ if f not in ("rows", "history", "latency", "_hosted")]
         result = {name: getattr(self, name) for name in names}
         result |= {"ledger": [row.data() for row in self.rows], "latency": [asdict(row) for row in self.latency]}
         return result | {"survivor": self.survivor, "problems": self.problems()}

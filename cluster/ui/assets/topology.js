@@ -21,7 +21,7 @@ export function machines() {
     if (!found.has(host.machine)) found.set(host.machine, { name: host.machine, processes: [] });
     const machine = found.get(host.machine);
     const member = state[`member/${name}`];
-    machine.processes[member ? "unshift" : "push"]({ name, state: host.state, leads: holders.includes(name) });
+    machine.processes[member ? "unshift" : "push"]({ name, state: host.state, program: host.program, leads: holders.includes(name) });
     if (member) Object.assign(machine, { role: member.role, term: member.term });
   }
   for (const machine of found.values()) {
@@ -153,8 +153,8 @@ export class LiveMap extends Component {
 // In the gym the state of a process is not shown, so both remedies are offered.
 export const Processes = ({ machine, gym = shown().cluster?.gym }) => html`
   <${Table} label="Processes of ${machine.name}" columns=${["Process", "State", "Actions"]}>
-    ${machine.processes.map(({ name, state, leads }) => html`<tr key=${name}>
-      <th scope="row">${name}</th>
+    ${machine.processes.map(({ name, state, program, leads }) => html`<tr key=${name}>
+      <th scope="row">${name}${program && ` (${program})`}</th>
       <td class="nowrap">${sign({ running: "ok", paused: "unknown", down: "fail" }[state] || "down")} ${state}${leads ? ", elected" : ""}</td>
       <td><div class="row">
         ${gym ? html`<${Strike} entry=${{ restart: name }} aria-label="Restart ${name}">Restart<//>`
