@@ -84,7 +84,7 @@ def _unseen(run: Run, seen: Sequence[ObjectEvent], writes: Sequence[_Write]) -> 
     shown = {(event.kind, revision_of(event.object)) for event in seen}
     # The hosts go on writing while the journal is read, which takes seconds on a busy machine.
     last = run.meta.phases["settle"][1] if "settle" in run.meta.phases else run.meta.seconds
-    begin, end = run.meta.phases["boot"][1], min(last, run.meta.seconds - UNDER_WAY)
+    begin, end = run.meta.phases["boot"][1], last - UNDER_WAY
     missed = [w for w in writes if begin <= w.time < end and w.kind in kinds and (w.kind, w.revision) not in shown]
     versions: dict[tuple[str, str], list[ObjectEvent]] = {}
     for event in seen if missed else ():
