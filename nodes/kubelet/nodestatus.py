@@ -123,12 +123,14 @@ def differs(wanted: Mapping[str, Any], written: Mapping[str, Any]) -> bool:
 
 
 def _without_times(value: Any) -> Any:
-    if type(value) is str:
-        return value or None
+    """Returns the value without times, and without what is empty, which the apiserver does not store."""
     if isinstance(value, list):
-        return [_without_times(item) for item in value]
-    if isinstance(value, Mapping):
-        return {k: _without_times(v) for k, v in value.items() if k not in ("lastHeartbeatTime", "lastTransitionTime")}
+        value = [_without_times(item) for item in value]
+    elif isinstance(value, Mapping):
+        rest = (
+            (k, _without_times(v)) for k, v in value.items() if k not in ("lastHeartbeatTime", "lastTransitionTime")
+        )
+        value = {k: v for k, v in rest if v is not None}
     return value or None
 
 

@@ -23,6 +23,12 @@ def test_heartbeats_do_not_count_as_changes() -> None:
     assert differs(node_status(CONFIG, {**node, "status": first}, Machine("boot-1", (("nginx", 1),)), 1.0), first)
 
 
+def test_what_is_empty_is_the_same_as_what_the_apiserver_has_left_out() -> None:
+    assert not differs({"images": [], "nodeInfo": {"bootID": "", "features": {}}}, {})
+    assert not differs({"images": [{"names": ["a"], "sizeBytes": 0}]}, {"images": [{"names": ["a"]}]})
+    assert differs({"images": []}, {"images": [{"names": ["a"]}]})
+
+
 def test_a_node_reports_the_version_of_the_apiserver() -> None:
     real = replace(CONFIG, runtime="process", root="root", container_socket="socket", version="")
     info = node_status(real, new_node(real), MACHINE, 1.0)["nodeInfo"]
