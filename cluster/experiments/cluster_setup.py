@@ -164,9 +164,10 @@ async def wait_ready(context: RunContext, observer: Observer) -> None:
 
 
 async def _wait_controllers(client: Client, spec: ClusterSpec) -> None:
-    """Waits until kube-controller-manager, which takes seconds to start, has made the first ServiceAccount.
+    """Waits until kube-controller-manager, which takes seconds to start, has begun its work. Raises TimeoutError.
 
-    No pod can be created before that. Raises TimeoutError."""
+    No pod can be created before the first ServiceAccount exists. And the taint that a new node has goes from one node
+    after the other, so that earlier pods would all be placed on the first."""
     if "kube-controller-manager" not in _programs(spec).values():
         return
     try:
@@ -174,10 +175,16 @@ async def _wait_controllers(client: Client, spec: ClusterSpec) -> None:
             while True:
                 with suppress(StatusError):
                     await client.get("ServiceAccount", "default", "default")
-                    return
+                    if not any(map(_is_still_tainted, (await client.list("Node"))["items"])):
+                        return
                 await asyncio.sleep(0.1)
     except TimeoutError:
         raise TimeoutError(f"kube-controller-manager has not begun its work within {2 * READY_TIMEOUT:g} s") from None
+
+
+def _is_still_tainted(node: Mapping[str, Any]) -> bool:
+    keys = [taint["key"] for taint in (node.get("spec") or {}).get("taints") or ()]
+    return "node.kubernetes.io/not-ready" in keys and (condition(node, "Ready") or {}).get("status") == "True"
 
 
 async def start_addons(context: RunContext, observer: Observer) -> None:
