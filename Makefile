@@ -5,6 +5,7 @@ PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 SEEDS ?= 200
+SEED ?= 0
 JOBS ?= $(shell n=$$(nproc); echo $$((n < 8 ? n : 8)))
 CORES = $(if $(shell $(BIN)/python -m cluster.compiled.build --list),compiled,plain)
 PIP := $(BIN)/python -m pip install --disable-pip-version-check
@@ -14,7 +15,7 @@ SIDE_BY_SIDE := --no-print-directory --keep-going --output-sync=recurse
 # Tests start hundreds of commands, and each would compile its modules anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: tour quick test soak durations pure plain cores core-types mypy-cache test-cache check coverage sim proc bench bytecode clean
+.PHONY: tour quick test soak differential durations pure plain cores core-types mypy-cache test-cache check coverage sim proc bench bytecode clean
 
 tour: bytecode
 	$(BIN)/python launch.py tour
@@ -42,7 +43,12 @@ plain: $(VENV)/.installed
 
 soak: SEEDS = 10
 soak: MORE = --seeds $(SEEDS)
-soak: plain pure
+soak: plain pure differential
+
+# All cases of one seed, on Capstan and on the control plane of Kubernetes (docs/testing.md).
+differential: cores
+	@if command -v kube-apiserver >/dev/null; then $(BIN)/python -m tests.differential --seed $(SEED); \
+		else echo "Skipping the comparison with Kubernetes, because kube-apiserver is not on PATH."; fi
 
 durations: $(VENV)/.installed
 	$(PYTEST) --seeds 1 -p tests.record_durations -m "not proc"

@@ -7,6 +7,7 @@ import pytest
 
 from cluster.cli.main import main
 from cluster.cli.reference import page
+from tests.differential import known
 
 ROOT = Path(__file__).resolve().parents[1]
 PAGES = sorted([ROOT / "README.md", *(ROOT / "docs").glob("*.md")])
@@ -21,6 +22,15 @@ def test_the_command_reference_is_in_step(rewrite):
     if rewrite:
         file.write_text(page())
     assert file.read_text() == page(), "pytest --rewrite tests/test_docs.py"
+
+
+def test_the_table_of_differences_is_in_step(rewrite):
+    file = ROOT / "docs" / "kubernetes.md"
+    between = r"(?<=<!-- differences -->\n\n).*(?=\n\n<!-- end of differences -->)"
+    text, count = re.subn(between, lambda _: known.table(), file.read_text(), flags=re.DOTALL)
+    if rewrite:
+        file.write_text(text)
+    assert (count, file.read_text()) == (1, text), "edit known.yaml, then pytest --rewrite tests/test_docs.py"
 
 
 def anchors(file):

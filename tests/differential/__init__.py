@@ -1,10 +1,14 @@
 """Sends the same requests to Capstan and to Kubernetes' own control plane, and compares the answers.
 
-upstream, ours       the two servers, each with `send` and `wait`
-cases                a case as data, and how it is played on a server
-openapi, bases/      Kubernetes' schemas, and valid objects of every kind
-changes, generated   one field of such an object is changed, by seed
-compare              what differs between two answers
-known                the differences that stay, with their reasons (known.yaml)
-suite, report        the run, and its figures
+`cases` defines a case as data. `upstream` and `ours` are the two servers on which it is played.
+
+The cases come from these modules:
+
+    generated, changes    one field of a valid object in bases/ is changed, as the schema from `openapi` suggests
+    patches, reads        the same objects are patched, read and deleted
+    requests, manifests   requests that are written out, and published objects
+    scenarios, settling   the controllers act on objects, with simulated nodes
+
+`compare` finds what differs between two answers, and `known` reads the list of the differences that stay. `suite`
+runs the cases, and `report` prints the figures.
 """

@@ -3,6 +3,7 @@
 import asyncio
 import tempfile
 import traceback
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from urllib.parse import parse_qs
@@ -12,8 +13,9 @@ from cluster.apiserver.auth.config import AuthConfig
 from cluster.apiserver.component import Apiserver, Config
 from cluster.apiserver.rest.handlers import Handlers
 from cluster.apiserver.rest.http_messages import HttpRequest, StreamingResponse
-from cluster.config import PROFILES
+from cluster.config import PROFILES, ClusterSpec
 from cluster.pki.token_keys import new_signing_key
+from cluster.topology import master_hosts
 from cluster.world.sim import SimWorld
 from store import member
 from store.config import Config as StoreConfig
@@ -49,6 +51,21 @@ class Capstan:
         for pause in (0.05, 0.1, 0.25, 0.5, *[1] * 10, *[5] * 22):
             yield
             self._world.run(asyncio.sleep(pause))
+
+    def start_controllers(self):
+        # The simulated nodes renew no lease.
+        timing = replace(TIMING, node_monitor_grace=1e6)
+        for host in master_hosts(ClusterSpec(masters=1, timing=timing, profile="kubernetes"), 0)[1:]:
+            self._world.run(self._world.start(host.name, host.machine, host.spec))
+
+    def settle(self, look, is_expected):
+        """Returns what `look` returns once that has stayed the same for 20 simulated seconds."""
+        state, since = None, self._world.time()
+        while state is None or self._world.time() < since + 20:
+            self._world.run(asyncio.sleep(0.25 + self._world.time() - since))
+            if (latest := look()) != state or latest is None:
+                state, since = latest, self._world.time()
+        return state
 
     async def _start(self, access):
         store = ("store-0",)

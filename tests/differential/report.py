@@ -67,7 +67,9 @@ class Report:
             result, difference = self.examples[cause]
             lines += [f"{count:4} x {' '.join(filter(None, cause))}", f"       {result.case}"]
             step = result.case.steps[difference.step]
-            if with_requests or len(result.case.steps) > 1:
+            if step.method == "SETTLE":
+                lines.append(f"       at step {difference.step}: {difference.place}")
+            elif with_requests or len(result.case.steps) > 1:
                 sent = json.dumps(step.body if step.edits is None else step.edits)
                 lines.append(f"       {step.method} {step.url} {sent if with_requests else sent[:200]}")
             for name, answers in (("kubernetes", result.theirs), ("capstan", result.ours)):
@@ -86,7 +88,9 @@ def _cause(case, difference):
     """Returns the aspect, kind, field and reason. A pod's spec counts as the same place in all kinds that have one."""
     place = re.sub(r"\[\d+\]|k:\{.*?\}", "[]", difference.place) or case.field
     kind = case.kind or f"{case.field} {case.origin}"
-    if case.section in ("patch", "read") and difference.aspect != "object":
+    if case.section == "scenario" and difference.place:
+        kind, place = "", re.sub(r"/.*?#\d+", "", place)
+    elif case.section in ("patch", "read") and difference.aspect != "object":
         kind, place = "*", f"{case.change.partition(':')[0]} {place if difference.place else case.kind}"
     if kind in PODS and (kind == "Pod" or TEMPLATE.search(place)):
         kind, place = "Pod", TEMPLATE.sub("", place)

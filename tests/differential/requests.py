@@ -455,20 +455,19 @@ def custom_resources():
     yield from each("custom resources", given, rows)
 
 
-def requests(generator):
+def requests():
     topics = (strategic_patches, json_patches, applies, subresources, lists, deletions, options, services, admission)
     for topic, given, rows in (group for make in (*topics, custom_resources) for group in make()):
         namespace = "-".join(topic.replace(":", "").lower().split())
         teardown = [
             removal(f"{s.url}/{s.body['metadata']['name']}", s.body["kind"]) for s in given if s.url == DEFINITIONS
         ]
-        fixture = Fixture((*namespace_steps(namespace), *_placed(given, namespace)), sum(teardown, ()))
+        fixture = Fixture((*namespace_steps(namespace), *placed(given, namespace)), sum(teardown, ()))
         for number, steps in enumerate(rows):
-            if generator.rng("request", topic, number).random() < 4 * generator.size:
-                last = steps[-1]
-                title = f"{last.method} {last.url.rpartition(HERE)[2]} {json.dumps(last.body)}" if len(rows) > 1 else ""
-                yield Case("request", "", topic, title, _placed(steps, namespace), fixture, str(number))
+            last = steps[-1]
+            title = f"{last.method} {last.url.rpartition(HERE)[2]} {json.dumps(last.body)}" if len(rows) > 1 else ""
+            yield Case("request", "", topic, title, placed(steps, namespace), fixture, str(number))
 
 
-def _placed(steps, namespace):
+def placed(steps, namespace):
     return tuple(Step(**{**vars(step), "url": step.url.replace(HERE, namespace)}) for step in steps)

@@ -19,8 +19,10 @@ from tests.differential.ours import Capstan
 from tests.differential.patches import patches
 from tests.differential.reads import discovery, reads
 from tests.differential.requests import requests
+from tests.differential.scenarios import CLUSTER, SETTLE, scenarios
+from tests.differential.settling import look
 
-SECTIONS = ("create", "update", "status", "patch", "read", "request")
+SECTIONS = ("create", "update", "status", "patch", "read", "request", "scenario")
 
 
 @dataclass(frozen=True)
@@ -52,6 +54,7 @@ class Player:
     def __init__(self, stack, server):
         self._stack, self._unstarted = stack, server
         self._fixture, self._failure = Fixture(), None
+        self._has_controllers = False
 
     @property
     def server(self):
@@ -61,7 +64,8 @@ class Player:
             assert all(answer.is_success for answer in answers), answers
         return self._server
 
-    def answers(self, case):
+    def answers(self, case, is_expected=None):
+        """`is_expected(index, answer)` lets a scenario go on early, if a state is the one that the other side has."""
         if case.fixture is not self._fixture:
             play(self.server, self._fixture.teardown)
             self._fixture = case.fixture
@@ -69,14 +73,30 @@ class Player:
             self._failure = next((answer for step, answer in made if step.is_compared and not answer.is_success), None)
         if self._failure is not None:
             return [Answer(0, {"message": f"the fixture was refused: {self._failure.body}"})] * len(case.steps)
-        return play(self.server, case.steps)
+        return self._scenario(case, is_expected) if case.section == "scenario" else play(self.server, case.steps)
+
+    def _scenario(self, case, is_expected):
+        if not self._has_controllers:
+            self._has_controllers = True
+            self.server.start_controllers()
+            play(self.server, CLUSTER)
+        answers = []
+        for index, step in enumerate(case.steps):
+            if step.method == SETTLE.method:
+                expected = is_expected and partial(is_expected, index)
+                answers.append(self.server.settle(partial(look, self.server, step.url), expected))
+            else:
+                # The object in an answer depends on how far the controllers have come.
+                (answer,) = play(self.server, [step])
+                answers.append(Answer(answer.status, None, answer.warnings) if answer.is_success else answer)
+        return answers
 
 
 class Suite:
     """A context with both servers. Kubernetes' answers are kept in the folder `cache`, if one is given."""
 
-    def __init__(self, cache=None):
-        self._cache_folder = cache
+    def __init__(self, cache=None, quiet=15):
+        self._cache_folder, self._quiet = cache, quiet
 
     def __enter__(self):
         with ExitStack() as stack:
@@ -87,7 +107,7 @@ class Suite:
                 self._cache = stack.enter_context(closing(sqlite3.connect(file, timeout=60, isolation_level=None)))
                 self._cache.executescript("pragma synchronous=off; create table if not exists kept(key unique, value)")
             self.version, self.known = upstream.version(), load_known()
-            self.kubernetes, self.capstan = Player(stack, upstream.Kubernetes()), Player(stack, Capstan())
+            self.kubernetes, self.capstan = Player(stack, upstream.Kubernetes(self._quiet)), Player(stack, Capstan())
             self.schemas = Schemas(self.cached("openapi", self._read_openapi))
             self._stack = stack.pop_all()
         return self
@@ -124,16 +144,22 @@ class Suite:
                 if not kinds or base["kind"] in kinds:
                     yield from makers[section](base)
         if "request" in sections and not kinds:
-            yield from requests(generator)
+            yield from requests()
+        if "scenario" in sections and not kinds:  # last, because the controllers then keep running
+            yield from scenarios()
 
     def judge(self, case):
+        def is_expected(index, answer):
+            return not judged(case, [*ours[:index], answer, *ours[index + 1 :]], ours, self.known).unlisted
+
         def ask():
-            answers = self.kubernetes.answers(case)
+            answers = self.kubernetes.answers(case, is_expected)
             assert all(answer.status for answer in answers), f"{case}: {answers}"
             return [[answer.status, answer.body, answer.warnings] for answer in answers]
 
+        ours = self.capstan.answers(case)
         theirs = [Answer(*each) for each in self.cached((case.fixture, case.steps), ask)]
-        return judged(case, theirs, self.capstan.answers(case), self.known)
+        return judged(case, theirs, ours, self.known)
 
 
 def judged(case, theirs, ours, known):

@@ -44,6 +44,10 @@ def version():
 class Kubernetes:
     """A context in which etcd and kube-apiserver run."""
 
+    def __init__(self, quiet):
+        """`quiet` is the number of seconds without a change after which an unexpected state counts as settled."""
+        self._quiet = quiet
+
     def __enter__(self):
         with ExitStack() as self._stack:
             self.folder = Path(self._stack.enter_context(tempfile.TemporaryDirectory(prefix="kubernetes-")))
@@ -97,6 +101,15 @@ class Kubernetes:
         self._start("kube-scheduler", shared)
         own = {"root-ca-file": "apiserver.crt", "flex-volume-plugin-dir": self.folder / "flex"}
         self._start("kube-controller-manager", shared | own | {"node-monitor-grace-period": "1h"})
+
+    def settle(self, look, is_expected):
+        """Returns what `look` returns once that has stayed the same for a while, a short one if it is as expected."""
+        state = None
+        for _ in self.wait("a settled state"):
+            if (latest := look()) != state or latest is None:
+                state, since = latest, time.monotonic()
+            elif time.monotonic() > since + (1 if is_expected(state) else self._quiet):
+                return state
 
     def _start_apiserver(self):
         client, peer, self._port = (self._reserve_port() for _ in range(3))
