@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import Any
 
 from cluster.checkers.checker import Check, Finding, nothing_to_check
 from cluster.checkers.numbers import counted
@@ -86,7 +87,7 @@ def _check_converged(run: Run, _: Options) -> Finding:
     sentences = [
         f"{name}: {row.get('hash')} at revision {row.get('revision')}" for name, row in sorted(replicas.items())
     ]
-    evidence = {"replicas": sorted(replicas)}
+    evidence: dict[str, list[Any]] = {"replicas": sorted(replicas)}
     count = len(replicas)
     if len({row.get("hash") for row in replicas.values()}) == 1:
         if silent := ", ".join(run.finals.get("unanswered") or ()):
@@ -98,7 +99,31 @@ def _check_converged(run: Run, _: Options) -> Finding:
         text = f"{count} replicas are at {len(revisions)} different revisions: {'; '.join(sentences)}"
     else:
         text = f"replicas differ at the same revision: {'; '.join(sentences)}"
+    if (differences := run.finals.get("differences")) and differences["keys"]:
+        keys = [_describe_difference(run, row) for row in differences["keys"]]
+        keys.sort(key=lambda pair: not pair[1])  # a refused write that took effect is the likeliest cause
+        text += f"; {counted(differences['count'], 'key')} differ{'s' * (differences['count'] == 1)}: {keys[0][0]}"
+        sentences += [sentence for sentence, _ in keys]
+        evidence["operations"] = [number for _, numbers in keys for number in numbers]
     return Finding("converged", "violated", text, count, sentences, evidence)
+
+
+def _describe_difference(run: Run, row: Mapping[str, Any]) -> tuple[str, list[int]]:
+    """Returns what the members have under a key, and the refused writes whose value one of them has."""
+    holders: dict[str, list[str]] = {}
+    for member, kv in sorted(row["members"].items()):
+        state = f"{kv.get('value', 'present')} (revision {kv['revision']}, version {kv['version']})" if kv else "absent"
+        holders.setdefault(state, []).append(member)
+    text = f'"{row["key"]}" is ' + ", but ".join(f"{state} on {' and '.join(on)}" for state, on in holders.items())
+    values = {kv.get("value") for kv in row["members"].values() if kv}
+    refused = [
+        number
+        for number, o in enumerate(run.operations)
+        if (o.key, o.kind, o.outcome) == (row["key"], "write", "fail") and str(o.value) in values
+    ]
+    for o in (run.operations[number] for number in refused[:1]):
+        text += f"; the {o.sentence()} was refused ({o.error})"
+    return text, refused
 
 
 CHECKS: Mapping[str, Check] = {
@@ -111,5 +136,9 @@ CHECKS: Mapping[str, Check] = {
     "steady-state": Check(
         "The steady state held before the faults and again after healing.", _check_steady_state, ("moments",)
     ),
-    "converged": Check("At the end all replicas of the store have the same state.", _check_converged, ("finals",)),
+    "converged": Check(
+        "At the end all replicas of the store have the same state; it is unknown if one cannot be read.",
+        _check_converged,
+        ("finals",),
+    ),
 }

@@ -7,6 +7,7 @@ import asyncio
 from typing import Any
 
 from cluster.errors import StatusError
+from cluster.experiments import _member_states
 from cluster.experiments.context import RunContext
 from cluster.experiments.workloads.register import PREFIX
 from store.client.client import prefix_end
@@ -19,11 +20,14 @@ REQUEST_TIMEOUT = 1.0
 
 async def collect(context: RunContext) -> dict[str, Any]:
     """{"store": {member: {"revision", "hash"}}, "unanswered": {member: error}, "keys": {key: value}, "conflicts":
-    [...]}. Only the engine `eventual` has "conflicts". If the keys cannot be read, "problem" says why."""
+    [...]}. Only the engine `eventual` has "conflicts". If the keys cannot be read, "problem" says why. If the
+    replicas differ, "differences" names keys in which they do."""
     replicas, unanswered = await _replicas(context)
     found: dict[str, Any] = {"store": replicas}
     if unanswered:
         found["unanswered"] = unanswered
+    if context.spec.engine in ("raft", "etcd") and len({row["hash"] for row in replicas.values()}) > 1:
+        found |= await _differences(context, replicas)
     store = await context.store()
     try:
         start = PREFIX.encode()
@@ -44,26 +48,61 @@ def _value(data: bytes) -> Any:
 async def _replicas(context: RunContext) -> tuple[dict[str, Any], dict[str, str]]:
     """The revision and hash of each replica as soon as all are equal, or as they are after CONVERGENCE_TIMEOUT; and the
     members that did not answer, with the error."""
-    store = await context.store()
     loop = asyncio.get_running_loop()
-    end = loop.time() + CONVERGENCE_TIMEOUT
+    end, etcd = loop.time() + CONVERGENCE_TIMEOUT, context.spec.engine == "etcd"
     while True:
-        seen: dict[str, Any] = {}
-        unanswered: dict[str, str] = {}
-        try:
-            revision = 0 if context.spec.engine == "eventual" else await store.revision(timeout=REQUEST_TIMEOUT)
-        except StatusError as error:
-            unanswered = dict.fromkeys(context.members, str(error))
-        for member in () if unanswered else context.members:
-            try:
-                at, digest = await store.hash(member, revision, timeout=REQUEST_TIMEOUT)
-                seen[member] = {"revision": at, "hash": digest}
-            except StatusError as error:
-                unanswered[member] = str(error)
+        seen, unanswered = await (_digests_of_keys if etcd else _hashes)(context)
         hashes = {row["hash"] for row in seen.values()}
-        if (not unanswered and len(hashes) == 1) or loop.time() >= end:
+        # A difference between etcd's members is not one of time, so waiting would not end it.
+        if (not unanswered and (etcd or len(hashes) == 1)) or loop.time() >= end:
             return seen, unanswered
         await asyncio.sleep(POLL_INTERVAL)
+
+
+async def _hashes(context: RunContext) -> tuple[dict[str, Any], dict[str, str]]:
+    store, seen, unanswered = await context.store(), dict[str, Any](), dict[str, str]()
+    try:
+        revision = 0 if context.spec.engine == "eventual" else await store.revision(timeout=REQUEST_TIMEOUT)
+    except StatusError as error:
+        return {}, dict.fromkeys(context.members, str(error))
+    for member in context.members:
+        try:
+            at, digest = await store.hash(member, revision, timeout=REQUEST_TIMEOUT)
+            seen[member] = {"revision": at, "hash": digest}
+        except StatusError as error:
+            unanswered[member] = str(error)
+    return seen, unanswered
+
+
+async def _digests_of_keys(context: RunContext) -> tuple[dict[str, Any], dict[str, str]]:
+    """Hashes the keys of etcd's members here. etcd's own hash covers the history too, so it depends on how far a
+    member has come with a compaction, and it is refused at the compacted revision."""
+    store, seen, unanswered = await context.store(), dict[str, Any](), dict[str, str]()
+    for member, at in (await _member_states.comparable_revisions(store, context.members, REQUEST_TIMEOUT)).items():
+        try:
+            if isinstance(at, StatusError):
+                raise at
+            state = await _member_states.read_state(store, member, at, REQUEST_TIMEOUT)
+            seen[member] = {"revision": at, "hash": _member_states.digest(at, state)}
+        except StatusError as error:
+            unanswered[member] = str(error)
+    return seen, unanswered
+
+
+async def _differences(context: RunContext, replicas: dict[str, Any]) -> dict[str, Any]:
+    """Returns the entry "differences", or nothing if the members cannot be read again. Their hashes still differ."""
+    store, loop = await context.store(), asyncio.get_running_loop()
+    end = loop.time() + CONVERGENCE_TIMEOUT
+    while loop.time() < end:
+        try:
+            states = {
+                member: await _member_states.read_state(store, member, row["revision"], REQUEST_TIMEOUT)
+                for member, row in replicas.items()
+            }
+            return {"differences": _member_states.differences(states, PREFIX.encode())}
+        except StatusError:
+            await asyncio.sleep(POLL_INTERVAL)
+    return {}
 
 
 async def _conflicts(context: RunContext) -> list[dict[str, Any]]:

@@ -13,7 +13,21 @@ from cluster.documents.encoding import lookalike, wrapping
 from cluster.errors import UsageError
 from cluster.history.text_blocks import json_parser, whole_lines
 
-Kind = Literal["read", "write", "cas", "delete", "txn", "acquire", "release", "grant", "keepalive", "revoke", "append"]
+Kind = Literal[
+    "read",
+    "write",
+    "cas",
+    "delete",
+    "txn",
+    "acquire",
+    "release",
+    "grant",
+    "keepalive",
+    "revoke",
+    "append",
+    "compact",
+    "watch",
+]
 DatatypeKind = Literal["echo", "generate", "add", "send", "poll", "commit", "committed", "rw-txn"]
 """Of Maelstrom's workloads (`cluster.checkers.datatypes`). Folders of runs hold them, files of histories do not."""
 Outcome = Literal["ok", "fail", "unknown"]
@@ -27,6 +41,8 @@ _CLIENT_OFF = "the client's machine was switched off"
 """The error of an operation that was open at that moment. It says nothing about the service."""
 _FINAL = "final"
 """The mode of the reads with which a run finds out what is left after healing."""
+_WITH_OLD_READ = "old-read"
+"""The mode of a write whose transaction also reads an old revision."""
 _MOST_TURNS = 10**7
 
 
@@ -64,6 +80,8 @@ class Operation:
     | keepalive (key: lease or lock) | None; for a lock its owner | seconds; False: it has expired |
     | revoke (key: the lease) | None | False: it had expired |
     | read (key: the lease) | None | the key that is attached to it; None: it has expired |
+    | compact (key: "") | the revision before which history is dropped | None |
+    | watch (key: "") | the first and the last revision | the events, each (revision, key, "put" or "delete", value) |
 
     `revision`: in a revisioned store that of the change, or the one at which a read was answered; 0: none. `mode`: the
     read mode ("linearizable", "serializable"; "" if the store has only one). `site`: the client's machine, or the
@@ -99,6 +117,12 @@ class Operation:
         """The operation as text: 'write of 3 to "r" by c0 (1.200 to 1.310 s)'."""
         until = f"to {self.end:.3f} s" if self.end < NEVER else "s on, outcome unknown"
         by = f"by {self.client} ({self.start:.3f} {until})"
+        if self.kind == "compact":
+            return f"compaction to revision {self.value} {by}"
+        if self.kind == "watch":
+            return f"watch of revisions {self.value[0]} to {self.value[1]} {by}"
+        if self.mode == _WITH_OLD_READ:
+            return f'write of {self.value!r} to "{self.key}" with a read of an old revision {by}'
         if self.kind in ("write", "append"):
             return f'{self.kind} of {self.value!r} to "{self.key}" {by}'
         if self.kind in ("add", "send"):
@@ -452,11 +476,22 @@ def check_value(operation: Operation, place: str) -> None:
     if operation.kind == "append" and not isinstance(value, str):
         remedy = "an append to a list is a micro-operation of a txn"
         raise UsageError(f"the value of an append must be a text, not {value!r}", place=place, remedy=remedy)
+    if operation.kind == "watch" and not _is_watch(operation):
+        remedy = "[first, last] as the value, and a list of [revision, key, type, value] as the result"
+        raise UsageError("not the revisions and events of a watch", place=place, remedy=remedy)
     if operation.kind != "txn":
         return
     for steps in (value, operation.result) if operation.outcome == "ok" else (value,):
         if not (isinstance(steps, tuple) and all(map(is_micro_operation, steps))):
             raise _no_steps(steps, place)
+
+
+def _is_watch(operation: Operation) -> bool:
+    events = operation.result if operation.outcome == "ok" else ()
+    if not (isinstance(operation.value, tuple) and isinstance(events, tuple)):
+        return False
+    rows = all(isinstance(event, tuple) and len(event) == 4 and type(event[0]) is int for event in events)
+    return rows and [type(each) for each in operation.value] == [int, int]
 
 
 def is_micro_operation(step: Any) -> bool:

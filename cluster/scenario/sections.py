@@ -166,6 +166,12 @@ _READS, _WRITES = (
     FieldSpec("share", "share of writes", 0.25),
 )
 _SWAPS = FieldSpec("share", "share of compare-and-sets", 0.25)
+_PAST = {
+    "compactions": FieldSpec("share", "share of compactions of the whole store to a recent revision", 0.0),
+    "oldReads": FieldSpec(
+        "share", "share of writes in a transaction that reads a recent revision, compacted or not", 0.0
+    ),
+}
 WORKLOADS: Mapping[str, WorkloadSpec] = {
     "register": WorkloadSpec(
         "reads, writes and compare-and-sets of registers; values are unique",
@@ -202,6 +208,8 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
         {
             "writers": FieldSpec("integer", "number of clients that write", 1, most=1000),
             "deletes": FieldSpec("share", "share of deletes among writes", 0.2),
+            **_PAST,
+            "rewinds": FieldSpec("share", "share of events after which a watcher watches recent revisions again", 0.0),
         },
     ),
     "keyspace": WorkloadSpec(
@@ -211,6 +219,7 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
             "writes": replace(_WRITES, default=0.3),
             "deletes": FieldSpec("share", "share of deletes", 0.15),
             "swaps": replace(_SWAPS, default=0.15),
+            **_PAST,
         },
     ),
     "objects": WorkloadSpec(
@@ -246,6 +255,7 @@ CHECK_WORKLOADS: Mapping[str, tuple[str, ...]] = {
     "list-append": ("append",),
     "watch-order": ("watch",),
     "watch-complete": ("watch",),
+    "watch-resumable": ("watch",),
     "lost-writes": ("register", "keyspace", "append", "watch"),
     "phantom-writes": ("register", "keyspace", "append", "watch"),
     "duplicated-writes": ("register", "keyspace", "append", "watch"),

@@ -1,16 +1,18 @@
-"""Watches of the store: ordered, unique, atomic and reliable, as the etcd project tests its own.
+"""Watches of the store: ordered, unique, atomic, reliable and resumable, as the etcd project tests its own.
 
 The reference is every event that any watcher got, and the revisions with which clients' writes were acknowledged.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_left
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from cluster.checkers.checker import Check, Finding, summarize
 from cluster.checkers.options import Option, Options
-from cluster.history.record import freeze
+from cluster.history.record import Operation, freeze
 from cluster.history.run import Run, StoreWatchEvent
 
 WatchViolation = tuple[str, list[int]]
@@ -145,6 +147,47 @@ def _find_missed_events(
             yield text, watcher.events[-1:]
 
 
+def _check_watch_resumable(run: Run, _: Options) -> Finding:
+    """Compares each watch of past revisions with what the same client got from the same member at the time. A member
+    that has diverged from the others therefore does not violate this check."""
+    first_time = {
+        name: sorted(watcher.events, key=lambda n: run.watches[n].revision)
+        for name, watcher in _watchers(run.watches).items()
+    }
+    compactions = {o.value: n for n, o in enumerate(run.operations) if o.kind == "compact" and o.outcome == "ok"}
+    sentences, evidence, looked_at = list[str](), dict[str, list[int]](), 0
+    for number, o in enumerate(run.operations):
+        if o.kind != "watch" or o.outcome != "ok" or o.client not in first_time:
+            continue
+        looked_at += 1
+        events = first_time[o.client]
+        low, high = (
+            bisect_left(events, at, key=lambda n: run.watches[n].revision) for at in (o.value[0], o.value[1] + 1)
+        )
+        if not (difference := _difference(o, [run.watches[n] for n in events[low:high]])):
+            continue
+        border = [compactions[o.value[0]]] if o.value[0] in compactions else []
+        context = "".join(f"; it began exactly at the {run.operations[n].sentence()}" for n in border)
+        sentences.append(f"the {o.sentence()} {difference}{context}")
+        evidence = evidence or {"operations": [*border, number], "watches": events[low:high]}
+    return summarize("watch-resumable", sentences, looked_at, "watches of past revisions", evidence)
+
+
+def _difference(watch: Operation, earlier: Sequence[StoreWatchEvent]) -> str:
+    """Returns how the events of a watch differ from the earlier ones, or "" if they do not."""
+    rows = {(seen.revision, seen.key, seen.type, freeze(seen.value)): seen for seen in earlier}
+    again = Counter(watch.result)
+    for row, seen in rows.items():
+        if row not in again:
+            lost = f"the {_describe_event(seen)} at revision {seen.revision}"
+            return f"ended without an error and without {lost}, which the same watcher had got at {seen.time:.3f} s"
+    for row, count in again.items():
+        if row not in rows or count > 1:
+            how = "twice" if row in rows else "although the same watcher had not got it before"
+            return f'got a {row[2]} on "{row[1]}" at revision {row[0]} {how}'
+    return "" if list(again) == list(rows) else "got its events in another order than before"
+
+
 CHECKS: Mapping[str, Check] = {
     "watch-order": Check(
         "All watchers of the store get the same events, each once and in the order of revisions.",
@@ -156,5 +199,10 @@ CHECKS: Mapping[str, Check] = {
         _check_watch_complete,
         ("watches", "operations"),
         {"within": Option("duration", "changes so close to the end of the run may be missing", 2.0)},
+    ),
+    "watch-resumable": Check(
+        "A watch from a past revision gets the same events again, unless it is refused (workload option `rewinds`).",
+        _check_watch_resumable,
+        ("watches", "operations"),
     ),
 }

@@ -1,10 +1,11 @@
 """Workload `keyspace`: puts, deletes, reads and compare-and-sets, recorded with the store's revisions, for the check
-`linearizable` with model keyspace."""
+`linearizable` with model keyspace. It can also compact the store, and write in transactions that read the past."""
 
 from __future__ import annotations
 
 from functools import partial
 
+from cluster.experiments.workloads import _past
 from cluster.experiments.workloads.client import OperationResult, WorkloadClient, WorkloadType
 from cluster.experiments.workloads.register import read, read_and_swap, store_key, write
 from store.engines import Store
@@ -26,6 +27,10 @@ async def run_client(client: WorkloadClient) -> None:
                 await client.perform("write", key, value, partial(write, store, key, value))
             case "deletes":
                 await client.perform("delete", key, None, partial(delete, store, key))
+            case "compactions":
+                await _past.compact(client, store)
+            case "oldReads":
+                await _past.write_with_old_read(client, store, key)
             case _:
                 await read_and_swap(client, store, key)
 
@@ -36,5 +41,5 @@ async def delete(store: Store, key: str) -> OperationResult:
     return OperationResult(count > 0, done.revision)
 
 
-OPTIONS = {"reads": 0.4, "writes": 0.3, "deletes": 0.15, "swaps": 0.15}
+OPTIONS = {"reads": 0.4, "writes": 0.3, "deletes": 0.15, "swaps": 0.15, "compactions": 0.0, "oldReads": 0.0}
 KEYSPACE = WorkloadType(run_client, "puts, deletes, reads and compare-and-sets, with revisions", OPTIONS)

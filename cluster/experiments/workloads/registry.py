@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from cluster.errors import UsageError
+from cluster.experiments.workloads import _past
 from cluster.experiments.workloads.append import APPEND
 from cluster.experiments.workloads.client import WorkloadType
 from cluster.experiments.workloads.http import HTTP
@@ -49,6 +50,9 @@ def find_workload(workload: Workload, scenario: Scenario, world: str) -> Workloa
         if not fits or isinstance(value, bool) is not isinstance(default, bool):
             remedy = f"a value such as {default!r}"
             raise UsageError(f"{name} cannot be {value!r}", place=workload.place, remedy=remedy)
+        if value and name in _past.OPTIONS and scenario.shape.engine not in ("raft", "etcd"):
+            text = f"{name} needs one history of revisions, and engine {scenario.shape.engine} has none"
+            raise UsageError(text, place=workload.place, remedy="the engine raft or etcd")
     if found.needs == "cluster" and scenario.shape.only == "store":
         remedy = "cluster: {only: cluster}"
         text = f"{workload.type} needs apiservers, and this cluster has none"

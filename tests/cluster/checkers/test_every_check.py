@@ -85,6 +85,13 @@ VIOLATIONS = {
         run(watches=[watched("a", 1, 1), watched("a", 3, 3)], operations=[write(2, 1, 2, revision=2)]),
         "a got revision 3 but not revision 2",
     ),
+    "watch-resumable": (
+        run(
+            watches=[watched("c", 1, type="delete"), watched("c", 2, 2)],
+            operations=[op("compact", 1, 3, 4, key=""), op("watch", (1, 2), 5, 6, ((2, "x", "put", 2),), key="")],
+        ),
+        'without the delete on "x" at revision 1, which the same watcher had got at 1.000 s; it began exactly at the',
+    ),
     "faults-hit": (
         run(strikes=[strike("loss", 5, 6, proof="not confirmed", links=(LinkCount("a", "b", 0, 4),))]),
         "at 5.0 s: not confirmed (0 hit, 4 let through)",

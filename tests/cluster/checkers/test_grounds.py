@@ -173,6 +173,7 @@ def test_every_check_of_an_own_client_rests_on_the_application_and_the_client(na
 
 def test_each_check_that_reads_registers_or_lists_is_known_to_rest_on_own_clients():
     of_locks_and_watches = {"lock-exclusive", "lease-not-early", "watch-order", "watch-complete", "failover"}
+    of_locks_and_watches.add("watch-resumable")
     reading = {name for name, check in CHECKS.items() if "operations" in check.looks_at}
     assert reading - of_locks_and_watches == set(_own_clients.READ_BY)
 
