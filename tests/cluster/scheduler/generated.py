@@ -117,6 +117,8 @@ def a_pod(rng, name, scheduler):
         spec |= extra if rng.random() < 0.15 else {}
     if made["metadata"].get("ownerReferences"):  # the pods of one controller do not select different nodes
         spec.pop("nodeSelector", None)
+        made["metadata"]["labels"]["owner"] = app
+    del made["metadata"]["uid"]
     if rng.random() < 0.1:
         spec["containers"][0]["ports"] = [{"containerPort": 80, "hostPort": 80}]
     return made
