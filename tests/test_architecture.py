@@ -304,7 +304,7 @@ SHELLS_BY_FOLDER = {
     "final_state observer register runner timeline",
     "cluster/experiments/cap": "clients experiment pacelc",
     "cluster/experiments/nemesis": "clock disk machine process",
-    "cluster/experiments/workloads": "_own client http lock objects runner watch",
+    "cluster/experiments/workloads": "_own _past client http lock objects runner watch",
     "cluster/failures": "trial",
     "cluster/gym": "health",
     "cluster/scheduler": "binding component volume_binding",
