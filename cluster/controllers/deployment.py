@@ -43,7 +43,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     plan = PlanBuilder()
     claimed = claim_objects(view, deployment, "ReplicaSet")
     plan.actions.extend(claimed.actions)
-    sets = [rs for rs in claimed.owned if not meta.deleting(rs)]
+    sets = [rs for rs in claimed.owned if not meta.deleting(rs) or meta.deleting(deployment)]
     new = rollout.find_new_replica_set(deployment, sets)
     conditions = status.paused_conditions(deployment, ctx.now)
     state = _SyncState(view, deployment, sets, new, ctx, plan, conditions)
@@ -268,7 +268,7 @@ def _write_status(state: _SyncState) -> None:
     found = status.status_of(deployment, state.sets, state.new, state.conditions, now)
     if state.collision:
         found["collisionCount"] = int(found.get("collisionCount", 0)) + 1
-    old = {name: value for name, value in (deployment.get("status") or {}).items() if value}
+    old = {name: value for name, value in (deployment.get("status") or {}).items() if value or name in found}
     if found != old:
         state.plan.add(Update({**deployment, "status": found}, "status"))
     left = status.progress_deadline_left(deployment, found.get("conditions", []), now)
@@ -279,9 +279,10 @@ def _write_status(state: _SyncState) -> None:
         and not meta.deleting(deployment)
         and rollout.revision_number(deployment) != state.revision
     ):
-        # Last: it changes the resourceVersion that is the status update's precondition.
+        # Last: it changes the resourceVersion that is the status update's precondition. It goes through the status,
+        # because any other change of a Deployment's annotations raises its generation.
         patch = {"metadata": {"annotations": {rollout.REVISION: str(state.revision)}}}
-        state.plan.add(Patch("Deployment", meta.namespace_of(deployment), meta.name_of(deployment), patch))
+        state.plan.add(Patch("Deployment", meta.namespace_of(deployment), meta.name_of(deployment), patch, "status"))
 
 
 _WORKLOAD = workload_keys("Deployment")

@@ -48,7 +48,7 @@ def _find(conditions: Sequence[dict[str, Any]], type: str) -> dict[str, Any]:
 
 
 def counters(deployment: Object, sets: Sequence[Object], new: Object | None) -> dict[str, int]:
-    """The status without conditions; zeros are omitted, as in Kubernetes' JSON."""
+    """The status without conditions; zeros are omitted where Kubernetes' JSON omits them."""
 
     def added(field: str, of: Sequence[Object]) -> int:
         return sum(int((rs.get("status") or {}).get(field) or 0) for rs in of)
@@ -64,7 +64,7 @@ def counters(deployment: Object, sets: Sequence[Object], new: Object | None) -> 
         "terminatingReplicas": added("terminatingReplicas", sets),
         "collisionCount": int((deployment.get("status") or {}).get("collisionCount") or 0),
     }
-    return {name: n for name, n in counts.items() if n}
+    return {name: n for name, n in counts.items() if n or name == "terminatingReplicas"}
 
 
 def is_complete(deployment: Object, counts: dict[str, int]) -> bool:

@@ -160,6 +160,7 @@ def _new_slice(service: Object, ports: str, endpoints: list[Endpoint], names: se
         "kind": "EndpointSlice",
         "metadata": {
             "name": name,
+            "generateName": f"{meta.name_of(service)}-",
             "namespace": meta.namespace_of(service),
             "labels": _labels(service),
             "ownerReferences": [meta.owner_reference(service)],

@@ -60,6 +60,7 @@ def _slices(source: Object) -> Iterator[Object]:
             "kind": "EndpointSlice",
             "metadata": {
                 "name": f"{meta.name_of(source)}-{suffix}",
+                "generateName": f"{meta.name_of(source)}-",
                 "namespace": meta.namespace_of(source),
                 "labels": {**meta.labels_of(source), SERVICE_NAME: meta.name_of(source), MANAGED_BY: MANAGER},
                 "ownerReferences": [meta.owner_reference(source)],

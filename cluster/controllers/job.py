@@ -264,6 +264,7 @@ def _create(sync: _Sync, index: int) -> None:
     if index >= 0:
         failures = next_failures(job, sync.kept.get(index)) if has_limit_per_index(job) else None
         set_index(pod, job, index, failures)
+        pod["metadata"]["generateName"] = pod_prefix(job, index)
     sync.created += 1
     sync.changes += [Create(pod), Emit(job, "Normal", "SuccessfulCreate", f"Created pod: {meta.name_of(pod)}")]
 

@@ -13,6 +13,7 @@ from typing import Any, Protocol
 
 from cluster.api import meta
 from cluster.api.kinds import kind_key
+from cluster.api.wire._empty_values import same
 from cluster.client.cache import Cache
 from cluster.client.client import Client
 from cluster.controllers.controller import Failure
@@ -140,6 +141,8 @@ class PlanExecutor:
             match action:
                 case Create():
                     self._cache.record_write(await self._create(action.obj))
+                case Update() if self._is_stored(action.obj):
+                    pass
                 case Update():
                     obj = _chained(action.obj, kind_key(action.obj), meta.key_of(action.obj), chain)
                     answer = await self._client.update(obj, subresource=action.subresource)
@@ -154,6 +157,12 @@ class PlanExecutor:
                     await self._delete(action)
         except StatusError as error:
             raise PlanFailed(_failure(action, error), error) from error
+
+    def _is_stored(self, obj: Object) -> bool:
+        """Returns whether the cache has this very version. A controller may want a 0 or [] that is never stored, and
+        would else write it again at each reconciliation."""
+        cached = self._cache.get(kind_key(obj), meta.namespace_of(obj), meta.name_of(obj))
+        return cached is not None and same(obj, cached)
 
     async def _create(self, obj: Object) -> Object:
         """The stored object. If the outcome of the request is unknown, a read finds out: another create with a new name
@@ -211,7 +220,7 @@ class PlanExecutor:
                 for item in (await self._client.list(kind, action.namespace))["items"]
             ]
             status = action.status(obj, listed)
-            if status != obj.get("status"):
+            if not same({**obj, "status": status}, obj):
                 self._cache.record_write(await self._client.update({**obj, "status": status}, subresource="status"))
         except StatusError as error:
             if error.reason != "NotFound":

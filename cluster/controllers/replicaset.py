@@ -16,6 +16,7 @@ BURST = 500
 CREATE_BURST = 127
 """Fewer are created: the status is written between two plans."""
 DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
+_WRITTEN_IF_ZERO = ("replicas", "terminatingReplicas")
 _PHASES = {"Pending": 0, "Unknown": 1, "Running": 2}
 
 
@@ -32,7 +33,8 @@ def reconcile(view: View, key: str, ctx: Context, kind: str = "ReplicaSet") -> P
     if failure is not None:
         # The last plan failed: write this to the status first, because this plan may fail at the same action.
         _write_status(plan, rs, claimed.owned, ctx, failure)
-        plan.add(Emit(rs, "Warning", failure[0], failure[1]))
+        doing = "creating" if failure[0] == "FailedCreate" else "deleting"
+        plan.add(Emit(rs, "Warning", failure[0], f"Error {doing}: {failure[1]}"))
     if not meta.deleting(rs):
         _scale(plan, view, rs, active, ctx)
     if failure is None:
@@ -69,6 +71,7 @@ def new_pod(owner: Object, name: str) -> Object:
     template = owner["spec"]["template"]
     source = template.get("metadata") or {}
     metadata: dict[str, Any] = {"name": name, "namespace": meta.namespace_of(owner)}
+    metadata["generateName"] = f"{meta.name_of(owner)}-"  # as in Kubernetes, although the name is chosen here
     for field in ("labels", "annotations", "finalizers"):
         if source.get(field):
             metadata[field] = meta.deep_copy(source[field])
@@ -135,9 +138,9 @@ def _failure(rs: Object, active: list[Object], failure: Failure | None) -> tuple
         # and this change would trigger the next attempt at once.
         prefix = _prefix(rs)
         message = re.sub(rf'"{re.escape(prefix)}[a-z0-9]+"', f'"{prefix}"', failure.message)
-        return "FailedCreate", f"Error creating: {message}"
+        return "FailedCreate", message
     if difference > 0 and failure.verb == "delete":
-        return "FailedDelete", f"Error deleting: {failure.message}"
+        return "FailedDelete", failure.message
     return None
 
 
@@ -156,14 +159,14 @@ def _write_status(
     }
     if rs["kind"] == "ReplicaSet":
         counts["terminatingReplicas"] = sum(1 for pod in pods if meta.deleting(pod) and not views.pod_terminal(pod))
-    status: dict[str, Any] = {name: n for name, n in counts.items() if n or name == "replicas"}
+    status: dict[str, Any] = {name: n for name, n in counts.items() if n or name in _WRITTEN_IF_ZERO}
     conditions = [c for c in old.get("conditions") or [] if c.get("type") != "ReplicaFailure" or failure]
     if failure:
         stamp = meta.timestamp(ctx.now)
         conditions = meta.set_condition(conditions, "ReplicaFailure", "True", failure[0], failure[1], stamp)
     if conditions:
         status["conditions"] = conditions
-    if {name: value for name, value in old.items() if value or name == "replicas"} != status:
+    if {name: value for name, value in old.items() if value or name in _WRITTEN_IF_ZERO} != status:
         plan.add(Update({**rs, "status": status}, "status"))
 
 

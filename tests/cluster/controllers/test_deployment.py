@@ -185,7 +185,7 @@ def test_complete() -> None:
     (update,) = of(plan, Update)
     counts = {name: n for name, n in update.obj["status"].items() if name != "conditions"}
     same = dict.fromkeys(("replicas", "updatedReplicas", "readyReplicas", "availableReplicas"), 4)
-    assert counts == {"observedGeneration": 1, **same}
+    assert counts == {"observedGeneration": 1, "terminatingReplicas": 0, **same}
     assert condition(plan, "Progressing")["reason"] == "NewReplicaSetAvailable"
     assert condition(plan, "Available")["reason"] == "MinimumReplicasAvailable"
     assert plan.actions[-1] == Patch(

@@ -182,7 +182,7 @@ def test_a_deployment_counts_its_terminating_pods() -> None:
     async def scenario(real: Real) -> None:
         scene, town = await running(real, "n0")
         await scene.client.scale("Deployment", "web", "default", 1)
-        for dead, count in ((["n0"], 2), ([], None)):
+        for dead, count in ((["n0"], 2), ([], 0)):
             scene.dead = dead
             await asyncio.sleep(2)
             assert (await scene.items("Deployment"))[0]["status"].get("terminatingReplicas") == count

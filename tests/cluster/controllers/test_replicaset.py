@@ -167,6 +167,7 @@ def test_status_counts() -> None:
         "readyReplicas": 2,
         "availableReplicas": 1,
         "observedGeneration": 1,
+        **({"terminatingReplicas": 0} if owner["kind"] == "ReplicaSet" else {}),
     }
     assert plan.requeue_after == 20
 
