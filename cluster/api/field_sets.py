@@ -13,6 +13,7 @@ Everything else is one field as a whole, such as a list without keys or a select
 from __future__ import annotations
 
 import json
+from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
@@ -33,7 +34,7 @@ ATOMIC = frozenset((
 ))  # fmt: skip
 """Structs that are one field (Kubernetes: x-kubernetes-map-type atomic)."""
 ATOMIC_MAPS = frozenset((("ServiceSpec", "selector"), ("PodSpec", "nodeSelector")))
-ATOMIC_TYPE = Type("whole", lambda value, path, errors: None)
+ATOMIC_TYPE = Type("whole", lambda value, path, errors: None, atomic=True)
 """The type of maps that are one field."""
 
 
@@ -109,15 +110,25 @@ def _compact(value: Any) -> str:
 def _parts(type: Type | None, value: Any) -> dict[PathElement, tuple[Type | None, Any]] | None:
     """The fields directly below a value, in order; None if the value is one field."""
     if isinstance(value, dict):
-        if type is ATOMIC_TYPE or (isinstance(type, Struct) and type.name in ATOMIC):
-            return None
-        return {f"f:{name}": (_inner(type, name), item) for name, item in value.items()}
+        return None if _is_atomic(type) else {f"f:{name}": (_inner(type, name), item) for name, item in value.items()}
     if not isinstance(value, list) or not isinstance(type, ListOf) or not (type.keys or type.set):
         return None
-    steps = [_step(type, item) for item in value]
-    if None in steps or len(set(steps)) != len(steps):
-        return None  # entries without a key or with the same key cannot be owned separately
-    return {step: (type.item, item) for step, item in zip(steps, value, strict=True) if step is not None}
+    parts: dict[PathElement, tuple[Type | None, Any]] = {}
+    for item in value:
+        step = _step(type, item)
+        if step is None:
+            return None  # entries without a key cannot be owned separately
+        parts[step] = (None, (*_entries([parts[step][1]]), item)) if step in parts else (type.item, item)
+    return parts
+
+
+def _entries(parts: Iterable[Any]) -> list[Any]:
+    """Returns the entries of a list from its parts. Entries that share a key are one field, which is a tuple."""
+    return [entry for part in parts for entry in (part if isinstance(part, tuple) else (part,))]
+
+
+def _is_atomic(type: Type | None) -> bool:
+    return type is not None and (type.atomic or type.name in ATOMIC)
 
 
 def _inner(type: Type | None, name: str) -> Type | None:
@@ -156,66 +167,51 @@ def _joins(type: Type | None, one: Any, other: Any) -> bool:
 
 
 def field_set(type: Type | None, value: Any, path: Path = (), *, include_maps: bool = False) -> Fields:
-    """The fields of an applied object. `include_maps`: the creator of an object owns its maps as well as their keys."""
+    """Returns the fields of an applied object. With `include_maps` they are those that an update owns when it adds the
+    value: every map and list is then a field, as well as what it holds."""
     return frozenset(_fields(type, value, path, include_maps))
 
 
 def _fields(type: Type | None, value: Any, path: Path, made: bool) -> Iterator[Path]:
     parts = _parts(type, value)
-    if not parts:
-        if path:
-            yield path
-        return
-    if path and (path[-1][:2] != "f:" or (made and isinstance(value, dict) and not isinstance(type, Struct))):
+    if path and (made or parts is None or value == {}):
         yield path
-    for step, (inner, item) in parts.items():
+    for step, (inner, item) in (parts or {}).items():
+        if not (
+            isinstance(type, Struct) and type.field(step[2:])
+        ):  # an entry of a list or a key of a map is a field, whatever it holds
+            yield (*path, step)
         yield from _fields(inner, item, (*path, step), made)
 
 
 def encode_value(type: Type | None, value: Any) -> dict[str, Any]:
     """The same as `encode(field_set(..., include_maps=True))`, but in one pass: every create needs it."""
-    if not isinstance(value, dict):
+    if value.__class__ is not dict:
         return _encoded_list(type, value)
-    if type is ATOMIC_TYPE or (isinstance(type, Struct) and type.name in ATOMIC):
-        return {}
-    tree: dict[str, Any] = {}
     plan = _plan if len(value) <= _MOST_PLANNED and isinstance(type, Struct) else _steps
-    for name, step, inner, dotted in plan(type, tuple(value)):
+    tree: dict[str, Any] = {}
+    for name, step, inner in plan(type, tuple(value)):
         item = value[name]
-        if item.__class__ in _LEAVES:
-            tree[step] = _EMPTY
-            continue
-        below = encode_value(inner, item)
-        if below and dotted and isinstance(item, dict):
-            below = {".": _EMPTY, **below}
-        tree[step] = below
+        below = None if item.__class__ in _LEAVES else encode_value(inner, item)
+        tree[step] = {".": _EMPTY, **below} if below else _EMPTY
     return tree
 
 
-@lru_cache(maxsize=8192)
-def _plan(type: Type | None, names: tuple[str, ...]) -> list[tuple[str, PathElement, Type | None, bool]]:
-    """For a map with these keys: (key, path element, type, whether a map there is a field itself), in order. Cached,
-    since one client writes objects with the same keys again and again."""
-    return list(_steps(type, names))
+def _steps(type: Type | None, names: tuple[str, ...]) -> list[tuple[str, PathElement, Type | None]]:
+    """Returns the key, path element and type of each field of a map with these keys, in order."""
+    return [] if _is_atomic(type) else [(name, f"f:{name}", _inner(type, name)) for name in sorted(names)]
 
 
-def _steps(type: Type | None, names: tuple[str, ...]) -> Iterator[tuple[str, PathElement, Type | None, bool]]:
-    for name in sorted(names):
-        inner = _inner(type, name)
-        yield name, f"f:{name}", inner, not isinstance(inner, Struct)
+_plan = lru_cache(maxsize=8192)(_steps)
+"""One client writes structs with the same keys again and again."""
 
 
 def _encoded_list(type: Type | None, value: Any) -> dict[str, Any]:
-    if not isinstance(value, list) or not isinstance(type, ListOf) or not (type.keys or type.set):
-        return {}
     tree: dict[str, Any] = {}
-    for item in value:
-        step = _step(type, item)
-        if step is None or step in tree:
-            return {}  # as in `_parts`
-        below = encode_value(type.item, item)
-        tree[step] = {".": _EMPTY, **below} if below else below
-    return dict(sorted(tree.items())) if len(tree) > 1 else tree
+    for step, (inner, item) in sorted((_parts(type, value) or {}).items()):
+        below = encode_value(inner, item)
+        tree[step] = {".": _EMPTY, **below} if below else _EMPTY
+    return tree
 
 
 _EMPTY: dict[str, Any] = {}
@@ -250,10 +246,12 @@ def compare(type: Type | None, old: Any, new: Any) -> Changes:
 def _compare(type: Type | None, old: Any, new: Any, path: Path, changes: Changes) -> None:
     if old is new or (old == new and old.__class__ is new.__class__):
         return
-    if not _joins(type, old, new):
+    before, after = _parts(type, old), _parts(type, new)
+    if old is None and after:
+        before = {}
+    if before is None or after is None or (old is not None and old.__class__ is not new.__class__):
         changes.modified.add(path)
         return
-    before, after = _parts(type, old) or {}, _parts(type, new) or {}
     for step in before:
         if step not in after:
             changes.removed.add((*path, step))
@@ -268,23 +266,33 @@ def _compare(type: Type | None, old: Any, new: Any, path: Path, changes: Changes
 
 
 def merge(type: Type | None, live: Any, config: Any) -> Any:
-    """A new value: `live` with everything in `config`. Lists have the order of `config`; entries that only `live` has
-    stay before the entries that followed them."""
+    """Returns a new value: `live` with everything in `config`. A null replaces only what is one field."""
+    if config is None and _parts(type, live):
+        return deep_copy(live)
     if not _joins(type, live, config):
         return deep_copy(config)
     before, after = _parts(type, live) or {}, _parts(type, config) or {}
-    both = {step: merge(after[step][0], before[step][1], after[step][1]) for step in after if step in before}
+    merged = {step: deep_copy(item) for step, (_, item) in before.items() if step not in after}
+    for step, (inner, item) in after.items():
+        merged[step] = merge(inner, before[step][1], item) if step in before else deep_copy(item)
     if isinstance(live, dict):
-        new = {name: deep_copy(item) for name, item in config.items() if f"f:{name}" not in before}
-        return {name: both.get(f"f:{name}", item) for name, item in deep_copy(live).items()} | new
-    result, waiting = [], list(before)
-    for step, (_, item) in after.items():
-        if step in before:
-            while step in waiting and (first := waiting.pop(0)) != step:
-                if first not in after:
-                    result.append(deep_copy(before[first][1]))
-        result.append(both.get(step, deep_copy(item)))
-    return result + [deep_copy(before[step][1]) for step in waiting if step not in after]
+        return {step[2:]: merged[step] for step in {**before, **after}}
+    return _entries(merged[step] for step in _merged_order(list(before), list(after)))
+
+
+def _merged_order(live: list[PathElement], config: list[PathElement]) -> Iterator[PathElement]:
+    """Yields the entries of `config` in their order. Before each come those that only `live` has, as far as they stand
+    there before the next entry that both have."""
+    ahead, known, wanted = deque(live), set(live), set(config)
+    shared = deque(step for step in config if step in known)
+    for step in config:
+        while ahead and not (shared and ahead[0] == shared[0]):
+            if (own := ahead.popleft()) not in wanted:
+                yield own
+        yield step
+        if step in known:
+            shared.popleft()
+    yield from (own for own in ahead if own not in wanted)
 
 
 def remove_fields(type: Type | None, value: Any, gone: set[Path], path: Path = ()) -> Any:
@@ -303,7 +311,7 @@ def remove_fields(type: Type | None, value: Any, gone: set[Path], path: Path = (
         kept[step] = left
     if isinstance(value, dict):
         return {step[2:]: item for step, item in kept.items()}
-    return list(kept.values())
+    return _entries(kept.values())
 
 
 def orphaned_fields(last: Iterable[Path], kept: Iterable[Path]) -> set[Path]:

@@ -8,10 +8,14 @@ The rules are those of Kubernetes' "Server-Side Apply". A manager is the name of
     3. An Apply removes a field that its manager applied before, leaves out now, and owned alone.
     4. An Update of an object without managedFields tracks nothing. At the first Apply all existing fields belong to the
        manager `before-first-apply`.
+    5. The manager `kubectl` takes over the fields that a client-side `kubectl apply` has set, without a conflict.
+
+Objects are compared as Go writes them. A struct that is no pointer is always there, so no update adds or owns it.
 """
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
@@ -19,8 +23,10 @@ from typing import Any
 from cluster.api import field_sets
 from cluster.api.field_errors import MAX_REPORTED
 from cluster.api.field_sets import Fields, compare, field_set, format_path, remove_fields, without_subtrees
-from cluster.api.meta import Object
+from cluster.api.meta import Object, annotations_of, dict_or_empty
+from cluster.api.scalars import ANNOTATIONS_LIMIT, utf8_size
 from cluster.api.schema import Struct
+from cluster.api.wire.zero_values import with_zero_values
 from cluster.errors import StatusError
 
 APPLY, UPDATE = "Apply", "Update"
@@ -28,10 +34,12 @@ BEFORE = "before-first-apply"
 ANCIENT = "ancient-changes"
 MAX_UPDATE_MANAGERS = 10
 """Entries of updates that are kept; older ones are merged under one name (Kubernetes: defaultMaxUpdateManagers)."""
-_SERVER_FIELDS = ("name", "namespace", "generateName", "creationTimestamp", "deletionTimestamp",
+_SERVER_FIELDS = ("name", "namespace", "creationTimestamp", "deletionTimestamp",
                   "deletionGracePeriodSeconds", "selfLink", "uid", "generation", "managedFields",
                   "resourceVersion")  # fmt: skip
 """Fields of metadata that have no owner."""
+_KUBECTL = "kubectl"
+_LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,14 +130,41 @@ def ownable_fields(obj: Object) -> Object:
     return {**rest, "metadata": meta} if meta else rest
 
 
+def _compared(obj: Object) -> Object:
+    return {"metadata": {}, **ownable_fields(with_zero_values(obj))}
+
+
+def _blank(obj: Object) -> Object:
+    """Returns the object of the same kind in which nothing is set."""
+    return {"apiVersion": obj["apiVersion"], "kind": obj["kind"], "metadata": {}}
+
+
+def _changes(struct: Struct | None, old: Object, new: Object) -> field_sets.Changes:
+    return compare(struct, _compared(old), _compared(new))
+
+
 # ── create and update ────────────────────────────────────────────────────────────────────────────────────────
 
 
 def track_create(obj: Object, manager: Manager) -> Object:
-    """A new object. Its creator owns everything except the status."""
-    mine = {name: value for name, value in ownable_fields(obj).items() if name != "status"}
+    """Returns a new object whose creator owns everything in which it differs from a blank one."""
+    value = _compared(obj)
+    tree = _without_blank(field_sets.encode_value(manager.struct, value), value, _compared(_blank(obj)))
     row = _row(Entry(manager.name, UPDATE, manager.version, manager.time, frozenset(), manager.subresource))
-    return with_entries(obj, [{**row, "fieldsV1": field_sets.encode_value(manager.struct, mine)}])
+    return with_entries(obj, [{**row, "fieldsV1": tree}] if tree else [])
+
+
+def _without_blank(tree: Object, value: Object, blank: Object) -> Object:
+    """Removes the fields that a blank object has as well from the FieldsV1 of `value`, in place."""
+    for name, zero in blank.items():
+        step = f"f:{name}"
+        if value.get(name) == zero:
+            tree.pop(step, None)
+        elif below := tree.get(step):
+            del below["."]
+            if type(zero) is dict and not _without_blank(below, value[name], zero):
+                del tree[step]
+    return tree
 
 
 def track_update(old: Object, new: Object, manager: Manager) -> Object:
@@ -142,7 +177,7 @@ def track_update(old: Object, new: Object, manager: Manager) -> Object:
         entries = parse_entries(given or had)
     except ValueError:
         entries, given = parse_entries(had), None
-    changes = compare(manager.struct, ownable_fields(old), ownable_fields(new))
+    changes = _changes(manager.struct, old, new)
     if not changes:
         return with_entries(new, serialize_entries(entries) if given and given != had else had)
     mine = Entry(manager.name, UPDATE, manager.version, manager.time, frozenset(), manager.subresource)
@@ -150,7 +185,7 @@ def track_update(old: Object, new: Object, manager: Manager) -> Object:
     for entry in entries:
         fields = without_subtrees(entry.fields, changes.removed)
         if entry.key == mine.key:
-            mine = replace(mine, fields=fields)
+            mine = replace(mine if changes.touched else entry, fields=fields)
         else:
             result.append(replace(entry, fields=fields - changes.touched))
     mine = replace(mine, fields=mine.fields | changes.touched)
@@ -169,14 +204,14 @@ def entries_for_change(manager: Manager, changes: field_sets.Changes) -> list[Ob
 
 def entries_for_apply(config: Object, manager: Manager) -> list[Object]:
     """managedFields of an object that was created by applying `config`."""
-    fields = field_set(manager.struct, ownable_fields(_without_nulls(config)))
+    fields = field_set(manager.struct, ownable_fields(config))
     return serialize_entries([Entry(manager.name, APPLY, manager.version, manager.time, fields, manager.subresource)])
 
 
 def server_side_apply(live: Object, config: Object, manager: Manager, *, force: bool = False) -> Object:
     """`live` with `config` applied, and its new owners; `live` itself if nothing changes. StatusError Conflict, with a
     cause for each field that other managers own."""
-    applied = ownable_fields(_without_nulls(config))
+    applied = ownable_fields(config)
     struct = manager.struct
     mine = Entry(manager.name, APPLY, manager.version, manager.time, field_set(struct, applied), manager.subresource)
     entries = _entries_of(live, struct)
@@ -187,15 +222,18 @@ def server_side_apply(live: Object, config: Object, manager: Manager, *, force: 
     if last is not None:
         kept = {path for entry in others for path in entry.fields} | mine.fields
         after = remove_fields(struct, after, field_sets.orphaned_fields(last.fields, kept))
-    changes = compare(struct, before, after)
-    if not force:
-        check_conflicts(others, changes.touched)
-    if not changes and last is not None and last.fields == mine.fields:
-        return live
-    others = [replace(e, fields=without_subtrees(e.fields - changes.touched, changes.removed)) for e in others]
     server = {name: value for name, value in live["metadata"].items() if name in _SERVER_FIELDS}
-    identity = {"apiVersion": live["apiVersion"], "kind": live["kind"]}
-    whole = {**identity, **after, "metadata": {**server, **after.get("metadata", {})}}
+    whole = {**_blank(live), **after, "metadata": {**server, **after.get("metadata", {})}}
+    changes = _changes(struct, live, whole)
+    if not force:
+        check_conflicts(others, changes.touched - _applied_on_the_client(live, manager))
+    if manager.name == _KUBECTL and dict_or_empty(whole["metadata"].get("annotations")).get(_LAST_APPLIED):
+        whole = _with_last_applied(whole, config)
+    if not changes:
+        if last is not None and last.fields == mine.fields and annotations_of(whole) == annotations_of(live):
+            return live
+        mine = replace(mine, time=last.time if last else "")  # the time is that of the manager's last change
+    others = [replace(e, fields=without_subtrees(e.fields - changes.touched, changes.removed)) for e in others]
     return with_entries(whole, serialize_entries([*others, mine]))
 
 
@@ -207,14 +245,35 @@ def _entries_of(live: Object, struct: Struct | None) -> list[Entry]:
     if entries or live["metadata"].get("managedFields") == []:
         return entries  # an empty list: the object is tracked, but has no owners
     time = str(live["metadata"].get("creationTimestamp") or "")
-    fields = field_set(struct, ownable_fields(live), include_maps=True)
+    fields = frozenset(_changes(struct, _blank(live), live).touched)
     return [Entry(BEFORE, UPDATE, str(live["apiVersion"]), time, fields)]
 
 
-def _without_nulls(value: Any) -> Any:
-    if isinstance(value, dict):
-        return {name: _without_nulls(item) for name, item in value.items() if item is not None}
-    return [_without_nulls(item) for item in value] if isinstance(value, list) else value
+def _applied_on_the_client(live: Object, manager: Manager) -> Fields:
+    """Returns the fields that kubectl may take over: those that are still as its last-applied annotation says."""
+    try:
+        last = json.loads(annotations_of(live).get(_LAST_APPLIED, "") if manager.name == _KUBECTL else "")
+    except (ValueError, RecursionError):
+        return frozenset()
+    if type(last) is not dict or last.get("apiVersion") != manager.version or type(last.get("metadata")) is not dict:
+        return frozenset()
+    applied = ownable_fields(last)
+    since = compare(manager.struct, applied, _compared(live))
+    return without_subtrees(field_set(manager.struct, applied) - since.touched, since.removed)
+
+
+def _with_last_applied(obj: Object, config: Object) -> Object:
+    """Keeps the annotation up to date, so that a later client-side `kubectl apply` deletes the right fields."""
+    own = config["metadata"]
+    if type(own.get("annotations")) is dict:
+        own = {**own, "annotations": {k: v for k, v in own["annotations"].items() if k != _LAST_APPLIED}}
+    text = json.dumps({**config, "metadata": own}, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
+    for letter in "<>&":  # as Go and kubectl write them
+        text = text.replace(letter, f"\\u{ord(letter):04x}")
+    annotations = {**annotations_of(obj), _LAST_APPLIED: f"{text}\n"}
+    if sum(utf8_size(f"{key}{value}") for key, value in annotations.items()) > ANNOTATIONS_LIMIT:
+        del annotations[_LAST_APPLIED]
+    return {**obj, "metadata": {**obj["metadata"], "annotations": annotations}}
 
 
 def check_conflicts(others: Sequence[Entry], touched: set[field_sets.Path]) -> None:

@@ -116,24 +116,40 @@ class FieldSelector:
         return ",".join(f"{r.path}{'=' if r.equal else '!='}{r.value}" for r in self.requirements)
 
 
-_NUMBERS = {"status.successful": "status.succeeded", "status.replicas": "status.replicas"}
-"""Fields that are 0 if they are absent, and their paths: a Job's status.successful selects by status.succeeded."""
+_COMPUTED: dict[str, tuple[tuple[str, ...], str]] = {
+    "spec.hostNetwork": (("spec.hostNetwork",), "false"),
+    "spec.unschedulable": (("spec.unschedulable",), "false"),
+    "status.replicas": (("status.replicas",), "0"),
+    "status.successful": (("status.succeeded",), "0"),
+    "source": (("source.component", "reportingComponent"), ""),
+}
+"""Selectable fields of built-in kinds that are more than the text at their path. Each has the paths of which the first
+that is set counts, and its text if none is set."""
 
 
 def field_text(obj: Mapping[str, Any], path: str) -> str:
-    """The field at a dotted path as a field selector compares it; "" if it is absent."""
-    number = _NUMBERS.get(path)
-    absent = "" if number is None else "0"
+    """Returns the field at a dotted path as a field selector compares it. An absent field is "", unless it is a number
+    or a boolean of a built-in kind."""
+    if path not in _COMPUTED or not _is_built_in(obj):
+        return _text_at(obj, path)
+    paths, absent = _COMPUTED[path]
+    return next(filter(None, (_text_at(obj, each) for each in paths)), absent)
+
+
+def _is_built_in(obj: Mapping[str, Any]) -> bool:
+    """The group of a custom kind has a dot, and those of the kinds with computed fields have none."""
+    return "." not in str(obj.get("apiVersion", ""))
+
+
+def _text_at(obj: Mapping[str, Any], path: str) -> str:
     value: Any = obj
-    for part in (number or path).split("."):
+    for part in path.split("."):
         if type(value) is not dict and not isinstance(value, Mapping):
-            return absent
+            return ""
         value = value.get(part)
-    if value is None:
-        return absent
     if isinstance(value, bool):
         return "true" if value else "false"
-    return str(value)
+    return "" if value is None else str(value)
 
 
 @lru_cache(maxsize=1024)

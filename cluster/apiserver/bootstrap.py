@@ -1,5 +1,5 @@
-"""Creates the first objects of a cluster: four namespaces, the Service default/kubernetes with its endpoints, and a
-StorageClass for each kind of disk.
+"""Creates the first objects of a cluster: four namespaces, the Service default/kubernetes with its endpoints, a
+StorageClass for each kind of disk, and the two PriorityClasses of the system.
 
 Idempotent: every apiserver does it when it starts, also several at once. Objects that exist are not changed.
 """
@@ -12,6 +12,7 @@ from typing import Any
 from cluster.api.core.volume_views import IS_DEFAULT, LOCAL_DRIVER, NETWORK_DRIVER
 from cluster.api.kinds import KINDS
 from cluster.api.meta import key_of
+from cluster.apiserver.admission.priority import SYSTEM_PRIORITIES
 from cluster.apiserver.arguments import Arguments
 from cluster.apiserver.call import Call
 from cluster.apiserver.registry.service_allocator import ServiceRanges
@@ -87,6 +88,19 @@ def storage_classes() -> list[Object]:
     ]
 
 
+def _priority_classes() -> list[Object]:
+    return [
+        {
+            "apiVersion": "scheduling.k8s.io/v1",
+            "kind": "PriorityClass",
+            "metadata": {"name": name},
+            "value": value,
+            "description": f"For pods of the system that the {name.split('-')[1]} cannot work without.",
+        }
+        for name, value in SYSTEM_PRIORITIES.items()
+    ]
+
+
 async def bootstrap(
     writes: WriteVerbs, cache: WatchCache, ranges: ServiceRanges, timeout: float, advertise: str = ""
 ) -> None:
@@ -103,7 +117,8 @@ async def bootstrap(
                 created = await _create(writes, obj, timeout)
 
     # The classes need none of the others, and must not make a boot longer.
-    await asyncio.gather(ensure(initial_objects(ranges, advertise)), *(ensure([c]) for c in storage_classes()))
+    classes = (*storage_classes(), *_priority_classes())
+    await asyncio.gather(ensure(initial_objects(ranges, advertise)), *(ensure([each]) for each in classes))
 
 
 async def _create(writes: WriteVerbs, obj: Object, timeout: float) -> bool:

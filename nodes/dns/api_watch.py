@@ -61,7 +61,8 @@ class ApiWatch:
         async with session.get(self._url, params=self._params) as response:
             listed = await response.json()
         self._revision = listed["metadata"]["resourceVersion"]
-        self._replace(listed["items"])
+        type_meta = {"apiVersion": listed["apiVersion"], "kind": listed["kind"].removesuffix("List")}
+        self._replace([{**type_meta, **item} for item in listed["items"]])
 
     def _replace(self, items: list[Object]) -> None:
         found = {key_of(each): each for each in items}

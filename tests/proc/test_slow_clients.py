@@ -70,11 +70,20 @@ async def told(port: int, *pieces: bytes) -> Any:
 
 
 @pytest.mark.parametrize(
-    "pieces", [(), (b"G",), (HEAD[:20],), tuple(bytes((byte,)) for byte in HEAD[:6]), (HEAD, b"X-Slow: 1\r\n")]
+    "pieces", [(b"G",), (HEAD[:20],), tuple(bytes((byte,)) for byte in HEAD[:6]), (HEAD, b"X-Slow: 1\r\n")]
 )
 def test_request_headers_without_an_end(monkeypatch: pytest.MonkeyPatch, pieces: tuple[bytes, ...]) -> None:
     async def story(port: int) -> None:
         assert await told(port, *pieces) == "the head of a request did not come within 0.3 seconds"
+
+    at_a_door(monkeypatch, story)
+
+
+def test_a_connection_that_was_never_used_is_closed_without_an_answer(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def story(port: int) -> None:
+        with socket.create_connection(("127.0.0.1", port)) as client:
+            client.setblocking(False)
+            assert await asyncio.get_running_loop().sock_recv(client, 65536) == b""
 
     at_a_door(monkeypatch, story)
 

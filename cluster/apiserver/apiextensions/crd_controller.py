@@ -151,10 +151,10 @@ class CrdController:
             strategy.check_preconditions(kind, old, uid_of(definition), version)
             return finish_update(old, change(old))
 
-        await self._writes.change_status(kind, key_of(definition), self._call(), outcome)
+        await self._writes.change_status(kind, key_of(definition), self._call(), outcome, "status")
 
     def _call(self) -> Call:
-        return Call(Arguments({}), asyncio.get_running_loop().time() + self._timeout)
+        return Call(Arguments({"fieldManager": "kube-apiserver"}), asyncio.get_running_loop().time() + self._timeout)
 
 
 def _with_finalizers(obj: Object, finalizers: list[str]) -> Object:

@@ -6,11 +6,11 @@ from __future__ import annotations
 from typing import Any
 
 from cluster.api import conversion, strict_fields
-from cluster.api.field_errors import MAX_REPORTED, format_value
+from cluster.api.field_errors import MAX_REPORTED, UNDECODABLE, FieldError, format_value
 from cluster.api.kinds import Kind
 from cluster.api.meta import Object
 from cluster.apiserver.call import Call
-from cluster.apiserver.errors import bad_request
+from cluster.apiserver.errors import bad_request, invalid
 from cluster.errors import StatusError
 
 
@@ -47,8 +47,13 @@ def require_well_formed(kind: Kind, obj: Any, *, typed: bool = True) -> Object:
         raise bad_request("metadata is a map")
     for field in ("name", "namespace", "generateName", "resourceVersion", "uid"):
         value = meta.get(field)
-        if value is not None and (type(value) is not str or "/" in value):
-            raise bad_request(f'metadata.{field} is a string without "/"')
+        if value is not None and type(value) is not str:
+            raise bad_request(f"metadata.{field} is a string")
+        if value and "/" in value and field in ("name", "namespace"):  # it would lead to the key of another object
+            why = f"Invalid value: {format_value(value)}: may not contain '/'"
+            raise invalid(
+                kind, str(meta.get("name") or ""), [FieldError(f"metadata.{field}", "FieldValueInvalid", why)]
+            )
     finalizers = meta.get("finalizers") or []
     if type(finalizers) is not list or any(type(finalizer) is not str for finalizer in finalizers):
         raise bad_request("metadata.finalizers is a list of strings")
@@ -81,7 +86,21 @@ def strip_unknown_fields(kind: Kind, obj: Object, call: Call, patch: Any = None)
 
 
 def _strict_decoding_error(kind: Kind, problems: str, patch: Any) -> StatusError:
-    text = f"strict decoding error: {problems}"
+    return _decoding_error(kind, f"strict decoding error: {problems}", patch)
+
+
+def _as_decoding_error(kind: Kind, error: StatusError, patch: Any) -> StatusError:
+    """Returns the error that Kubernetes has instead if a value has the wrong type, and else `error` itself. Go fails to
+    decode such a body, and never validates it. Of a custom resource it decodes only the metadata."""
+    wrong = [
+        f"{cause['field']}: {cause['message']}"
+        for cause in error.details.get("causes", ())
+        if cause.get("reason") == UNDECODABLE and (not kind.custom or cause["field"].startswith("metadata."))
+    ]
+    return _decoding_error(kind, ", ".join(wrong), patch) if wrong else error
+
+
+def _decoding_error(kind: Kind, text: str, patch: Any) -> StatusError:
     if patch is not None:
         text = f"patch: Invalid value: {format_value(patch)}: {text}"
         cause = {"field": "patch", "reason": "FieldValueInvalid", "message": text.removeprefix("patch: ")}

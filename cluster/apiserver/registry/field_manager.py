@@ -13,11 +13,13 @@ from typing import Any
 
 from cluster.api import conversion, field_sets, managed_fields
 from cluster.api.custom_model import CustomResourceSchema
+from cluster.api.defaults import default
 from cluster.api.field_errors import MAX_REPORTED, ROOT, UNKNOWN_FIELD, Errors, _ShapeErrors
 from cluster.api.kinds import Kind
 from cluster.api.managed_fields import APPLY, Manager
 from cluster.api.meta import Object, name_of, namespace_of, timestamp
 from cluster.api.schema import REGISTRY, Struct
+from cluster.api.wire._empty_values import without_empty
 from cluster.apiserver import errors as apiserver_errors
 from cluster.apiserver.call import Call
 from cluster.apiserver.registry import strategy, subresources
@@ -26,6 +28,7 @@ from cluster.apiserver.registry.strategy import NO_CHANGE, PreparedWrite
 OTHER_VERSION_MANAGER = "\0"
 """Stands for a manager that writes in another version: the managers of this version lose the fields that it changes,
 and it owns none of them here."""
+_OWNER = ("manager", "operation", "subresource", "apiVersion")
 
 
 def own_created_object(obj: Object, manager: Manager) -> Object:
@@ -129,7 +132,8 @@ def manager_of_call(kind: Kind, call: Call, now: float, subresource: str = "") -
     name = call.args.text("fieldManager")
     if not name and call.request is not None:
         name = re.sub(r"-\d+$", "", call.request.src)
-    return Manager(name, kind.api_version, timestamp(now), subresource, _struct(kind))
+    time = "" if subresource == "scale" else timestamp(now)  # Kubernetes records no time for a Scale
+    return Manager(name, kind.api_version, time, subresource, _struct(kind))
 
 
 def _struct(kind: Kind) -> Struct:
@@ -138,9 +142,28 @@ def _struct(kind: Kind) -> Struct:
     return REGISTRY.struct(kind.kind if kind.form is None else kind.form.struct)
 
 
-def add_owner(obj: Object, call: Call, manager: Manager) -> Object:
-    """A new object; with its owner if the request names one."""
-    return own_created_object(obj, manager) if call.args.text("fieldManager") else obj
+def add_owner(obj: Object, call: Call, manager: Manager, sent: Object | None = None) -> Object:
+    """Returns a new object with its owner, if the request names one. With `sent` it owns only those fields."""
+    if not call.args.text("fieldManager"):
+        return obj
+    return managed_fields.with_entries(obj, _managed_fields(own_created_object(sent or obj, manager)))
+
+
+def _as_sent(kind: Kind, given: Object) -> Object:
+    """Returns what the creator of an object owns: the fields that it sent, and their defaults. What admission and the
+    server add has no owner."""
+    if kind.model is None:
+        sent = default(given)
+    else:
+        sent = kind.model.apply_defaults(kind.model.prune(given))
+        sent["metadata"] = without_empty(given["metadata"], "meta.ObjectMeta")
+    if kind.status:
+        sent.pop("status", None)
+    if kind.key == "Service":  # Kubernetes sets these when it allocates the address
+        for name in ("clusterIPs", "ipFamilies", "ipFamilyPolicy"):
+            if not (given.get("spec") or {}).get(name):
+                sent.get("spec", {}).pop(name, None)
+    return sent
 
 
 def carry_owners(old: Object, outcome: PreparedWrite, manager: Manager) -> PreparedWrite:
@@ -183,7 +206,7 @@ def check_apply_configuration(kind: Kind, config: Object, subresource: str = "")
             f"failed to create typed patch object ({place}; {kind.api_version}, Kind={kind.kind}): {text}"
         )
     if subresource:
-        names = ("name", "namespace", "uid", "resourceVersion")
+        names = ("name", "namespace", "uid", "resourceVersion", *subresources._metadata_through_status(kind))
         meta = {name: value for name, value in config["metadata"].items() if name in names}
         return {name: config[name] for name in ("apiVersion", "kind", "status") if name in config} | {"metadata": meta}
     return {name: value for name, value in config.items() if name != "status"} if kind.status else config
@@ -198,13 +221,32 @@ def _check_custom(model: CustomResourceSchema, config: Object, errors: Errors) -
 def apply_configuration(kind: Kind, old: Object, config: Object, manager: Manager, *, force: bool) -> PreparedWrite:
     """Apply `config` to `old`. Conflict, as `merge_applied_configuration`."""
     meta = config["metadata"]
-    strategy.check_preconditions(kind, old, meta.get("uid") or "", meta.get("resourceVersion") or "")
+    strategy._require_same_uid(kind, config, old)
+    strategy.check_preconditions(kind, old, "", meta.get("resourceVersion") or "")
     new = merge_applied_configuration(old, config, manager, force=force)
     if new is old:
         return NO_CHANGE
     new = strategy.as_sent_over_https(kind, new, old)
-    if not manager.subresource:
-        return strategy.prepare_update(kind, old, new)
-    outcome = subresources.set_status(kind, old, new)
-    owned = managed_fields.with_entries(outcome.obj or old, new["metadata"]["managedFields"])
-    return strategy.finish_update(old, owned)
+    if manager.subresource == "status":
+        changed = subresources._set_status_and_metadata(kind, old, new).obj or old
+        outcome = strategy.finish_update(old, managed_fields.with_entries(changed, _managed_fields(new)))
+    else:
+        outcome = strategy.prepare_update(kind, old, new)
+    # `hostNetwork: false` is never stored, so each apply adds it again. That alone must not renew the manager's time.
+    if outcome.obj is not None and strategy.equal_as_stored(_without_times(old), _without_times(outcome.obj)):
+        return NO_CHANGE
+    return outcome
+
+
+def _without_times(obj: Object) -> Object:
+    rows = [{**row, "time": ""} for row in _managed_fields(obj)]
+    return managed_fields.with_entries(obj, sorted(rows, key=lambda row: [str(row.get(name)) for name in _OWNER]))
+
+
+def _apply_scale(kind: Kind, old: Object, scale: Object, manager: Manager, force: bool) -> PreparedWrite:
+    """Applies a Scale as a configuration of the object that has only its replicas."""
+    subresources.set_scale(kind, old, scale)  # which refuses a wrong Scale
+    config: Object = {"apiVersion": kind.api_version, "kind": kind.kind, "metadata": {}}
+    if "replicas" in (scale.get("spec") or {}):
+        config = subresources._with_replicas(kind, config, scale["spec"]["replicas"])
+    return apply_configuration(kind, old, config, manager, force=force)

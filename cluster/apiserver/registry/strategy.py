@@ -154,7 +154,7 @@ def default_and_validate(kind: Kind, obj: Object, old: Object | None = None, *, 
             raise apiserver_errors.bad_request(f"{type(error).__name__}: {error}") from None
         raise apiserver_errors.invalid(kind, m.name_of(obj), wrong) from None
     errors = validate(full, old, subresource=subresource)
-    if errors and old is not None and (before := renewed(old, full)) != old:
+    if errors and old is not None and (before := _renewed(old, full)) != old:
         errors = validate(full, before, subresource=subresource)
     if kind.kind == "CustomResourceDefinition" and not errors and not subresource:
         errors = strategy.cel_rule_errors(full)
@@ -165,7 +165,7 @@ def default_and_validate(kind: Kind, obj: Object, old: Object | None = None, *, 
     return full
 
 
-def renewed(old: Object, new: Object) -> Object:
+def _renewed(old: Object, new: Object) -> Object:
     """Returns `old` in the form in which it is compared with `new`: with the defaults that came after it was stored,
     and written as `new` is wherever Go sees no difference."""
     result: Object = aligned(default(old), new)
@@ -188,7 +188,7 @@ def prepare_update(kind: Kind, old: Object, given: Object) -> PreparedWrite:
     if kind.kind == "Service":
         new = _keep_allocated(new, old)
     new = default_and_validate(kind, new, old)
-    if kind.generation and changes_generation(kind, old, new):
+    if kind.generation and _changes_generation(kind, old, new):
         new["metadata"]["generation"] = m.generation_of(old) + 1
     return finish_update(old, new)
 
@@ -230,6 +230,13 @@ def require_resource_version(kind: Kind, given: Object) -> None:
         )
 
 
+def _require_same_uid(kind: Kind, patched: Object, old: Object) -> None:
+    """Raises Invalid for a patch that names another uid. In a PUT, and on the bus, the uid is a precondition."""
+    if (uid := patched["metadata"].get("uid")) and uid != m.uid_of(old):
+        error = FieldError("metadata.uid", "FieldValueInvalid", f'Invalid value: "{uid}": field is immutable')
+        raise apiserver_errors.invalid(kind, m.name_of(old), [error])
+
+
 def equal_as_stored(one: Object, other: Object) -> bool:
     """Whether they are equal without the fields that are not stored."""
     if {k: v for k, v in one.items() if k != "metadata"} != {k: v for k, v in other.items() if k != "metadata"}:
@@ -251,12 +258,16 @@ def _server_metadata(old: Object, given: Object) -> Object:
     return {k: v for k, v in result.items() if v not in (None, [], {}) or k == "deletionGracePeriodSeconds"}
 
 
-def changes_generation(kind: Kind, old: Object, new: Object) -> bool:
+def _changes_generation(kind: Kind, old: Object, new: Object) -> bool:
     """Returns whether the update changes the desired state."""
+    if kind.key == "PriorityClass":
+        return False  # all that matters in it is immutable
+    if kind.key == "Deployment" and m.annotations_of(new) != m.annotations_of(old):
+        return True  # its controller copies them to the ReplicaSet
     wanted = _generation_fields(kind, new)
     if wanted == _generation_fields(kind, old):
         return False
-    return kind.custom or wanted != _generation_fields(kind, renewed(old, new))
+    return kind.custom or wanted != _generation_fields(kind, _renewed(old, new))
 
 
 def _generation_fields(kind: Kind, obj: Object) -> Object:
@@ -323,7 +334,8 @@ def prepare_delete(kind: Kind, old: Object, options: DeleteOptions, now: float) 
         text = f'propagationPolicy "{options.propagation}": needs to be one of Foreground, Background, Orphan'
         raise apiserver_errors.bad_request(text)
     meta = stored_metadata(old)
-    meta["finalizers"] = _finalizers(m.finalizers_of(old), options.propagation)
+    # The garbage collector does not follow Events, and would never remove its finalizer.
+    meta["finalizers"] = _finalizers(m.finalizers_of(old), "" if kind.key == "Event" else options.propagation)
     if kind.kind == "CustomResourceDefinition" and not m.deleting(old) and CLEANUP not in meta["finalizers"]:
         meta["finalizers"].append(CLEANUP)  # its objects are deleted first
     if not meta["finalizers"]:

@@ -7,7 +7,7 @@ from typing import Any
 
 from cluster.api import meta as m
 from cluster.api.core.pod_validation import pod_resize
-from cluster.api.field_errors import ROOT, Errors, FieldError, at
+from cluster.api.field_errors import ROOT, UNDECODABLE, Errors, FieldError, at
 from cluster.api.kinds import Kind
 from cluster.api.schema import REGISTRY
 from cluster.api.selectors import from_workload_selector
@@ -17,17 +17,44 @@ from cluster.apiserver import errors as apiserver_errors
 from cluster.apiserver.apiextensions import strategy
 from cluster.apiserver.registry.strategy import (
     PreparedWrite,
-    changes_generation,
+    _changes_generation,
+    _renewed,
     check_preconditions,
     default_and_validate,
     finish_update,
     prepare_update,
-    renewed,
 )
 from cluster.errors import StatusError
 
 Object = dict[str, Any]
 TOPOLOGY_LABELS = ("topology.kubernetes.io/zone", "topology.kubernetes.io/region")
+
+
+_CLIENTS_METADATA = ("labels", "annotations", "finalizers", "ownerReferences")
+_METADATA_THROUGH_STATUS = {
+    "Deployment": ("annotations", "finalizers", "ownerReferences"),
+    "Pod": ("labels", "annotations", "finalizers"),
+    **dict.fromkeys(
+        """APIService CustomResourceDefinition FlowSchema PodCertificateRequest PriorityLevelConfiguration ResourceClaim
+        ServiceCIDR StorageVersionMigration ValidatingAdmissionPolicy VolumeAttachment""".split(),
+        (),
+    ),
+}
+
+
+def _metadata_through_status(kind: Kind) -> tuple[str, ...]:
+    """Returns the fields of metadata that a write to the kind's status changes too (Kubernetes: GetResetFields)."""
+    return () if kind.custom else _METADATA_THROUGH_STATUS.get(kind.key, _CLIENTS_METADATA)
+
+
+def _set_status_and_metadata(kind: Kind, old: Object, given: Object) -> PreparedWrite:
+    """Replaces status, and those labels, annotations, finalizers and owners that Kubernetes takes with a status."""
+    names, had, wanted = _metadata_through_status(kind), old["metadata"], given["metadata"]
+    if not kind.status or all((wanted.get(name) or None) == (had.get(name) or None) for name in names):
+        return set_status(kind, old, given)
+    check_preconditions(kind, old, m.uid_of(given), wanted.get("resourceVersion") or "")
+    new = {**old, "metadata": had | {name: wanted.get(name) for name in names}, "status": given.get("status")}
+    return finish_update(old, default_and_validate(kind, new, old, subresource="status"))
 
 
 def set_status(kind: Kind, old: Object, given: Object) -> PreparedWrite:
@@ -65,7 +92,7 @@ def reapply_after_admission(kind: Kind, old: Object, new: Object, subresource: s
         return prepare_update(kind, old, new)
     if subresource == "resize":
         return resize(kind, old, new)
-    return set_status(kind, old, new) if subresource == "status" else None
+    return _set_status_and_metadata(kind, old, new) if subresource == "status" else None
 
 
 def gates_are_closed(spec: Object) -> bool:
@@ -94,13 +121,27 @@ def bind(kind: Kind, old: Object, node: str, uid: str, now: float) -> PreparedWr
     return PreparedWrite(new)
 
 
+def _with_metadata(bound: PreparedWrite, name: str, more: Object) -> PreparedWrite:
+    """Returns the write with further labels or annotations, as `name` says."""
+    if not more or bound.obj is None:
+        return bound
+    meta = bound.obj["metadata"]
+    return replace(bound, obj={**bound.obj, "metadata": {**meta, name: {**(meta.get(name) or {}), **more}}})
+
+
 def with_topology_labels(bound: PreparedWrite, node: Object) -> PreparedWrite:
     """A pod gets the zone and region of its node (Kubernetes: PodTopologyLabels)."""
     labels = {key: value for key, value in m.labels_of(node).items() if key in TOPOLOGY_LABELS}
-    if not labels or bound.obj is None:
-        return bound
-    meta = {**bound.obj["metadata"], "labels": {**m.labels_of(bound.obj), **labels}}
-    return replace(bound, obj={**bound.obj, "metadata": meta})
+    return _with_metadata(bound, "labels", labels)
+
+
+def _binding_metadata(kind: Kind, given: Object) -> Object:
+    """Returns the labels and annotations of a Binding, which its pod gets. Raises Invalid if a pod cannot have them."""
+    found, wrong = {name: given[name] for name in ("labels", "annotations") if given.get(name)}, Errors()
+    REGISTRY.struct("ObjectMeta").check(found, at(ROOT, "metadata"), wrong)
+    if wrong.found:
+        raise errors.invalid(kind, str(given.get("name", "")), wrong.found)
+    return found
 
 
 def resize(kind: Kind, old: Object, given: Object) -> PreparedWrite:
@@ -123,7 +164,7 @@ def resize(kind: Kind, old: Object, given: Object) -> PreparedWrite:
     pod_resize(new, old, wrong)
     if wrong.found:
         raise errors.invalid(kind, m.name_of(old), wrong.found)
-    if changes_generation(kind, old, new):
+    if _changes_generation(kind, old, new):
         new["metadata"]["generation"] = m.generation_of(old) + 1
     return finish_update(old, new)
 
@@ -169,13 +210,19 @@ def set_scale(kind: Kind, old: Object, given: Object) -> PreparedWrite:
         raise StatusError("MethodNotAllowed", f"{kind.group_resource} have no scale subresource")
     spec = given.get("spec") or {}
     replicas = spec.get("replicas", 0) if type(spec) is dict else None  # Go omits a 0
-    if type(replicas) is not int or replicas < 0:
-        message = f"Invalid value: {replicas!r}: must be greater than or equal to 0"
-        raise errors.invalid(kind, m.name_of(old), [FieldError("spec.replicas", "FieldValueInvalid", message)])
+    if type(replicas) is not int or not 0 <= replicas < 2**31:
+        message = f"Invalid value: {replicas!r}: must be greater than or equal to 0, and fit in 32 bits"
+        reason = "FieldValueInvalid" if type(replicas) is int and replicas < 0 else UNDECODABLE
+        raise errors.invalid(kind, m.name_of(old), [FieldError("spec.replicas", reason, message)])
     meta = given["metadata"]
     check_preconditions(kind, old, m.uid_of(given), meta.get("resourceVersion") or "")
+    return prepare_update(kind, old, _with_replicas(kind, old, replicas))
+
+
+def _with_replicas(kind: Kind, obj: Object, replicas: int) -> Object:
+    """Returns the object with that value in the field that the kind's Scale stands for."""
     path = kind.model.scale.spec if kind.model is not None and kind.model.scale is not None else "spec.replicas"
-    return prepare_update(kind, old, strategy.with_replicas(old, path, replicas))
+    return strategy.with_replicas(obj, path, replicas)
 
 
 EPHEMERAL_CONTAINERS = "ephemeralcontainers"
@@ -193,7 +240,7 @@ def replace_ephemeral_containers(kind: Kind, old: Object, given: Object) -> Prep
     spec = old.get("spec") or {}
     new = {**old, "spec": {**spec, "ephemeralContainers": (given.get("spec") or {}).get("ephemeralContainers") or []}}
     full = default_and_validate(kind, new, old, subresource=EPHEMERAL_CONTAINERS)
-    errors = _ephemeral_container_errors(full["spec"], renewed(old, full)["spec"])
+    errors = _ephemeral_container_errors(full["spec"], _renewed(old, full)["spec"])
     if errors:
         raise apiserver_errors.invalid(kind, m.name_of(old), errors)
     return finish_update(old, full)

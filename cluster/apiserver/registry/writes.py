@@ -18,7 +18,7 @@ from typing import Any
 from cluster.api import conversion, managed_fields
 from cluster.api.kinds import KINDS, Kind
 from cluster.api.managed_fields import Manager
-from cluster.api.meta import Object, deep_copy, deleting, key_of, name_of, namespace_of, revision_of, timestamp
+from cluster.api.meta import Object, deleting, dict_or_empty, key_of, name_of, namespace_of, revision_of, timestamp
 from cluster.api.patch import apply
 from cluster.api.wire.zero_values import with_zero_values
 from cluster.apiserver import errors
@@ -92,7 +92,9 @@ class WriteVerbs:
         return await self._replace(kind, call, partial(strategy.prepare_update, kind))
 
     async def update_status(self, kind: Kind, call: Call) -> Object:
-        return await self._replace(kind, call, partial(subresources.set_status, kind), "status")
+        # A program on the bus may send a status with no more metadata than the name.
+        prepare = subresources._set_status_and_metadata if _over_https(call) else subresources.set_status
+        return await self._replace(kind, call, partial(prepare, kind), "status")
 
     async def finalize(self, kind: Kind, call: Call) -> Object:
         given = require_well_formed(kind, call.args.any("object"))
@@ -108,6 +110,11 @@ class WriteVerbs:
     async def patch_scale(self, kind: Kind, call: Call) -> Object:
         """The patch is applied to the object's Scale."""
         patch, type, key = call.args.any("patch"), call.args.text("type"), call.args.key(kind)
+        if type == "apply":
+            manager = field_manager.manager_of_call(kind, call, self._host.clock.now(), "scale")
+            scale, force = require_well_formed(kind, patch, typed=False), call.args.flag("force")
+            applied = partial(field_manager._apply_scale, kind, scale=scale, manager=manager, force=force)
+            return subresources.scale_of(kind, await self._modify(kind, key, call, applied, None, (UPDATE, "scale")))
 
         def change(old: Object) -> PreparedWrite:
             scale = apply(subresources.scale_of(kind, old), patch, "merge" if type == "strategic" else type)
@@ -125,7 +132,7 @@ class WriteVerbs:
     async def patch_status(self, kind: Kind, call: Call) -> Object:
         if call.args.text("type") == "apply":
             return await self._apply(kind, call, "status")
-        return await self._patch(kind, call, lambda old, new: subresources.set_status(kind, old, new), owned="status")
+        return await self._patch(kind, call, partial(subresources._set_status_and_metadata, kind), owned="status")
 
     async def patch_ephemeral(self, kind: Kind, call: Call) -> Object:
         return await self._patch(
@@ -161,7 +168,10 @@ class WriteVerbs:
         selected = await reads.list_selected(kind, call)
         if len(selected) > 1 and not call.args.flag("dryRun"):
             await self._remove_each(kind, selected, replace(call, args=Arguments({**call.args.body, "dryRun": True})))
-        return {"items": await self._remove_each(kind, selected, call)}
+        revision, removed = self._cache.revision, await self._remove_each(kind, selected, call)
+        if _over_https(call):  # Kubernetes answers with the list that it has read
+            return {"metadata": {"resourceVersion": str(revision)}, "items": selected}
+        return {"items": removed}
 
     async def _remove_each(self, kind: Kind, selected: Sequence[Object], call: Call) -> list[Object]:
         options = delete_options(call)
@@ -180,10 +190,14 @@ class WriteVerbs:
 
     async def bind(self, kind: Kind, call: Call) -> Object:
         node, uid, now = call.args.text("node"), call.args.text("uid"), self._host.clock.now()
-        key = call.args.key(kind)
+        key, given = call.args.key(kind), dict_or_empty(call.args.any("metadata"))
+        passed_on = subresources._binding_metadata(kind, given) if given else {}
 
         def change(old: Object) -> PreparedWrite:
+            strategy.check_preconditions(kind, old, "", str(given.get("resourceVersion") or ""))
             bound, target = subresources.bind(kind, old, node=node, uid=uid, now=now), self._cache.get("Node", node)
+            for name, more in passed_on.items():
+                bound = subresources._with_metadata(bound, name, more)
             return bound if target is None else subresources.with_topology_labels(bound, target.obj)
 
         return await self._modify(kind, key, call, change, operation=(CREATE, "binding"))
@@ -206,7 +220,8 @@ class WriteVerbs:
             obj = managed_fields.with_entries(obj, entries)
         elif call.args.text("fieldManager"):
             manager = field_manager.manager_of_call(kind, call, self._host.clock.now())
-            obj = await self._offload.run(call.size, field_manager.add_owner, obj, call, manager)
+            sent = await self._offload.run(call.size, field_manager._as_sent, kind, given)
+            obj = await self._offload.run(call.size, field_manager.add_owner, obj, call, manager, sent)
         if review is not None:
             review.obj = obj
             await self._admission.validate(review, call)
@@ -365,7 +380,13 @@ class WriteVerbs:
     async def remove(self, kind: Kind, key: str, call: Call, options: strategy.DeleteOptions) -> Object:
         """Delete the object at `key`, or begin to."""
         now = self._host.clock.now()
-        change = partial(strategy.prepare_delete, kind, options=options, now=now)
+
+        def change(old: Object) -> PreparedWrite:
+            outcome = strategy.prepare_delete(kind, old, options, now)
+            # Of what goes at once, Kubernetes marks only a pod. Clients on the bus read the mark (`is_removed`).
+            is_unmarked = outcome.remove and _over_https(call) and kind.key != "Pod"
+            return replace(outcome, obj=old) if is_unmarked else outcome
+
         return await self._modify(kind, key, call, change, operation=(DELETE, ""))
 
     async def remove_unreadable(self, kind: Kind, key: str, call: Call) -> None:
@@ -433,14 +454,16 @@ class WriteVerbs:
             shown = conversion.from_storage(kind, old)
             if kind.model is not None:  # a field that the definition has lost is no mistake of this patch
                 shown = kind.model.prune(shown)
-            if type == "json" and _over_https(call) and not kind.custom:  # its paths are those that the client has read
-                shown = deep_copy(with_zero_values(shown))
+            if _over_https(call) and not kind.custom:  # its paths are those that the client has read
+                shown = with_zero_values(shown)
             elif type == "merge" and owned == "status" and kind.key == "Pod" and not _over_https(call):
                 shown = {**shown, "spec": {}}  # it would be copied only to be dropped
             patched = apply(shown, patch, type)
             new = decode(kind, patched, call, patch)
             if _key(kind, new) != key_of(old):
                 raise errors.bad_request("a patch may not change name or namespace")
+            if _over_https(call):
+                strategy._require_same_uid(kind, new, old)
             return prepare(old, strategy.as_sent_over_https(kind, new, old) if _over_https(call) else new)
 
         return await self._modify(kind, call.args.key(kind), call, change, owned)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 from cluster.addresses import _host_at
 from cluster.api.kinds import KINDS, Kind
 from cluster.api.warnings import DEPRECATED_KINDS, warnings_about
+from cluster.api.wire._empty_values import without_empty
 from cluster.apiserver import errors
 from cluster.apiserver.arguments import Arguments
 from cluster.apiserver.audit.policy import AuditRecord
@@ -22,6 +23,7 @@ from cluster.apiserver.auth.authorization import authorize
 from cluster.apiserver.call import SHARE, Call
 from cluster.apiserver.flowcontrol import width_of_list
 from cluster.apiserver.pipeline import ExternalRequest
+from cluster.apiserver.registry.decoder import _as_decoding_error
 from cluster.apiserver.registry.reads import parse_selection
 from cluster.apiserver.registry.strategy import CREATED_BY_UPDATE
 from cluster.apiserver.rest import requests, reviews
@@ -192,8 +194,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             operation.args["fieldManager"] = operation.args["fieldManager"] or agent or "unknown"
             if self._duplicates:
                 operation.args["duplicates"] = self._duplicates
-        self._include = http.query.get("includeObject", "Metadata")
-        if self._include not in INCLUDE_OBJECT_POLICIES:
+        self._include = http.query.get("includeObject") or "Metadata"
+        if self._include not in INCLUDE_OBJECT_POLICIES and self._media.transform == negotiation.TABLE:
             raise errors.bad_request(f"unrecognized includeObject value: {self._include!r}")
         return operation
 
@@ -233,7 +235,10 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             raise StatusError("NotFound", NOT_FOUND_MESSAGE)
         if call.verb == "update" and info.kind.key in CREATED_BY_UPDATE:
             handler = self._update_or_create
-        answer = await handler(info.kind, call)
+        try:
+            answer = await handler(info.kind, call)
+        except StatusError as error:
+            raise _as_decoding_error(info.kind, error, call.args.any("patch")) from None
         self.audit.set_response_object(answer)
         if call.verb.startswith(("create", "update", "patch")):
             call.warn(warnings_about(info.kind.key, answer, info.subresource))
@@ -282,12 +287,16 @@ class RestRequest(ExternalRequest[HttpAnswer]):
 
     def _object_response(self, kind: Kind, call: Call, answer: Any, now: float) -> HttpResponse:
         if call.verb == "delete-collection":
-            items = [responses.convert_to_version(kind, item) for item in answer["items"]]
-            answer = {"kind": kind.kind + "List", "apiVersion": kind.api_version, "metadata": {}, "items": items}
+            items = [responses._list_item(kind, item) for item in answer["items"]]
+            answer = {"kind": kind.kind + "List", "apiVersion": kind.api_version, **answer, "items": items}
         elif call.verb == "delete" and kind.kind not in OBJECT_ON_DELETE and not is_terminating(answer):
             answer = rest_status.success_status(kind, answer)
         elif call.verb in ("bind", "evict"):
             answer = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": 201}
+        elif call.verb.endswith("-scale"):
+            answer = without_empty(answer)
+        elif call.verb == "delete" and call.args.flag("mayAnswerAccepted") and is_terminating(answer):
+            return self._response(202, responses.object_body(kind, self._media, answer, now, self._include))
         body = responses.object_body(kind, self._media, answer, now, self._include)
         return self._response(201 if call.created else self._operation.status, body)
 

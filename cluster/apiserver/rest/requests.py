@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from cluster.apiserver.errors import bad_request
+from cluster.apiserver.rest._options import check_delete_options, check_list_options, check_write_options
 from cluster.apiserver.rest.request_info import ResourceInfo
 from cluster.apiserver.rest.serialization import negotiation
 from cluster.errors import StatusError
@@ -27,6 +28,13 @@ DEFAULT_TIMEOUT, MAX_TIMEOUT = 30.0, 60.0
 ORPHANING_KINDS = ("Job", "ReplicationController")
 """A deletion without a propagationPolicy leaves their pods alone, as before there was garbage collection. kubectl sends
 one always."""
+_STREAMS = ("log", "exec", "attach", "portforward")
+_DELETE_OPTIONS = {
+    "gracePeriodSeconds": (int, "a whole number"),
+    "propagationPolicy": (str, "a string"),
+    "orphanDependents": (bool, "true or false"),
+    "dryRun": (list, "a list of strings"),
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +65,9 @@ def parse_operation(
         raise StatusError("MethodNotAllowed", NOT_ALLOWED)
     if resource.watch:
         return _watch_operation(resource, query)
+    writes = method == "POST" or (method in ("PUT", "PATCH") and resource.name)
+    if writes and resource.subresource not in _STREAMS:
+        check_write_options(method, query, applies=method == "PATCH" and patch_type(content_type) == "apply")
     if resource.subresource:
         return _subresource_operation(method, resource, query, body, content_type)
     where = _namespace_args(resource)
@@ -104,7 +115,7 @@ def _subresource_operation(
         return _part_operation(method, resource, query, body, content_type)
     if sub == "scale" and kind.scale:
         return _scale_operation(method, resource, query, body, content_type)
-    if kind.kind == "Pod" and sub in ("log", "exec", "attach", "portforward"):
+    if kind.kind == "Pod" and sub in _STREAMS:
         if method not in ("GET", "POST"):
             raise StatusError("MethodNotAllowed", NOT_ALLOWED)
         return ResourceOperation(sub, named)
@@ -113,27 +124,30 @@ def _subresource_operation(
     if kind.kind == "Pod" and sub == "resize":
         return _part_operation(method, resource, query, body, content_type, "resize")
     if kind.kind == "Pod" and sub == "binding" and method == "POST":
-        target = _map(_map(body).get("target"))
-        meta = _map(_map(body).get("metadata"))
-        named |= {"name": resource.name or str(meta.get("name") or ""), "dryRun": _dry_run(query.get("dryRun", ""))}
-        binding = {"node": str(target.get("name") or ""), "uid": str(meta.get("uid") or "")}
-        return ResourceOperation("bind", named | binding, 201)
+        return ResourceOperation("bind", named | _binding_args(resource, query, _map(body)), 201)
     if kind.kind == "Pod" and sub == "eviction" and method == "POST":
         meta = _map(_map(body, "the body of the request is an object").get("metadata"), "metadata is a map")
         if meta.get("name") != resource.name:
             raise bad_request("name in URL does not match name in Eviction object")
-        return ResourceOperation("evict", {**named, **_delete_args(query, _map(body).get("deleteOptions"))}, 201)
+        options = _delete_args({}, object_for_url(resource, body, typed=False).get("deleteOptions"))
+        return ResourceOperation("evict", {**named, **options, "dryRun": options["dryRun"] or "dryRun" in query}, 201)
     if kind.kind == "CertificateSigningRequest" and sub == "approval":
         return _part_operation(method, resource, query, body, content_type, "approval")
     if kind.kind == "ServiceAccount" and sub == "token" and method == "POST":
         return ResourceOperation("token", {**named, "object": body}, 201)
     if kind.kind == "Namespace" and sub == "finalize" and method == "PUT":
-        return ResourceOperation(
-            "update-finalize", {**_namespace_args(resource), "object": object_for_url(resource, body)}
-        )
+        return ResourceOperation("update-finalize", {**_write_args(query), "object": object_for_url(resource, body)})
     if kind.kind == "Pod" and sub == "binding" or (sub, kind.kind) in (("eviction", "Pod"), ("finalize", "Namespace")):
         raise StatusError("MethodNotAllowed", NOT_ALLOWED)
     raise StatusError("NotFound", "the server could not find the requested resource")
+
+
+def _binding_args(resource: ResourceInfo, query: Query, body: Mapping[str, Any]) -> Object:
+    target, meta = _map(body.get("target")), object_for_url(resource, body, typed=False)["metadata"]
+    if target.get("kind") not in (None, "", "Node"):
+        raise bad_request(f"target.kind is {target['kind']!r:.64}, but a pod is bound to a Node")
+    named = {"name": str(meta.get("name") or ""), "uid": str(meta.get("uid") or ""), "metadata": meta}
+    return {**named, "node": str(target.get("name") or ""), "dryRun": "dryRun" in query}
 
 
 def _part_operation(
@@ -162,7 +176,7 @@ def _scale_operation(
             "update-scale", {**_write_args(query), "object": object_for_url(resource, body, typed=False)}
         )
     if method == "PATCH":
-        patch = {"patch": body, "type": patch_type(content_type)}
+        patch = _patch_args(resource, query, body, content_type)
         return ResourceOperation("patch-scale", {**named, **_write_args(query), **patch})
     raise StatusError("MethodNotAllowed", NOT_ALLOWED)
 
@@ -182,21 +196,14 @@ def _list_operation(resource: ResourceInfo, query: Query) -> ResourceOperation:
     args = {
         **_namespace_args(resource),
         **_selector_args(query),
-        "limit": parse_int_parameter(query, "limit"),
+        "limit": max(parse_int_parameter(query, "limit") or 0, 0),
         "continue": query.get("continue", ""),
         "resourceVersion": query.get("resourceVersion", ""),
     }
     match = query.get("resourceVersionMatch", "")
-    if match not in ("", "Exact", "NotOlderThan"):
-        raise bad_request(
-            f'resourceVersionMatch: Unsupported value: "{match}": supported values: "Exact", "NotOlderThan"'
-        )
-    if match and not args["resourceVersion"]:
-        raise bad_request("resourceVersionMatch is forbidden unless resourceVersion is provided")
-    if "sendInitialEvents" in query:
-        raise bad_request("sendInitialEvents is forbidden for list")
-    if match == "Exact" and args["resourceVersion"] == "0":
-        raise bad_request('resourceVersionMatch "exact" is forbidden for resourceVersion "0"')
+    check_list_options(query, watches=False)
+    if args["continue"] and args["resourceVersion"] not in ("", "0"):
+        raise bad_request("specifying resource version is not allowed when using continue")
     exact = match == "Exact" or (not match and args["limit"] and args["resourceVersion"] not in ("", "0"))
     if exact and not args["continue"]:  # the first page of that very revision
         args["continue"] = f"{args['resourceVersion']}:\0"
@@ -216,8 +223,7 @@ def _watch_operation(resource: ResourceInfo, query: Query) -> ResourceOperation:
         "resourceVersion": query.get("resourceVersion", ""),
     }
     initial = parse_bool_parameter(query, "sendInitialEvents")
-    if initial and query.get("resourceVersionMatch") != "NotOlderThan":
-        raise bad_request("sendInitialEvents requires setting resourceVersionMatch to NotOlderThan")
+    check_list_options(query, watches=True)
     seconds = parse_int_parameter(query, "timeoutSeconds") or 0
     return ResourceOperation(
         "watch",
@@ -231,50 +237,46 @@ def _watch_operation(resource: ResourceInfo, query: Query) -> ResourceOperation:
 
 def _write_args(query: Query) -> Object:
     """The arguments that create, update and patch have in common."""
-    validation = query.get("fieldValidation", "")
-    if validation not in ("", "Ignore", "Warn", "Strict"):
-        raise bad_request(f'fieldValidation: Unsupported value: "{validation}": supported: "Ignore", "Warn", "Strict"')
     return {
-        "dryRun": _dry_run(query.get("dryRun", "")),
-        "fieldValidation": validation or "Warn",
+        "dryRun": "dryRun" in query,
+        "fieldValidation": query.get("fieldValidation") or "Warn",
         "fieldManager": query.get("fieldManager", ""),
         "force": parse_bool_parameter(query, "force"),
     }
 
 
-def _dry_run(text: str) -> bool:
-    if text not in ("", "All"):
-        raise bad_request(f'dryRun: Unsupported value: "{text}": supported values: "All"')
-    return text == "All"
-
-
 def _delete_args(query: Query, body: Any, kind: str = "") -> Object:
-    """DeleteOptions from the body, which has precedence, or from the query."""
-    options = _map(body)
-    conditions = _map(options.get("preconditions"))
-    grace = options.get("gracePeriodSeconds", parse_int_parameter(query, "gracePeriodSeconds"))
-    if grace is not None and type(grace) is not int:
-        raise bad_request("gracePeriodSeconds is a whole number")
-    propagation = options.get("propagationPolicy") or query.get("propagationPolicy", "")
-    orphan = options.get("orphanDependents")
-    if orphan is not None and not propagation:
-        propagation = "Orphan" if orphan else "Background"
-    if not propagation and kind in ORPHANING_KINDS:
-        propagation = "Orphan"
-    dry = options.get("dryRun") or [query.get("dryRun", "")]
-    if type(dry) is not list or any(type(word) is not str for word in dry):
-        raise bad_request("dryRun is a list of strings")
+    """Returns the arguments for the DeleteOptions in the body, or in the query if there is no body."""
+    options = _delete_options_in(query) if body is None else _map(body)
+    for name, (right, what) in _DELETE_OPTIONS.items():
+        if options.get(name) is not None and type(options[name]) is not right:
+            raise bad_request(f"{name} is {what}")
+    check_delete_options(options)
+    conditions, orphan = _map(options.get("preconditions")), options.get("orphanDependents")
+    implied = "Background" if orphan is False else "Orphan" if orphan or kind in ORPHANING_KINDS else ""
     return {
         "uid": str(conditions.get("uid") or ""),
         "resourceVersion": str(conditions.get("resourceVersion") or ""),
-        "grace": grace,
-        "propagation": str(propagation),
-        "dryRun": any(_dry_run(word) for word in dry),
+        "grace": options.get("gracePeriodSeconds"),
+        "propagation": options.get("propagationPolicy") or implied,
+        # Kubernetes ignores the query beside a body, and would delete the object.
+        "dryRun": bool(options.get("dryRun")) or "dryRun" in query,
+        "mayAnswerAccepted": orphan is False,
+    }
+
+
+def _delete_options_in(query: Query) -> Object:
+    return {
+        "gracePeriodSeconds": parse_int_parameter(query, "gracePeriodSeconds"),
+        "propagationPolicy": query.get("propagationPolicy"),
+        "orphanDependents": parse_bool_parameter(query, "orphanDependents") if "orphanDependents" in query else None,
+        "dryRun": [query["dryRun"]] if "dryRun" in query else None,
+        "preconditions": {name: query.get(name) for name in ("uid", "resourceVersion")},
     }
 
 
 def object_for_url(resource: ResourceInfo, body: Any, *, typed: bool = True) -> Object:
-    """The body with the namespace and name of the URL, which it must not contradict; kind and apiVersion may be missing
+    """The body with the namespace of the URL. It must not contradict the URL; kind and apiVersion may be missing
     (the Python client omits them)."""
     obj = dict(_map(body, "the body of the request is an object"))
     meta = dict(_map(obj.get("metadata"), "metadata is a map"))
@@ -285,11 +287,11 @@ def object_for_url(resource: ResourceInfo, body: Any, *, typed: bool = True) -> 
         meta["namespace"] = resource.namespace
     elif resource.kind.namespaced and not given:
         meta["namespace"] = "default"
-    if resource.name:
-        if meta.get("name") and meta["name"] != resource.name:
-            text = f"the name of the object ({meta['name']}) does not match the name on the URL ({resource.name})"
-            raise bad_request(text)
-        meta["name"] = resource.name
+    elif not resource.kind.namespaced:
+        meta.pop("namespace", None)
+    if resource.name and meta.get("name") != resource.name:
+        text = f"the name of the object ({meta.get('name', '')}) does not match the name on the URL ({resource.name})"
+        raise bad_request(text)
     if typed:
         for field_, right in (("kind", resource.kind.kind), ("apiVersion", resource.kind.api_version)):
             obj[field_] = obj.get(field_) or right
@@ -297,27 +299,14 @@ def object_for_url(resource: ResourceInfo, body: Any, *, typed: bool = True) -> 
 
 
 def _patch_args(resource: ResourceInfo, query: Query, body: Any, content_type: str) -> Object:
-    """The patch and its type. An applied configuration is an object, so it gets the URL's namespace and name."""
+    """The patch and its type. An applied configuration is an object, so it gets the URL's namespace."""
     type = patch_type(content_type)
     if type != "apply":
-        if parse_bool_parameter(query, "force"):
-            raise _invalid_patch_option("force", "Forbidden: may not be specified for non-apply patch")
         return {"patch": body, "type": type}
-    if not query.get("fieldManager"):
-        raise _invalid_patch_option("fieldManager", "Required value: is required for apply patch")
     config = object_for_url(resource, body, typed=False)
     if not config.get("kind") or not config.get("apiVersion"):
         raise bad_request("Object 'Kind' is missing" if not config.get("kind") else "apiVersion is missing")
     return {"patch": config, "type": type}
-
-
-def _invalid_patch_option(name: str, why: str) -> StatusError:
-    reason = "FieldValueRequired" if why.startswith("Required") else "FieldValueForbidden"
-    details = {"group": "meta.k8s.io", "kind": "PatchOptions"}
-    causes = [{"field": name, "reason": reason, "message": why}]
-    return StatusError(
-        "Invalid", f'PatchOptions.meta.k8s.io "" is invalid: {name}: {why}', details | {"causes": causes}
-    )
 
 
 def patch_type(content_type: str) -> str:

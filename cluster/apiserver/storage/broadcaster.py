@@ -195,6 +195,6 @@ def _pin(stored: VersionedObject) -> str:
 
 def bookmark_object(kind: str, revision: int) -> dict[str, Any]:
     """The object of a BOOKMARK, which has only a revision. `kind`: its key, "" for a watch of all kinds."""
-    meta = {"resourceVersion": str(revision), "creationTimestamp": None}
+    meta = {"resourceVersion": str(revision)}
     found = KINDS.get(kind)
     return {"kind": kind.partition(".")[0], "apiVersion": found.api_version if found else "", "metadata": meta}

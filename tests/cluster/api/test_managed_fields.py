@@ -21,6 +21,7 @@ from cluster.api.managed_fields import (
     with_entries,
 )
 from cluster.api.schema import REGISTRY
+from cluster.api.wire.zero_values import with_zero_values
 from cluster.errors import StatusError
 
 Object = dict[str, Any]
@@ -194,7 +195,8 @@ def test_conflict_messages() -> None:
     assert two.value.message == (
         'Apply failed with 2 conflicts: conflicts with "editor" using v1:\n- .data.a\n- .data.b'
     )
-    forced = server_side_apply(live, config_map(a="2"), Manager("kubectl", "v1", ""), force=True)
+    kubectl = Manager("kubectl", "v1", "", struct=REGISTRY.struct("ConfigMap"))
+    forced = server_side_apply(live, config_map(a="2"), kubectl, force=True)
     by_manager = {row["manager"]: row["fieldsV1"] for row in forced["metadata"]["managedFields"]}
     assert by_manager == {"kubectl": {"f:data": {"f:a": {}}}, "editor": {"f:data": {".": {}, "f:b": {}}}}
 
@@ -228,7 +230,8 @@ def test_first_apply_to_an_untracked_object() -> None:
 
 
 def test_an_update_owns_the_fields_that_it_changes() -> None:
-    live = first(config_map(a="1", b="1"))
+    config, one = config_map(a="1", b="1"), Manager("one", "v1", "", struct=REGISTRY.struct("ConfigMap"))
+    live = with_entries(config, entries_for_apply(config, one))
     changed = track_update(live, {**live, "data": {"a": "2", "c": "3"}}, manager("editor", 5))
     by_manager = {row["manager"]: row for row in changed["metadata"]["managedFields"]}
     assert "one" not in by_manager
@@ -265,7 +268,7 @@ def test_owned_fields_exist_and_include_the_last_apply(one: Object, two: Object,
     live = track_update(live, {**two, "metadata": {**live["metadata"], **two["metadata"]}}, manager("editor", 3))
     live = server_side_apply(live, three, manager("two", 4), force=True)
     owned = {row["manager"]: decode(row["fieldsV1"]) for row in live["metadata"]["managedFields"]}
-    there = claims(live, made=True) | {path[:size] for path in claims(live) for size in range(1, len(path))}
+    there = claims(with_zero_values(live), made=True)
     assert frozenset[field_sets.Path]().union(*owned.values()) <= there
     assert owned["two"] == {
         path for path in claims(three) if path[-1] not in ("f:name", "f:kind", "f:apiVersion") or len(path) > 2

@@ -48,7 +48,7 @@ PATCHES: tuple[tuple[str, Any], ...] = (
 
 @pytest.mark.parametrize(("type", "patch"), PATCHES, ids=[p[0] for p in PATCHES])
 def test_each_patch_on_status_and_on_the_object(type: str, patch: Any) -> None:
-    """A patch of status touches nothing else, a patch of the object leaves status alone."""
+    """A patch of status leaves spec alone, and a patch of the object leaves status alone."""
 
     async def story(real: Real) -> None:
         client = await real.client()
@@ -59,7 +59,7 @@ def test_each_patch_on_status_and_on_the_object(type: str, patch: Any) -> None:
         untouched = await client.patch("Pod", "web-1", patch, **given)  # type: ignore[arg-type]
         assert untouched == before
         told = await client.patch("Pod", "web-1", patch, subresource="status", **given)  # type: ignore[arg-type]
-        assert [c["type"] for c in told["status"]["conditions"]] == ["A", "B"]
+        assert [c["type"] for c in told["status"]["conditions"]] == (["B", "A"] if type == "strategic" else ["A", "B"])
         assert (told["status"]["phase"], told["spec"]) == ("Running", before["spec"])
         assert told["metadata"]["generation"] == before["metadata"]["generation"]
         label: Any = {"metadata": {"labels": {"x": "y"}}, "spec": {"nodeName": "worker-9"}}
@@ -70,7 +70,7 @@ def test_each_patch_on_status_and_on_the_object(type: str, patch: Any) -> None:
             ]
         ignored = await client.patch("Pod", "web-1", label, subresource="status", **given)  # type: ignore[arg-type]
         assert "nodeName" not in ignored["spec"]
-        assert "x" not in ignored["metadata"]["labels"]
+        assert ignored["metadata"]["labels"]["x"] == "y"
 
     on_real_store(story)
 
@@ -86,7 +86,7 @@ def test_patches_that_cannot_be_applied() -> None:
         for wrong, type, reason in (
             ([{"op": "test", "path": "/spec/replicas", "value": 7}], "json", "Invalid"),
             ([{"op": "remove", "path": "/spec/nothing"}], "json", "Invalid"),
-            ([{"op": "shake", "path": "/spec"}], "json", "BadRequest"),
+            ([{"op": "shake", "path": "/spec"}], "json", "Invalid"),
             ([{"op": "replace", "path": "/spec/replicas", "value": "many"}], "json", "Invalid"),
             ({"spec": {"replicas": -1}}, "merge", "Invalid"),
             ({"spec": {"replica": 1}}, "merge", "Invalid"),

@@ -3,8 +3,10 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from functools import cache
 from typing import Any
 
 import orjson
@@ -34,7 +36,19 @@ CHUNK_OBJECTS = 100
 """Objects that are encoded and sent at once; the event loop serves other requests in between."""
 INCLUDE_OBJECT_POLICIES = ("None", "Metadata", "Object")
 _INTEGERS = ("DESIRED", "CURRENT", "READY", "UP-TO-DATE", "AVAILABLE", "VALUE", "ACTIVE", "ALLOWED DISRUPTIONS")
-_CAPITALS = ("IP", "OS")
+_COUNTS = ("DRIVERS", "VALIDATIONS", "MUTATIONS", "WEBHOOKS")
+_NUMBERS_IN_TEXT_COLUMNS = ("DATA", "SECRETS", "MAXPODS", "REPLICAS", "MATCHINGPRECEDENCE", "COUNT",
+                            "NOMINALCONCURRENCYSHARES", "QUEUES", "HANDSIZE", "QUEUELENGTHLIMIT")  # fmt: skip
+_BOOLEANS = "ATTACHED ATTACHREQUIRED GLOBAL-DEFAULT PODINFOONMOUNT REQUIRESREPUBLISH STORAGECAPACITY SUSPEND".split()
+_SPELLINGS = {
+    word.upper(): word
+    for word in """AddressType AllowVolumeExpansion AttachRequired CIDRs DistinguisherMethod DriverName HandSize IP
+    MatchingPrecedence MaxPods MinPods MissingPL NominalConcurrencyShares OS PV ParamKind ParamRef ParentRef
+    PodInfoOnMount PolicyName PreemptionPolicy PriorityLevel QueueLengthLimit ReclaimPolicy RequestedDuration
+    RequiresRepublish ServiceAccounts ShortNames SignerName StorageCapacity StorageClass StorageClassName TokenRequests
+    VolumeAttributesClass VolumeBindingMode VolumeMode""".split()
+}
+"""The words in titles of columns that Kubernetes does not simply capitalize."""
 
 
 def _scale(obj: Object, now: float) -> list[str]:
@@ -79,6 +93,12 @@ def json_codec(kind: Kind) -> Codec:
         lambda type, obj: json_event(type, convert_to_version(kind, obj)),
         lambda obj: json_bytes(convert_to_version(kind, obj)),
     )
+
+
+def _list_item(kind: Kind, obj: Object) -> Object:
+    """Returns the object as a list has it. As in Kubernetes, only a custom resource names its kind there."""
+    item = convert_to_version(kind, obj)
+    return item if kind.custom else {name: value for name, value in item.items() if name not in ("apiVersion", "kind")}
 
 
 def encode_document(form: MediaTypeOptions, value: Any) -> bytes:
@@ -126,7 +146,7 @@ def list_body(kind: Kind, form: MediaTypeOptions, page: ListPage, now: float, in
         return encode_document(form, {**head, "items": items})
     head = {"kind": kind.kind + "List", "apiVersion": kind.api_version, "metadata": meta}
     if form.media_type == YAML:
-        return encode_document(form, {**head, "items": [convert_to_version(kind, stored.obj) for stored in page.items]})
+        return encode_document(form, {**head, "items": [_list_item(kind, stored.obj) for stored in page.items]})
     return b"".join(_encode_list_chunks(kind, head, page))
 
 
@@ -140,7 +160,8 @@ def list_chunks(kind: Kind, form: MediaTypeOptions, page: ListPage) -> Iterator[
 
 
 def _encode_list_chunks(kind: Kind, head: Object, page: ListPage) -> Iterator[bytes]:
-    codec, items = json_codec(kind), page.items
+    codec = Codec(f"json-item/{kind.api_version}", json_event, lambda obj: json_bytes(_list_item(kind, obj)))
+    items = page.items
     before = json_bytes(head)[:-1] + b',"items":['
     for at in range(0, len(items), CHUNK_OBJECTS):
         yield before + b",".join([encode_item(codec, stored) for stored in items[at : at + CHUNK_OBJECTS]])
@@ -166,7 +187,7 @@ def table(kind: Kind, objects: Sequence[Object], meta: Object, now: float, how: 
     rows = []
     for obj in objects:
         cells = _row(kind, obj, now)
-        row: Object = {"cells": cells}
+        row: Object = {"cells": cells, "object": None}
         if include == "Object":
             row["object"] = convert_to_version(kind, obj)
         elif include == "Metadata":
@@ -187,7 +208,7 @@ def _custom_columns(model: CustomResourceSchema) -> list[Object]:
 
 def _row(kind: Kind, obj: Object, now: float) -> list[Any]:
     if kind.model is None:
-        return [_cell(text) if integer else text for text, integer in _cells(kind.printer, obj, now)]
+        return [cell(text) for cell, text in zip(_cell_types(kind.printer), kind.printer.row(obj, now), strict=True)]
     types = [column[1] for column in kind.model.columns]
     return [
         _cell(text) if type in ("integer", "number") else text
@@ -200,7 +221,7 @@ def column_definitions(printer: Printer) -> list[Object]:
         {
             "name": _title(text.lstrip("*")),
             "type": _type(text.lstrip("*"), printer),
-            "format": "name" if text == "NAME" else "",
+            "format": "name" if text.lstrip("*") in ("NAME", "ATTACHER") else "",
             "description": "",
             "priority": 1 if text.startswith("*") else 0,
         }
@@ -211,7 +232,10 @@ def column_definitions(printer: Printer) -> list[Object]:
 def _type(column: str, printer: Printer) -> str:
     if column == "CREATED AT":
         return "date"
-    return "integer" if column in _INTEGERS and _ready_is_number(printer) else "string"
+    if column in _BOOLEANS:
+        return "boolean"
+    is_count = column in _COUNTS or (column in _INTEGERS and _ready_is_number(printer))
+    return "integer" if is_count and "SERVICE" not in printer.columns else "string"
 
 
 def _ready_is_number(printer: Printer) -> bool:
@@ -219,9 +243,20 @@ def _ready_is_number(printer: Printer) -> bool:
     return "DESIRED" in printer.columns or "READY" not in printer.columns
 
 
-def _cells(printer: Printer, obj: Object, now: float) -> list[tuple[str, bool]]:
-    integers = [column["type"] == "integer" for column in column_definitions(printer)]
-    return list(zip(printer.row(obj, now), integers, strict=True))
+@cache
+def _cell_types(printer: Printer) -> list[Callable[[str], Any]]:
+    """Returns for each column the function that turns a printed cell into the value that a Table has."""
+
+    def of(column: str) -> Callable[[str], Any]:
+        if column in _NUMBERS_IN_TEXT_COLUMNS or _type(column, printer) == "integer":
+            return _cell
+        return _flag if column in _BOOLEANS or column == "ALLOWVOLUMEEXPANSION" else str
+
+    return [of(column.lstrip("*")) for column in printer.columns]
+
+
+def _flag(text: str) -> str | bool:
+    return {"true": True, "false": False}.get(text, text)
 
 
 def _cell(text: str) -> str | int:
@@ -230,7 +265,9 @@ def _cell(text: str) -> str | int:
 
 def _title(text: str) -> str:
     """ "CLUSTER-IP" becomes "Cluster-IP", "NAME" "Name": clients print headers in capitals."""
-    return "-".join(" ".join(w if w in _CAPITALS else w.capitalize() for w in p.split(" ")) for p in text.split("-"))
+    if text == "UP-TO-DATE":
+        return text.capitalize()
+    return re.sub(r"[^ -]+", lambda word: _SPELLINGS.get(word[0], word[0].capitalize()), text)
 
 
 # ── events ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -242,18 +279,18 @@ def watch_codec(kind: Kind, form: MediaTypeOptions, include: str, now: Now) -> C
     if form.transform == TABLE:
 
         def row(type: str, obj: Object) -> bytes:
-            if type in ("BOOKMARK", "ERROR"):
-                return json_event(type, convert_to_version(kind, obj))
+            if type == "ERROR":
+                return json_event(type, obj)
             meta = {"resourceVersion": obj["metadata"].get("resourceVersion", "")}
-            return json_event(type, table(kind, [obj], meta, now(), (form.version, include)))
+            return json_event(
+                type, table(kind, [] if type == "BOOKMARK" else [obj], meta, now(), (form.version, include))
+            )
 
         return Codec(f"table/{form.version}/{include}{version}", row, json_bytes)
     if form.transform:
 
         def part(type: str, obj: Object) -> bytes:
-            if type in ("BOOKMARK", "ERROR"):
-                return json_event(type, convert_to_version(kind, obj))
-            return json_event(type, partial_object_metadata(obj, form.version))
+            return json_event(type, obj if type == "ERROR" else partial_object_metadata(obj, form.version))
 
         return Codec(f"partial/{form.version}{version}", part, json_bytes)
     return json_codec(kind)

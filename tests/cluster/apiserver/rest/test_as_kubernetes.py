@@ -23,6 +23,7 @@ CORE = "/api/v1/namespaces/default"
 PODS, MAPS, SECRETS = f"{CORE}/pods", f"{CORE}/configmaps", f"{CORE}/secrets"
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
+A = {"metadata": {"name": "a"}}
 OWNER = {"apiVersion": "v1", "kind": "Pod", "name": "p", "uid": "u"}
 PORT = {"ports": [{"containerPort": 80, "hostPort": 80}]}
 
@@ -74,18 +75,18 @@ CASES = {
     ],
     "empty values": [
         (f"POST {PODS}", pod_with(imagePullPolicy=""), 201, "IfNotPresent"),
-        (f"POST {PODS}", pod_with(imagePullPolicy=0), 422, "must be of type string"),
+        (f"POST {PODS}", pod_with(imagePullPolicy=0), 400, "must be of type string"),
         (f"POST {PODS}", pod_with(livenessProbe={"grpc": {"port": 1}, "timeoutSeconds": 0}), 201, '"timeoutSeconds":1'),
         (f"POST {CORE}/services", new(spec={"type": "", "ports": [{"port": 1}]}), 201, '"type":"ClusterIP"'),
         (f"POST {DEPLOYMENTS}", deployment("a"), 201, '"status":{}'),
-        (f"PUT {DEPLOYMENTS}/a/scale", {"spec": {}}, 200, '"spec":{"replicas":0}'),
+        (f"PUT {DEPLOYMENTS}/a/scale", A | {"spec": {}}, 200, '"spec":{}'),
     ],
     "updates without a resourceVersion": [
-        (f"PUT {LEASES}/a", {}, 201, ""),
-        (f"PUT {LEASES}/a", {}, 422, "must be specified for an update"),
-        (f"PUT {MAPS}/a", {}, 404, ""),
+        (f"PUT {LEASES}/a", A, 201, ""),
+        (f"PUT {LEASES}/a", A, 422, "must be specified for an update"),
+        (f"PUT {MAPS}/a", A, 404, ""),
         (f"POST {MAPS}", config_map("a"), 201, ""),
-        (f"PUT {MAPS}/a", {}, 200, ""),
+        (f"PUT {MAPS}/a", A, 200, ""),
     ],
     "sizes are bytes": [
         (f"POST {MAPS}?dryRun=All", new(binaryData={"a": encoded(1 << 20)}), 201, ""),
@@ -135,7 +136,7 @@ CASES = {
         (f"POST {CORE}/resourcequotas", {"metadata": {"name": "q"}, "spec": {"hard": {"limits.cpu": "3"}}}, 201, ""),
         (
             f"PUT {CORE}/resourcequotas/q/status",
-            {"status": {"hard": {"limits.cpu": "3"}, "used": {"limits.cpu": "1"}}},
+            {"metadata": {"name": "q"}, "status": {"hard": {"limits.cpu": "3"}, "used": {"limits.cpu": "1"}}},
             200,
             "",
         ),
@@ -148,7 +149,7 @@ CASES = {
         (f"PATCH {PODS}/a/resize", resized(limits={"cpu": "1", "memory": "1Gi"}), 422, "QOS"),
         (f"PATCH {PODS}/a/resize", resized(limits=None), 422, "cannot be removed"),
         (f"PATCH {PODS}/a/resize", resized(limits={"ephemeral-storage": "1"}), 422, "only cpu and memory"),
-        (f"PUT {PODS}/a/resize", {"spec": 1}, 422, "may not be added, removed"),
+        (f"PUT {PODS}/a/resize", A | {"spec": 1}, 422, "may not be added, removed"),
     ],
     "since 1.33": [
         (f"GET {CORE}/endpoints", None, 200, "deprecated in v1.33+"),
@@ -159,7 +160,7 @@ CASES = {
         (f"POST {PODS}", pod("a", schedulingGroup={"podGroupName": "g"}), 201, "schedulingGroup: has no effect"),
         ("POST /api/v1/nodes", {"metadata": {"name": "n", "labels": {"topology.kubernetes.io/zone": "z"}}}, 201, ""),
         ("GET /apis/networking.k8s.io/v1/ipaddresses", None, 200, '"name":"kubernetes"'),
-        (f"POST {PODS}/a/binding", {"target": {"name": "n"}}, 201, ""),
+        (f"POST {PODS}/a/binding", A | {"target": {"name": "n"}}, 201, ""),
         (f"GET {PODS}/a", None, 200, '"topology.kubernetes.io/zone":"z"'),
         ("GET /apis/metrics.k8s.io/v1/namespaces/none/pods", None, 200, '"metrics.k8s.io/v1"'),
         ("GET /openapi/v2", None, 200, '"#/definitions/PodSpec"'),
@@ -250,7 +251,7 @@ def test_connecting_to_a_pod_and_creating_by_put_need_create():
             user = UserInfo("jane", ())
             for part in ("exec", "attach", "portforward"):
                 assert (await counter.ask("GET", f"{PODS}/missing/{part}", None, user)).status == connect
-            assert (await counter.ask("PUT", f"{LEASES}/a", {}, user)).status == put
+            assert (await counter.ask("PUT", f"{LEASES}/a", A, user)).status == put
 
     standing(scenario)
 

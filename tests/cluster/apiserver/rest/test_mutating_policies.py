@@ -61,7 +61,7 @@ def test_mutations_that_fail():
             ("Object{metadata: Object.metadata{annotations: {'a': object.nothing}}}", "Fail", 422, "no such key"),
             ("Object{spec: Object.spec{colour: 1}}", "Fail", 422, "spec.colour"),
             ("Object{metadata: Object.metadata{name: 'b'}}", "Fail", 422, "changes metadata.name"),
-            ("Object{metadata: Object.metadata{labels: 1}}", "Fail", 422, "must be of type"),
+            ("Object{metadata: Object.metadata{labels: 1}}", "Fail", 400, "must be of type"),
             ("1", "Fail", 422, "must return an Object"),
             ("Object{}", "Fail", 201, ""),
             ("[JSONPatch{op: 'remove', path: '/nothing'}]", "Fail", 422, "denied request"),

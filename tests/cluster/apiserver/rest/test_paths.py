@@ -75,19 +75,20 @@ def test_any_path_is_answered(text: str) -> None:
 
 
 MERGE = "application/merge-patch+json"
+NAMED = {"metadata": {"name": "p"}}
 MEANT: list[tuple[str, str, dict[str, str], Any, str, str, dict[str, Any]]] = [
     ("GET", "/api/v1/pods", {"limit": "5", "labelSelector": "a=b"}, None, "", "list", {"limit": 5, "labels": "a=b"}),
     ("GET", "/api/v1/pods", {"watch": "1", "fieldSelector": "x=y"}, None, "", "watch", {"fields": "x=y"}),
     ("GET", "/api/v1/namespaces/d/pods/p", {}, None, "", "get", {"namespace": "d", "name": "p"}),
     ("GET", "/api/v1/namespaces/d/pods/p", {"watch": "true"}, None, "", "watch", {"fields": "metadata.name=p"}),
     ("POST", "/api/v1/namespaces/d/pods", {"dryRun": "All"}, {"metadata": {}}, "", "create", {"dryRun": True}),
-    ("PUT", "/api/v1/namespaces/d/pods/p", {}, {"metadata": {}}, "", "update", {"namespace": "d"}),
+    ("PUT", "/api/v1/namespaces/d/pods/p", {}, NAMED, "", "update", {"namespace": "d"}),
     ("PATCH", "/api/v1/namespaces/d/pods/p", {}, {}, "application/merge-patch+json", "patch", {"type": "merge"}),
     ("PATCH", "/api/v1/namespaces/d/pods/p/status", {}, {}, "application/json-patch+json", "patch-status", {}),
     ("PATCH", "/apis/apps/v1/namespaces/d/deployments/n/scale", {}, {}, MERGE, "patch-scale", {}),
     ("DELETE", "/api/v1/namespaces/d/pods/p", {}, {"gracePeriodSeconds": 0}, "", "delete", {"grace": 0}),
     ("DELETE", "/api/v1/namespaces/d/pods", {"labelSelector": "a"}, None, "", "delete-collection", {"labels": "a"}),
-    ("POST", "/api/v1/namespaces/d/pods/p/binding", {}, {"target": {"name": "n"}}, "", "bind", {"node": "n"}),
+    ("POST", "/api/v1/namespaces/d/pods/p/binding", {}, NAMED | {"target": {"name": "n"}}, "", "bind", {"node": "n"}),
     ("POST", "/api/v1/namespaces/d/pods/p/eviction", {}, {"metadata": {"name": "p"}}, "", "evict", {"name": "p"}),
 ]  # fmt: skip
 
@@ -110,13 +111,19 @@ REFUSED: list[tuple[str, str, dict[str, str], Any, str, str, str]] = [
     ("PATCH", "/api/v1/namespaces/d/pods/p", {}, {}, "text/plain", "UnsupportedMediaType", "text/plain"),
     ("POST", "/api/v1/namespaces/d/pods", {}, {"metadata": {"namespace": "e"}}, "", "BadRequest", "does not match"),
     ("PUT", "/api/v1/namespaces/d/pods/p", {}, {"metadata": {"name": "q"}}, "", "BadRequest", "does not match"),
+    ("PUT", "/api/v1/namespaces/d/pods/p", {}, {}, "", "BadRequest", "does not match"),
+    ("POST", "/api/v1/namespaces/d/pods", {"fieldManager": "m" * 129}, {}, "", "Invalid", "CreateOptions"),
+    ("PATCH", "/api/v1/namespaces/d/pods/p", {"force": "false"}, {}, MERGE, "Invalid", "non-apply patch"),
+    ("DELETE", "/api/v1/namespaces/d/pods/p", {"propagationPolicy": "x"}, None, "", "Invalid", "DeleteOptions"),
+    ("GET", "/api/v1/pods", {"watch": "1", "resourceVersionMatch": "Exact"}, None, "", "Invalid", "ListOptions"),
+    ("GET", "/api/v1/pods", {"continue": "1:a", "resourceVersion": "1"}, None, "", "BadRequest", "continue"),
     ("POST", "/api/v1/namespaces/d/pods", {}, [1], "", "BadRequest", "an object"),
     ("POST", "/api/v1/namespaces/d/pods", {}, {"metadata": 3}, "", "BadRequest", "metadata"),
-    ("POST", "/api/v1/namespaces/d/pods", {"dryRun": "Some"}, {}, "", "BadRequest", "dryRun"),
-    ("POST", "/api/v1/namespaces/d/pods", {"fieldValidation": "x"}, {}, "", "BadRequest", "fieldValidation"),
+    ("POST", "/api/v1/namespaces/d/pods", {"dryRun": "Some"}, {}, "", "Invalid", "dryRun"),
+    ("POST", "/api/v1/namespaces/d/pods", {"fieldValidation": "x"}, {}, "", "Invalid", "fieldValidation"),
     ("GET", "/api/v1/pods", {"limit": "many"}, None, "", "BadRequest", "limit"),
-    ("GET", "/api/v1/pods", {"sendInitialEvents": "true"}, None, "", "BadRequest", "forbidden for list"),
-    ("GET", "/api/v1/pods", {"resourceVersionMatch": "Exact"}, None, "", "BadRequest", "resourceVersion"),
+    ("GET", "/api/v1/pods", {"sendInitialEvents": "true"}, None, "", "Invalid", "forbidden for list"),
+    ("GET", "/api/v1/pods", {"resourceVersionMatch": "Exact"}, None, "", "Invalid", "resourceVersion"),
     ("DELETE", "/api/v1/namespaces/d/pods/p", {}, {"gracePeriodSeconds": "x"}, "", "BadRequest", "whole number"),
 ]
 

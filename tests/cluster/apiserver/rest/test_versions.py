@@ -96,7 +96,7 @@ def test_lists_tables_and_watches_have_the_requested_version() -> None:
         for base, version in ((V1, "autoscaling/v1"), (V2, "autoscaling/v2"), (V1, "autoscaling/v1")):
             listed = await browser.ask("GET", base)
             assert (listed["apiVersion"], listed["kind"]) == (version, "HorizontalPodAutoscalerList")
-            assert [item["apiVersion"] for item in listed["items"]] == [version]
+            assert (listed["apiVersion"], ["apiVersion" in item for item in listed["items"]]) == (version, [False])
             assert ("metrics" in listed["items"][0]["spec"]) == (version == "autoscaling/v2")
             table = await browser.ask("GET", base, query={"includeObject": "Object"}, accept=TABLE)
             assert table["rows"][0]["cells"][:2] == ["web", "Deployment/web"]
