@@ -189,7 +189,7 @@ def test_complete() -> None:
     assert condition(plan, "Progressing")["reason"] == "NewReplicaSetAvailable"
     assert condition(plan, "Available")["reason"] == "MinimumReplicasAvailable"
     assert plan.actions[-1] == Patch(
-        "Deployment", "default", "web", {"metadata": {"annotations": {rollout.REVISION: "2"}}}
+        "Deployment", "default", "web", {"metadata": {"annotations": {rollout.REVISION: "2"}}}, "status"
     )
     done = finished(owner, new)
     done["metadata"]["annotations"] = {rollout.REVISION: "2"}
