@@ -109,7 +109,8 @@ async def _keep_running(
 
     failures = early_losses = 0
     while True:
-        lease = programs.lease_seconds(config.timing, machine_load(), early_losses)
+        load = machine_load() if config.program == "kube-controller-manager" else 0.0  # a scheduler's start is light
+        lease = programs.lease_seconds(config.timing, load, early_losses)
         host.note("program-starts", {"program": config.program, "lease": lease})
         output, began = _Output(host, partial(programs.read_klog, config.program)), host.clock.monotonic()
         host.note("role", {"name": config.program, "role": "standby"})

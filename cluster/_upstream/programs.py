@@ -20,8 +20,10 @@ SHORTEST_LEASE = 2
 """Seconds. A Lease counts whole seconds, and a program that misses a renewal ends, so one second is too little."""
 SHORTEST_RETRY = 0.25
 """Seconds between two renewals of a Lease."""
-LEFT_TO_CAPSTAN = ("persistentvolume-attach-detach-controller",)
-"""Upstream's controller leaves the attaching to a storage driver. Capstan's is controller and driver in one."""
+TURNED_OFF = (
+    "persistentvolume-attach-detach-controller",  # Capstan's runs instead, which is also the driver that attaches
+    "legacy-serviceaccount-token-cleaner-controller",  # it needs an apiserver that notes when a token was last used
+)
 _ETCD_FLAGS = {
     "snapshot_entries": "snapshot-count",
     "quota_bytes": "quota-backend-bytes",
@@ -139,7 +141,7 @@ def manager_command(config: Config, lease_seconds: int) -> Command:
         "kubeconfig": "kubeconfig",
         "secure-port": 0,
         "bind-address": config.address,
-        "controllers": ",".join(["*", *(f"-{name}" for name in LEFT_TO_CAPSTAN)]),
+        "controllers": ",".join(["*", *(f"-{name}" for name in TURNED_OFF)]),
         "use-service-account-credentials": "true",
         "service-account-private-key-file": f"{pki}/sa.key",
         "root-ca-file": f"{pki}/ca.crt",

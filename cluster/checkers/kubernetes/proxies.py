@@ -96,11 +96,11 @@ def check_proxy_routes(run: Run, options: Options) -> Finding:
             state.update_pod(change)
             continue
         _, proxy, data, event = change
-        if event == "endpoints":
+        if event != "endpoints":
+            state.reset_proxy(proxy)
+        elif data["service"] != "default/kubernetes":  # the API's endpoint is no pod
             violations.looked_at += 1
             state.update_routes(now, proxy, data["service"], data["ready"])
-        else:
-            state.reset_proxy(proxy)
     state.report_overdue(run.meta.seconds)
     return violations.finding("changes of proxies' tables")
 
