@@ -38,7 +38,8 @@ class Capstan:
         return self
 
     def __exit__(self, *_):
-        self._world.close()
+        with self._world:  # closes it, with the garbage collector off
+            pass
 
     def send(self, method, url, headers, body):
         path, _, query = url.partition("?")

@@ -85,8 +85,8 @@ def _state(found):
             if label in labels:
                 aliases[labels[label]] = f"<{template['spec']['containers'][0]['image']}>"
     for obj in (*found["pods"], *found["endpointslices"]):
-        if re.search(r"-\w{5}$", name := obj["metadata"]["name"]):
-            aliases[name] = f"{name[:-5]}<random>"
+        if match := re.fullmatch(r"(.*-)\w{5,}", obj["metadata"]["name"]):
+            aliases[match[0]] = f"{match[1]}<random>"
     text = json.dumps(masked(found, ""))
     for name in sorted(aliases, key=len, reverse=True):
         text = text.replace(name, aliases[name])
@@ -107,6 +107,8 @@ def _identity(obj):
 
 def _settled(obj):
     obj = {key: value for key, value in _without_history(obj).items() if key not in ("apiVersion", "kind")}
+    if obj["metadata"].get("annotations") == {}:
+        del obj["metadata"]["annotations"]
     if "<" in obj["metadata"]["name"] or "subsets" in obj:
         # A controller has written the object, and the number of its writes is a matter of timing.
         generation = obj["metadata"].pop("generation", None)

@@ -1,6 +1,7 @@
 """Plays cases on both servers, and judges each of them."""
 
 import hashlib
+import inspect
 import json
 import sqlite3
 import zlib
@@ -9,7 +10,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from tests.differential import upstream
+from tests.differential import settling, upstream
 from tests.differential.cases import Answer, Case, Fixture, play
 from tests.differential.compare import ASPECTS, Difference, differences
 from tests.differential.generated import ENVIRONMENT, Generator
@@ -20,7 +21,6 @@ from tests.differential.patches import patches
 from tests.differential.reads import discovery, reads
 from tests.differential.requests import requests
 from tests.differential.scenarios import CLUSTER, SETTLE, scenarios
-from tests.differential.settling import look
 
 SECTIONS = ("create", "update", "status", "patch", "read", "request", "scenario")
 
@@ -51,10 +51,13 @@ class Result:
 class Player:
     """Plays cases on one server. It starts the server when it is first needed, and keeps one fixture at a time."""
 
-    def __init__(self, stack, server):
-        self._stack, self._unstarted = stack, server
+    def __init__(self, server):
+        self._stack, self._unstarted = ExitStack(), server
         self._fixture, self._failure = Fixture(), None
         self._has_controllers = False
+
+    def close(self):
+        self._stack.close()
 
     @property
     def server(self):
@@ -84,7 +87,7 @@ class Player:
         for index, step in enumerate(case.steps):
             if step.method == SETTLE.method:
                 expected = is_expected and partial(is_expected, index)
-                answers.append(self.server.settle(partial(look, self.server, step.url), expected))
+                answers.append(self.server.settle(partial(settling.look, self.server, step.url), expected))
             else:
                 # The object in an answer depends on how far the controllers have come.
                 (answer,) = play(self.server, [step])
@@ -107,7 +110,8 @@ class Suite:
                 self._cache = stack.enter_context(closing(sqlite3.connect(file, timeout=60, isolation_level=None)))
                 self._cache.executescript("pragma synchronous=off; create table if not exists kept(key unique, value)")
             self.version, self.known = upstream.version(), load_known()
-            self.kubernetes, self.capstan = Player(stack, upstream.Kubernetes(self._quiet)), Player(stack, Capstan())
+            self.kubernetes = stack.enter_context(closing(Player(upstream.Kubernetes(self._quiet))))
+            self.capstan = stack.enter_context(closing(Player(Capstan())))
             self.schemas = Schemas(self.cached("openapi", self._read_openapi))
             self._stack = stack.pop_all()
         return self
@@ -158,7 +162,10 @@ class Suite:
             return [[answer.status, answer.body, answer.warnings] for answer in answers]
 
         ours = self.capstan.answers(case)
-        theirs = [Answer(*each) for each in self.cached((case.fixture, case.steps), ask)]
+        question = (case.fixture, case.steps)
+        if case.section == "scenario":  # the answers also depend on the nodes and their kubelets
+            question += (CLUSTER, inspect.getsource(settling))
+        theirs = [Answer(*each) for each in self.cached(question, ask)]
         return judged(case, theirs, ours, self.known)
 
 

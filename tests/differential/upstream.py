@@ -97,7 +97,9 @@ class Kubernetes:
         }
         (self.folder / "kubeconfig").write_text(json.dumps(config))
         shared = {"kubeconfig": "kubeconfig", "bind-address": "127.0.0.1", "secure-port": 0, "leader-elect": "false"}
-        shared |= {"feature-gates": self._gates, "kube-api-qps": 200, "kube-api-burst": 400}
+        # With these gates, both would wait for kinds that the apiserver does not serve.
+        gates = ",".join(gate for gate in self._gates.split(",") if not gate.startswith(("DRA", "ClusterTrust")))
+        shared |= {"feature-gates": gates, "kube-api-qps": 200, "kube-api-burst": 400}
         self._start("kube-scheduler", shared)
         own = {"root-ca-file": "apiserver.crt", "flex-volume-plugin-dir": self.folder / "flex"}
         self._start("kube-controller-manager", shared | own | {"node-monitor-grace-period": "1h"})

@@ -85,3 +85,13 @@ spec: {nonResourceAttributes: {path: /healthz, verb: get}}
 apiVersion: authentication.k8s.io/v1
 kind: SelfSubjectReview
 metadata: {}
+---
+apiVersion: authentication.k8s.io/v1
+kind: TokenReview
+metadata: {}
+spec: {token: not-a-token, audiences: [vault]}
+---
+apiVersion: authorization.k8s.io/v1
+kind: SelfSubjectRulesReview
+metadata: {}
+spec: {namespace: shop}
