@@ -37,6 +37,7 @@ UNKNOWN_FIELD = "UnknownField"
 
 UNDECODABLE = "FieldValueTypeInvalid"
 """The reason for values of built-in kinds that Go cannot decode. Kubernetes refuses those before it validates."""
+_SHAPE = (UNDECODABLE, UNKNOWN_FIELD)
 
 
 def at(path: Path, *parts: str | int) -> Path:
@@ -84,6 +85,13 @@ class Errors:
         if len(self.found) < MAX_ERRORS:
             self.found.append(FieldError(format_path(path), reason, message))
 
+    def discard(self, path: Path) -> None:
+        """Drops the errors at and below a path, for a field whose content Kubernetes does not look at."""
+        if 0 < len(self.found) < MAX_ERRORS:
+            text = format_path(path)
+            below = (f"{text}.", f"{text}[")
+            self.found[:] = [e for e in self.found if e.reason in _SHAPE or not f"{e.path}.".startswith(below)]
+
     def required(self, path: Path, detail: str = "") -> None:
         self.add(path, "FieldValueRequired", f"Required value: {detail}" if detail else "Required value")
 
@@ -129,7 +137,7 @@ class _ShapeErrors(Errors):
 
     def __init__(self, *reasons: str) -> None:
         super().__init__()
-        self._reasons = (UNDECODABLE, UNKNOWN_FIELD, *reasons)
+        self._reasons = (*_SHAPE, *reasons)
 
     def add(self, path: Path, reason: str, message: str) -> None:
         if reason in self._reasons:

@@ -5,9 +5,11 @@ Like all rules of the groups they rely on the schema having checked types, requi
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from cluster.api import formats
 from cluster.api.field_errors import ROOT, Errors, Path, at
 
 IMMUTABLE = "field is immutable"
@@ -39,16 +41,32 @@ def label_selector(selector: Mapping[str, Any] | None, path: Path, errors: Error
         if expression["operator"] in ("In", "NotIn"):
             if not values:
                 errors.required(place, "must be specified when `operator` is 'In' or 'NotIn'")
-        elif values:
+        elif values and expression["operator"] in ("Exists", "DoesNotExist"):
             errors.forbidden(place, "may not be specified when `operator` is 'Exists' or 'DoesNotExist'")
 
 
 def is_zero(value: Any) -> bool:
-    """0 or "0%"."""
-    return value in (0, "0%")
+    """Returns whether a number or percentage is 0. As in Go, so is a text that is neither."""
+    if isinstance(value, str):
+        return not re.fullmatch(r"0*[1-9][0-9]*%|[-+]?0*[1-9][0-9]*", value)
+    return bool(value == 0)
 
 
 def at_most_100_percent(value: Any, path: Path, errors: Errors) -> None:
     """For fields that take a number or a percentage."""
-    if isinstance(value, str) and int(value.rstrip("%")) > 100:
+    if isinstance(value, str) and not formats.percent(value) and float(value[:-1]) > 100:
         errors.invalid(path, value, "must not be greater than 100%")
+
+
+def _replica_counts(*names: str) -> Callable[[Any, Path, Errors], None]:
+    """Returns the rule for the status of a workload: no count exceeds that of all pods, and only ready pods are
+    available. `names` are the counts that the kind has besides those two."""
+
+    def check(status: Mapping[str, Any], path: Path, errors: Errors) -> None:
+        for name in (*names, "readyReplicas", "availableReplicas"):
+            if status.get(name, 0) > status.get("replicas", 0):
+                errors.invalid((path, name), status.get(name, 0), "cannot be greater than status.replicas")
+        if (available := status.get("availableReplicas", 0)) > status.get("readyReplicas", 0):
+            errors.invalid((path, "availableReplicas"), available, "cannot be greater than readyReplicas")
+
+    return check

@@ -69,6 +69,8 @@ class Kind:
     """Set for a version in which objects are not stored."""
     validate_create: Callable[[Object, Errors], None] | None = None
     """Rules that hold only for a new object."""
+    complete_update: Callable[[Object, Object], None] | None = None
+    """Completes a valid new version in place, from the old one: (new, old)."""
 
     @property
     def key(self) -> str:

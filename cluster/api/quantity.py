@@ -11,6 +11,7 @@ _DECIMAL = {"n": -9, "u": -6, "m": -3, "": 0, "k": 3, "M": 6, "G": 9, "T": 12, "
 _BINARY = {"Ki": 10, "Mi": 20, "Gi": 30, "Ti": 40, "Pi": 50, "Ei": 60}
 _DECIMAL_SUFFIX = {exponent: suffix for suffix, exponent in _DECIMAL.items()}
 _SYNTAX = re.compile(r"([+-]?)(\d+(?:\.\d*)?|\.\d+)(?:([numkMGTPE]|[KMGTPE]i)|[eE]([+-]?\d{1,3}))?", re.ASCII)
+_NO_DIGITS = re.compile(r"[+-]?\.?([numkMGTPE]|[KMGTPE]i|[eE][+-]?\d{1,3})?", re.ASCII)
 _NANO = 10**9
 _LARGEST = 2**63 - 1
 MESSAGE = "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
@@ -96,6 +97,36 @@ def canonical(value: Quantity) -> str:
     if match[4] is not None:
         return _decimal(number, exponential=True)
     return _decimal(number)
+
+
+@lru_cache(maxsize=8192, typed=True)
+def _as_stored(value: Quantity) -> str:
+    """Returns the text that Go stores. Go keeps the spelling of a value whose digits look canonical ("+1", "1.250"),
+    and takes a suffix without digits for 0."""
+    if type(value) is str and value and _NO_DIGITS.fullmatch(value):
+        return "0"
+    text = canonical(value)
+    match = _SYNTAX.fullmatch(value if isinstance(value, str) else repr(value))
+    assert match is not None  # `canonical` has accepted it
+    whole, _, fraction = match[2].partition(".")
+    digits = (whole.lstrip("0") or "0") + fraction
+    if match[3] in _BINARY:
+        keeps = not fraction and len(digits) <= 14 - _BINARY[match[3]] * 3 // 10 and int(digits) % 8 != 0
+    else:
+        scale = (int(match[4]) if match[4] else _DECIMAL[match[3] or ""]) - len(fraction)
+        keeps = len(digits) <= 18 and scale >= -9 and scale % 3 == 0 and digits[0] != "0" and digits[-3:] != "000"
+    return match[0] if keeps else text
+
+
+@lru_cache(maxsize=8192, typed=True)
+def _rounded_up(value: Quantity) -> str:
+    """Returns the stored form in whole thousandths, rounded away from zero, as resource lists have it."""
+    text = _as_stored(value)
+    number = parse(text)
+    if (number * 1000).denominator == 1:
+        return text
+    rounded = Fraction(-(-abs(number) * 1000 // 1), 1000)
+    return _decimal(rounded if number > 0 else -rounded, exponential="e" in text)
 
 
 def _decimal(number: Fraction, exponential: bool = False) -> str:

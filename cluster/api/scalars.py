@@ -6,6 +6,7 @@ import base64
 import binascii
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from typing import Any
 
 from cluster.api import formats, quantity
@@ -107,7 +108,7 @@ def _quantity(value: Any, path: Path, errors: Errors) -> None:
 
 def _canonical(value: Any) -> Any:
     try:
-        return quantity.canonical(value)
+        return quantity._as_stored(value)
     except (ValueError, TypeError):  # TypeError: unhashable; the check reports it
         return value
 
@@ -134,6 +135,26 @@ def _time(value: Any, path: Path, errors: Errors) -> None:
         parse_time(value)
     except ValueError:
         errors.undecodable(path, value, "must be a time in RFC 3339 format (e.g. 2026-01-31T09:00:00Z)")
+
+
+def _in_utc(value: Any, timespec: str) -> Any:
+    if type(value) is not str:
+        return value
+    try:
+        parse_time(value)
+        return datetime.fromisoformat(value).astimezone(UTC).isoformat(timespec=timespec).replace("+00:00", "Z")
+    except (ValueError, OverflowError):  # the check reports it
+        return value
+
+
+def _in_seconds(value: Any) -> Any:
+    """Microseconds in UTC stay: the node controller writes a taint's time so, for evictions that come on time."""
+    is_final = type(value) is str and len(value) in (20, 27) and value[-1] == "Z"
+    return value if is_final else _in_utc(value, "seconds")
+
+
+def _in_microseconds(value: Any) -> Any:
+    return value if type(value) is str and len(value) == 27 and value[-1] == "Z" else _in_utc(value, "microseconds")
 
 
 def _base64(value: Any, path: Path, errors: Errors) -> None:
@@ -235,7 +256,14 @@ def _resource_list(value: Any, path: Path, errors: Errors) -> None:
 def _canonical_values(value: Any) -> Any:
     if type(value) is not dict:
         return value
-    return {key: "0" if amount is None else _canonical(amount) for key, amount in value.items()}
+    return {key: _in_thousandths(amount) for key, amount in value.items()}
+
+
+def _in_thousandths(amount: Any) -> Any:
+    try:
+        return "0" if amount is None else quantity._rounded_up(amount)
+    except (ValueError, TypeError):  # TypeError: unhashable; the check reports it
+        return amount
 
 
 _FORMATS: Mapping[str, Format] = {
@@ -268,7 +296,8 @@ SCALARS: Mapping[str, Scalar] = {
     "int-or-percent": Scalar("integer or string", _int_or(_natural, formats.percent)),
     "port": Scalar("integer", _port),
     "port-or-name": Scalar("integer or string", _int_or(_port, formats.port_name)),
-    "time": Scalar("string", _time),
+    "time": Scalar("string", _time, _in_seconds),
+    "micro-time": Scalar("string", _time, _in_microseconds),
     "base64": Scalar("string", _base64, _without_line_breaks),
     "labels": Scalar("map of string", _labels, _without_nulls),
     "annotations": Scalar("map of string", _annotations, _without_nulls),

@@ -7,6 +7,7 @@
 Columns are two blanks or more apart; default and description are optional. Marks behind the name of a field:
 
     !       Required: a missing or empty value is reported as "Required value".
+    !!      Required, and a missing value is also checked as Go's zero value, so that there are two errors.
     !0      Required, but a missing value is checked as Go's zero value ("", 0), so its type reports the error.
     ?       The empty value ("", 0, false, []) is dropped, so that the default applies.
     *       A pointer in Go: "" is a value, and must have the format. Without this mark "" passes every format.
@@ -18,6 +19,7 @@ Every string and integer says how it is checked:
     ruled                     a string that a rule checks, because what is valid depends on other fields
     int32, int64(0..), int32(1..100)          an integer of that size, within bounds
     A|B|C                     one of these words; `A|B|` also allows ""
+    A|B invalid               the same, where Kubernetes calls another word an "Invalid value", not an unsupported one
     string, int, int(0..)     undeclared, which the built-in kinds may not be
 
 Other types, and words that follow a type in this order:
@@ -32,10 +34,10 @@ Other types, and words that follow a type in this order:
     T unchecked               the value only has to decode: formats, required fields and rules do not apply
     T at ../name              errors are reported at this path, relative to the value's own, as Kubernetes does;
                               `[T at ..]` leaves out the index
-    T atomic                  one manager owns the value as a whole; `Struct atomic` in a struct's own line says so
-                              for all its uses
+    T atomic, T granular      one manager owns the value as a whole, or each of its fields has an owner of its own
     T retain                  a patch may list the keys that stay ($retainKeys)
 
+`Struct atomic` and `Struct unchecked` in a struct's own line apply to all its uses.
 As in Go, null in a list or map is the zero value of the item, and null for a field means that it is absent.
 """
 
@@ -48,7 +50,7 @@ from contextlib import suppress
 from dataclasses import KW_ONLY, dataclass, replace
 from typing import Any
 
-from cluster.api.field_errors import UNDECODABLE, Errors, MapKey, Path, _ShapeErrors
+from cluster.api.field_errors import _SHAPE, MAX_ERRORS, UNDECODABLE, Errors, MapKey, Path, _ShapeErrors
 from cluster.api.meta import deep_copy
 from cluster.api.scalars import SCALARS, Check, Format, Scalar, _formatted, _text_within, integer_within
 from cluster.errors import StatusError, UsageError
@@ -82,6 +84,8 @@ class Type:
     fill: Fill | None = None
     _: KW_ONLY
     atomic: bool = False
+    steps: tuple[str, ...] = ()
+    """The way from a value's own path to the one at which its errors are reported."""
     declared: str = ""
     """For a scalar, its word in the table without bounds: "dns-label", "int32"."""
 
@@ -116,7 +120,8 @@ class Field:
     retain: bool = False
     empty_is_absent: bool = False
     pointer: bool = False
-    checks_zero: bool = False
+    checks_zero: str = ""
+    """Is "only" for the mark !0, "too" for the mark !!."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -178,6 +183,8 @@ class Registry:
             fields = [self._field(name, row, COMMON_FIELDS if doc else {}) for row in rows]
             found = _struct(name, {field.name: field for field in fields}, self._defaulters.get(name), doc)
             found = replace(found, atomic=head.endswith(" atomic"))
+            if head.endswith(" unchecked"):
+                found = replace(found, check=_decoded_only(found.check))
             if name in self._rules:
                 found = replace(found, check=_with_rule(found, self._rules[name]))
             self._structs[name] = found
@@ -194,14 +201,18 @@ class Registry:
         retain = text.endswith(" retain")
         type = self._type(text.removesuffix(" retain").strip())
         default = _literal(literal) if equals else None
-        return Field(name, type, "!" in marks, default, doc, retain, "?" in marks, "*" in marks, "0" in marks)
+        zero = "only" if "0" in marks else "too" if "!!" in marks else ""
+        if zero and default is None:  # so that rules find the field even if its zero value is valid
+            default = _zero(type)
+        return Field(name, type, "!" in marks, default, doc, retain, "?" in marks, "*" in marks, zero)
 
     def _type(self, text: str) -> Type:
-        if text.endswith(" atomic"):
-            return replace(self._type(text.removesuffix(" atomic")), atomic=True)
+        if text.endswith((" atomic", " granular")):
+            return replace(self._type(text.rpartition(" ")[0]), atomic=text.endswith(" atomic"))
         if match := re.fullmatch(r"(.*) at ([\w./]+)", text):
             inner = self._type(match[1])
-            return replace(inner, check=_reported_at(inner.check, match[2].split("/")))
+            steps = tuple(match[2].split("/"))
+            return replace(inner, check=_reported_at(inner.check, steps), steps=steps)
         if text.endswith(" unchecked"):
             inner = self._type(text.removesuffix(" unchecked"))
             return replace(inner, check=_decoded_only(inner.check))
@@ -218,7 +229,7 @@ class Registry:
 
     def _scalar(self, text: str) -> Type | None:
         if "|" in text:
-            return _enum(tuple(text.split("|")))
+            return _enum(tuple(text.removesuffix(" invalid").split("|")), text.endswith(" invalid"))
         if match := re.fullmatch(r"(int(32|64)?)(?:\((-?\d+)?\.\.(-?\d+)?\))?", text):
             least, most = (None if bound is None else int(bound) for bound in (match[3], match[4]))
             return Type("integer", integer_within(least, most, int(match[2] or 64)), declared=match[1])
@@ -252,12 +263,14 @@ def _literal(text: str) -> Any:
         return text
 
 
-def _enum(values: tuple[str, ...]) -> Enum:
+def _enum(values: tuple[str, ...], as_invalid: bool) -> Enum:
     known = frozenset(values)
 
     def check(value: Any, path: Path, errors: Errors) -> None:
         if type(value) is not str:
             errors.wrong_type(path, value, "string")
+        elif value not in known and as_invalid:
+            errors.invalid(path, value, f"must be one of {', '.join(map(json.dumps, values))}")
         elif value not in known:
             errors.unsupported(path, value, values)
 
@@ -269,11 +282,19 @@ def _zero(type: Type) -> Any:
     return {} if isinstance(type, Struct) else deep_copy(_ZEROS[type.name])
 
 
-def _reported_at(inner: Check, steps: list[str]) -> Check:
+def _moved(path: Path, steps: tuple[str, ...]) -> Path:
+    for step in steps:
+        path = (path[0] if path else path) if step == ".." else (path, step)
+    return path
+
+
+def _reported_at(inner: Check, steps: tuple[str, ...]) -> Check:
     def check(value: Any, path: Path, errors: Errors) -> None:
-        for step in steps:
-            path = (path[0] if path else path) if step == ".." else (path, step)
-        inner(value, path, errors)
+        before = len(errors.found)
+        inner(value, _moved(path, steps) if errors.runs_rules else path, errors)
+        if len(errors.found) > before and errors.runs_rules:  # what does not decode is reported where it stands
+            errors.found[before:] = [error for error in errors.found[before:] if error.reason not in _SHAPE]
+            _decoded_only(inner)(value, path, errors)
 
     return check
 
@@ -282,7 +303,8 @@ def _decoded_only(inner: Check) -> Check:
     def check(value: Any, path: Path, errors: Errors) -> None:
         shape = _ShapeErrors()
         inner(value, path, shape if errors.runs_rules else errors)
-        errors.found += shape.found
+        if shape.found:
+            errors.found += shape.found[: MAX_ERRORS - len(errors.found)]
 
     return check
 
@@ -373,17 +395,16 @@ def _struct(name: str, fields: dict[str, Field], defaulter: Defaulter | None, do
 
 def _skips_empty(field: Field) -> bool:
     """Returns whether "" in this field is exempt from the check of its type."""
-    if field.type.name != "string" or field.type.declared == "time" or field.checks_zero or field.pointer:
+    if field.type.name != "string" or field.type.declared.endswith("time") or field.checks_zero or field.pointer:
         return False
     return field.required or field.empty_is_absent or not isinstance(field.type, Enum)
 
 
 def _report_missing(field: Field, item: Any, path: Path, errors: Errors) -> None:
-    if field.checks_zero:
-        if item is None:
-            field.type.check(_zero(field.type), path, errors)
-    elif item is None or (item in ("", []) and not field.pointer):
-        errors.required(path)
+    if field.checks_zero and item is None:
+        field.type.check(_zero(field.type), path, errors)
+    if field.checks_zero != "only" and (item is None or (item in ("", []) and not field.pointer)):
+        errors.required(_moved(path, field.type.steps))
 
 
 def _with_rule(struct: Struct, rule: Check) -> Check:

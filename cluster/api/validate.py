@@ -8,7 +8,20 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 
 from cluster.api import formats
-from cluster.api.field_errors import MAX_ERRORS, MAX_REPORTED, ROOT, UNDECODABLE, UNKNOWN_FIELD, Errors, FieldError, at
+from cluster.api.core._pod_formats import as_prefix
+from cluster.api.core.pod_validation import _ephemeral_update, pod_resize
+from cluster.api.defaults import default
+from cluster.api.field_errors import (
+    MAX_ERRORS,
+    MAX_REPORTED,
+    ROOT,
+    UNDECODABLE,
+    UNKNOWN_FIELD,
+    Errors,
+    FieldError,
+    Path,
+    at,
+)
 from cluster.api.kinds import KINDS, Kind
 from cluster.api.meta import Object, deleting, finalizers_of, name_of, owners_of
 from cluster.api.schema import _RULE_FAILURES, REGISTRY, _as_decoded
@@ -16,6 +29,11 @@ from cluster.errors import StatusError
 
 __all__ = ["UNKNOWN_FIELD", "FieldError", "invalid_error", "validate"]
 
+_STANDARD_FINALIZERS = ("kubernetes", "orphan", "foregroundDeletion")
+_FREE_FINALIZERS = ("admissionregistration", "apiextensions", "apiregistration", "coordination", "node")
+"""The built-in groups in which a finalizer needs no domain."""
+_SPEC_SUBRESOURCES = {"resize": pod_resize, "ephemeralcontainers": _ephemeral_update}
+"""The subresources that change a pod's spec, each with its rule for the change."""
 _INDEX = re.compile(r"\[\d+]")
 
 
@@ -23,10 +41,17 @@ def validate(obj: Object, old: Object | None = None, *, subresource: str = "") -
     """Returns the errors of a defaulted object, [] if it is valid.
 
     `old` is the object that it replaces. Errors that `old` has too are left out, so that an object that was stored
-    under more lenient rules can still be changed and deleted (Kubernetes: ratcheting). A write to a `subresource`
-    cannot change spec, so the kind's rules for it are left out. A missing namespace is no error: it comes from the
+    under more lenient rules can still be changed and deleted (Kubernetes: ratcheting). For a `subresource` that
+    cannot change spec, the kind's rules for it are left out. A missing namespace is no error: it comes from the
     request. If an error has the reason UNDECODABLE, no rule has run.
     """
+    return _validate(obj, old, subresource, lambda: [] if old is None else _standing_errors(KINDS[obj["kind"]], old))
+
+
+def _validate(
+    obj: Object, old: Object | None, subresource: str, excused: Callable[[], list[FieldError]]
+) -> list[FieldError]:
+    """`excused` is called only if there are errors, and returns those that do not count."""
     errors = Errors()
     name = obj.get("kind")
     kind = KINDS.get(name) if isinstance(name, str) else None
@@ -38,23 +63,31 @@ def validate(obj: Object, old: Object | None = None, *, subresource: str = "") -
     struct = REGISTRY.struct(kind.kind)
     struct.check(obj, ROOT, errors)
     if errors.found:
-        if any(error.reason == UNDECODABLE for error in _new_errors(kind, errors.found, old)):
-            return _new_errors(kind, errors.found, old)
+        if _is_undecodable(errors.found) and _is_undecodable(left := _without(errors.found, excused())):
+            return errors.found if len(errors.found) >= MAX_ERRORS else left
         obj, old = _as_decoded(struct, obj), _as_decoded(struct, old)
     shape, errors.found = errors.found, []
-    validate_metadata(obj, None, kind, errors)
+    _run(validate_metadata, (obj, None, kind, errors), bool(shape))
     errors.found += shape
     changes = Errors()
-    if not subresource:
+    if not subresource or subresource in _SPEC_SUBRESOURCES:
         _run(kind.validate, (obj, errors), bool(shape))
     if old is None:
-        _run(kind.validate_create, (obj, changes), bool(shape))
+        _run(kind.validate_create, (obj, errors), bool(shape))
     else:
-        _metadata_update(obj, old, changes)
-        _run(kind.validate_status_update if subresource else kind.validate_update, (obj, old, changes), bool(shape))
+        _run(_metadata_update, (obj, old, changes), bool(shape))
+        rule = _SPEC_SUBRESOURCES.get(subresource, kind.validate_status_update) if subresource else kind.validate_update
+        _run(rule, (obj, old, changes), bool(shape))
     if not errors.found and not changes.found:
         return []
-    return list(dict.fromkeys([*_new_errors(kind, errors.found, old), *changes.found]))[:MAX_ERRORS]
+    if len(errors.found) >= MAX_ERRORS:  # errors that were not collected cannot be excused
+        return errors.found[:MAX_ERRORS]
+    left = _without(errors.found, excused()) if errors.found else []
+    return list(dict.fromkeys([*left, *changes.found]))[:MAX_ERRORS]
+
+
+def _is_undecodable(found: Iterable[FieldError]) -> bool:
+    return any(error.reason == UNDECODABLE for error in found)
 
 
 def _run(rule: Callable[..., None] | None, arguments: tuple[object, ...], tolerant: bool) -> None:
@@ -66,25 +99,19 @@ def _run(rule: Callable[..., None] | None, arguments: tuple[object, ...], tolera
             rule(*arguments)
 
 
-def _standing_errors(kind: Kind, stored: Object) -> list[FieldError]:
-    """Returns what today's rules find wrong with a stored object."""
+def _standing_errors(kind: Kind, stored: Object, *rules: Callable[[Object, Errors], None] | None) -> list[FieldError]:
+    """Returns what today's rules, and these further ones, find wrong with a stored object."""
     errors, struct = Errors(), REGISTRY.struct(kind.kind)
-    assert struct.fill is not None  # structs always have one
-    stored = struct.fill(stored)
+    stored = default(stored)
     struct.check(stored, ROOT, errors)
     stored = _as_decoded(struct, stored)
     _run(validate_metadata, (stored, None, kind, errors), True)
-    _run(kind.validate, (stored, errors), True)
+    for rule in (kind.validate, *rules):
+        _run(rule, (stored, errors), True)
     return errors.found
 
 
-def _new_errors(kind: Kind, found: list[FieldError], old: Object | None) -> list[FieldError]:
-    if old is None or not 0 < len(found) < MAX_ERRORS:
-        return found
-    return _without(found, _standing_errors(kind, old))
-
-
-def _without(found: Iterable[FieldError], excused: Iterable[FieldError]) -> list[FieldError]:
+def _without(found: Sequence[FieldError], excused: Iterable[FieldError]) -> list[FieldError]:
     """Returns `found` without one error for each that is `excused`. An item may have moved within its list."""
     had = dict.fromkeys(excused)
     rest = [error for error in dict.fromkeys(found) if had.pop(error, True)]
@@ -126,7 +153,7 @@ def _metadata(obj: Object, kind: Kind, errors: Errors) -> None:
     metadata = obj.get("metadata") or {}
     rule = kind.validate_name
     name, prefix = metadata.get("name"), metadata.get("generateName")
-    if prefix and (wrong := rule(prefix.rstrip("-.") or prefix)):
+    if prefix and (wrong := rule(as_prefix(prefix))):
         errors.invalid(at(path, "generateName"), prefix, wrong)
     if not name:
         if not prefix:
@@ -138,14 +165,37 @@ def _metadata(obj: Object, kind: Kind, errors: Errors) -> None:
         errors.forbidden(at(path, "namespace"), "not allowed on this type")
     elif namespace and (wrong := formats.dns_label(namespace)):
         errors.invalid(at(path, "namespace"), namespace, wrong)
-    controllers = [owner for owner in owners_of(obj) if owner.get("controller")]
-    if len(controllers) > 1:
-        errors.invalid(
-            at(path, "ownerReferences"),
-            [owner["name"] for owner in controllers],
-            'Only one reference can have Controller set to true. Found "true" in references for '
-            f"{controllers[0]['name']} and {controllers[1]['name']}",
-        )
+    if "ownerReferences" in metadata:
+        _owners(owners_of(obj), at(path, "ownerReferences"), errors)
+    if "finalizers" in metadata:
+        _finalizers(finalizers_of(obj), kind, at(path, "finalizers"), errors)
+
+
+def _owners(owners: Sequence[Object], path: Path, errors: Errors) -> None:
+    for owner in owners:
+        version = owner.get("apiVersion", "")
+        if not version or version.endswith("/") or version.count("/") > 1:
+            errors.invalid((path, "apiVersion"), version, "version must not be empty")
+        for name in ("kind", "name", "uid"):
+            if not owner.get(name):
+                errors.invalid((path, name), "", "must not be empty")
+        if owner.get("kind") == "Event" and version in ("v1", "/v1"):
+            errors.invalid(path, owner, "/v1, Kind=Event is disallowed from being an owner")
+    if len(owners) > 1 and len(names := [owner.get("name") for owner in owners if owner.get("controller")]) > 1:
+        why = 'Only one reference can have Controller set to true. Found "true" in references for'
+        errors.invalid(path, names, f"{why} {names[0]} and {names[1]}")
+
+
+def _finalizers(names: Sequence[str], kind: Kind, path: Path, errors: Errors) -> None:
+    needs_domain = not kind.custom and kind.group.partition(".")[0] not in _FREE_FINALIZERS
+    for index, name in enumerate(names):
+        if wrong := formats.qualified_name(name or ""):
+            errors.invalid(path, name, wrong)
+        if needs_domain and "/" not in name and name not in _STANDARD_FINALIZERS:
+            why = "name is neither a standard finalizer name nor is it fully qualified (e.g. 'example.com/cleanup')"
+            errors.invalid((path, index), name, why)
+    if "orphan" in names and "foregroundDeletion" in names:
+        errors.invalid(path, names, "finalizer orphan and foregroundDeletion cannot be both set")
 
 
 def _metadata_update(obj: Object, old: Object, errors: Errors) -> None:

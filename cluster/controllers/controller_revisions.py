@@ -83,6 +83,8 @@ def surplus_revisions(
     of a DaemonSet's pod has the revision's hash, that of a StatefulSet's pod its name."""
     limit = owner["spec"].get("revisionHistoryLimit")
     limit = 10 if limit is None else int(limit)
+    if limit < 0:
+        return []
     used = {meta.labels_of(pod).get(HASH) for pod in pods} | {revisions.hash, *keep}
     unused = [r for r in revisions.existing if used.isdisjoint((meta.labels_of(r).get(HASH), meta.name_of(r)))]
     unused.sort(key=lambda r: (int(r.get("revision", 0)), meta.name_of(r)))

@@ -84,7 +84,11 @@ DONE: Mapping[str, str] = {
     "KeyToPath": "key path mode",
     "DownwardAPIVolumeSource": "defaultMode items",
     "DownwardAPIVolumeFile": "path fieldRef resourceFieldRef mode",
-    "ProjectedVolumeSource": "defaultMode",
+    "ProjectedVolumeSource": "defaultMode sources",
+    "VolumeProjection": "configMap secret downwardAPI serviceAccountToken",
+    "ObjectProjection": "name items optional",
+    "DownwardAPIProjection": "items",
+    "ServiceAccountTokenProjection": "path audience expirationSeconds",
     "EphemeralVolumeSource": "volumeClaimTemplate",
     "PersistentVolumeClaimVolumeSource": "claimName readOnly",
 }
@@ -117,10 +121,6 @@ def _capability_names(names: list[str]) -> set[str]:
 def _mounts_a_volume(mounts: list[Object], spec: Object) -> bool:
     """Returns whether there is a mount besides the service account's, which admission adds to every container."""
     return any(mount.get("mountPath") != SERVICE_ACCOUNT for mount in mounts)
-
-
-def _projects_certificates(sources: list[Object], spec: Object) -> bool:
-    return any("podCertificate" in source or "clusterTrustBundle" in source for source in sources)
 
 
 def _opens_host_port(value: object, spec: Object) -> bool:
@@ -201,7 +201,8 @@ GAPS = (
     Gap("PodSecurityContext.supplementalGroupsPolicy", BOTH, _ONE_OWNER, _other_than("Strict"), "for Merge"),
     Gap(
         "ConfigMapVolumeSource.defaultUser SecretVolumeSource.defaultUser DownwardAPIVolumeSource.defaultUser "
-        "ProjectedVolumeSource.defaultUser KeyToPath.user DownwardAPIVolumeFile.user",
+        "ProjectedVolumeSource.defaultUser KeyToPath.user DownwardAPIVolumeFile.user "
+        "ServiceAccountTokenProjection.user",
         BOTH,
         _ONE_OWNER,
     ),
@@ -219,13 +220,7 @@ GAPS = (
     Gap("VolumeMount.recursiveReadOnly", BOTH, _PLAIN_MOUNTS, _other_than("Disabled", "IfPossible"), "for Enabled"),
     Gap("VolumeMount.bindMountOptions", BOTH, _PLAIN_MOUNTS),
     Gap("EmptyDirVolumeSource.medium EmptyDirVolumeSource.mode", BOTH, "an emptyDir is an ordinary folder on disk"),
-    Gap(
-        "ProjectedVolumeSource.sources",
-        BOTH,
-        "no certificate file appears",
-        _projects_certificates,
-        "for podCertificate and clusterTrustBundle",
-    ),
+    Gap("VolumeProjection.podCertificate VolumeProjection.clusterTrustBundle", BOTH, "no certificate file appears"),
     Gap(
         "Container.volumeDevices PodSpec.resourceClaims ResourceRequirements.claims",
         BOTH,

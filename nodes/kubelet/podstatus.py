@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster.api import meta
+from cluster.api.core._pod_status_rules import revives
 from nodes.kubelet.observed_state import RESTARTING_CONDITION, Instant, Object, PodFacts, Termination, key_of
 from nodes.kubelet.podstate import PodActions, is_sidecar
 
@@ -61,6 +62,13 @@ def render(pod: Object, facts: PodFacts, outcome: PodActions, place: NodeAddress
                 {**_container(pod, c, facts, outcome), "ready": False} for c in spec["ephemeralContainers"]
             ]
     status["conditions"] = _conditions(pod, facts, outcome, init, mains, meta.timestamp(now.wall))
+    if init and spec.get("restartPolicy", "Always") != "Always" and facts.rejected is None:
+        # After a reboot init containers run again, but the apiserver refuses a status that shows it.
+        before = {entry["name"]: entry for entry in old.get("initContainerStatuses") or ()}
+        status["initContainerStatuses"] = [
+            before[e["name"]] if revives(e, before.get(e["name"], {}), "initContainerStatuses", spec) else e
+            for e in init
+        ]
     return status
 
 

@@ -11,26 +11,26 @@ def _deployment_strategy(strategy: Object) -> None:
 
 
 def _daemon_set_strategy(strategy: Object) -> None:
-    if strategy.get("type") == "RollingUpdate" and "rollingUpdate" not in strategy:
-        strategy["rollingUpdate"] = {"maxUnavailable": 1, "maxSurge": 0}
+    if strategy.get("type") == "RollingUpdate" and type(given := strategy.get("rollingUpdate", {})) is dict:
+        strategy["rollingUpdate"] = {"maxUnavailable": 1, "maxSurge": 0, **given}
 
 
-def _stateful_set_spec(spec: Object) -> None:
-    templates = spec.get("volumeClaimTemplates")
-    for claim in templates if type(templates) is list else ():
-        if type(claim) is dict:
-            claim.setdefault("apiVersion", "v1")
-            claim.setdefault("kind", "PersistentVolumeClaim")
+def _claim_template(claim: Object) -> None:
+    for name, value in (("apiVersion", "v1"), ("kind", "PersistentVolumeClaim")):
+        if type(claim.get(name, "")) is str:
+            claim[name] = value
 
 
 def _stateful_set_strategy(strategy: Object) -> None:
-    if strategy.get("type") == "RollingUpdate":
-        strategy.setdefault("rollingUpdate", {"partition": 0})
+    """A strategy that names its type gets no settings."""
+    if "type" not in strategy:
+        strategy["type"] = "RollingUpdate"
+        strategy.setdefault("rollingUpdate", {"partition": 0, "maxUnavailable": 1})
 
 
 DEFAULTS = {
     "DeploymentStrategy": _deployment_strategy,
     "DaemonSetUpdateStrategy": _daemon_set_strategy,
-    "StatefulSetSpec": _stateful_set_spec,
+    "StatefulSetClaimTemplate": _claim_template,
     "StatefulSetUpdateStrategy": _stateful_set_strategy,
 }

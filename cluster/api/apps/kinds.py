@@ -3,26 +3,28 @@
 from __future__ import annotations
 
 from cluster.api import formats
-from cluster.api.apps import defaults, printers, schema, validation
+from cluster.api.apps import _strategy, defaults, printers, schema, validation
 from cluster.api.kind import Kind
 from cluster.api.schema import REGISTRY
 from cluster.api.strategy import init_status
 
-REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS)
+REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS, rules=validation._RULES)
 KINDS = (
     Kind("Deployment", "apps", "v1", "deployments", "deployment", ("deploy",), status=True, scale=True,
          validate=validation.deployment, validate_update=validation.selector_update,
-         categories=("all",), printer=printers.DEPLOYMENT),
+         validate_status_update=validation._status_update, categories=("all",), printer=printers.DEPLOYMENT),
     Kind("ReplicaSet", "apps", "v1", "replicasets", "replicaset", ("rs",), status=True, scale=True,
          fields=("status.replicas",), validate=validation.replica_set, validate_update=validation.selector_update,
          categories=("all",), printer=printers.REPLICA_SET),
     Kind("StatefulSet", "apps", "v1", "statefulsets", "statefulset", ("sts",), status=True, scale=True,
          validate_name=formats.dns_label, validate=validation.stateful_set,
          validate_update=validation.stateful_set_update, prepare=init_status, categories=("all",),
-         printer=printers.STATEFUL_SET),
+         validate_status_update=validation._status_update, printer=printers.STATEFUL_SET),
     Kind("DaemonSet", "apps", "v1", "daemonsets", "daemonset", ("ds",), status=True,
          validate=validation.daemon_set, validate_update=validation.selector_update,
-         categories=("all",), printer=printers.DAEMON_SET),
+         validate_status_update=validation._status_update, prepare=_strategy.prepare_daemon_set,
+         complete_update=_strategy.complete_daemon_set, categories=("all",), printer=printers.DAEMON_SET),
     Kind("ControllerRevision", "apps", "v1", "controllerrevisions", "controllerrevision", generation=False,
-         validate_update=validation.controller_revision_update, printer=printers.CONTROLLER_REVISION),
+         validate=validation._controller_revision, validate_update=validation.controller_revision_update,
+         printer=printers.CONTROLLER_REVISION),
 )  # fmt: skip

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from cluster.api.core.pod_validation import pod_template_spec
 from cluster.api.field_errors import ROOT, Errors, Path, at
-from cluster.api.field_validation import at_most_100_percent, check_immutable, is_zero, label_selector
+from cluster.api.field_validation import _replica_counts, at_most_100_percent, check_immutable, is_zero
 from cluster.api.meta import Object, labels_of
+from cluster.api.schema import REGISTRY
 from cluster.api.selectors import from_label_selector
 
 _SPEC = at(ROOT, "spec")
@@ -22,34 +21,42 @@ _STATEFUL_SET_UPDATES = (
 )
 
 
-def _selector_and_template(obj: Object, template: Object | None, kind: str, errors: Errors) -> None:
-    """The selector is not empty, and the pods made from the template match it. `kind`: as messages name it."""
-    selector, place = obj["spec"]["selector"], at(_SPEC, "selector")
-    label_selector(selector, place, errors)
-    if not selector.get("matchLabels") and not selector.get("matchExpressions"):
-        errors.invalid(place, selector, f"empty selector is invalid for {obj['kind'].lower()}")
-    place = at(_SPEC, "template")
-    if template is None:
-        errors.required(place)
-        return
-    labels = labels_of(template)
-    if not from_label_selector(selector).matches(labels):
-        errors.invalid(at(place, "metadata", "labels"), labels, "`selector` does not match template `labels`")
+def _is_malformed(selector: Object | None) -> bool:
+    errors = Errors()
+    REGISTRY.struct("LabelSelector").check(selector or {}, ROOT, errors)
+    return bool(errors.found)
+
+
+def _selector_and_template(obj: Object, template: Object, kind: str, errors: Errors) -> None:
+    """The selector is not empty, and the pods made from the template match it. Messages name the `kind`."""
+    selector, place = obj["spec"].get("selector"), at(_SPEC, "template")
+    if errors.found and _is_malformed(selector):
+        if kind != "DaemonSet":
+            errors.invalid(at(_SPEC, "selector"), selector, "invalid label selector")
+            errors.discard(place)
+            return
+    elif selector is None or not from_label_selector(selector).matches(labels_of(template)):
+        why = "`selector` does not match template `labels`"
+        errors.invalid(at(place, "metadata", "labels"), labels_of(template), why)
+    elif not selector.get("matchLabels") and not selector.get("matchExpressions"):
+        errors.invalid(at(_SPEC, "selector"), selector, f"empty selector is invalid for {obj['kind'].lower()}")
     pod_template_spec(template, kind, place, errors)
 
 
 def selector_update(new: Object, old: Object, errors: Errors) -> None:
     """A workload's selector is fixed: with another one it would lose its pods."""
-    check_immutable(new["spec"]["selector"], old["spec"]["selector"], at(_SPEC, "selector"), errors)
+    check_immutable(new["spec"].get("selector"), old["spec"].get("selector"), at(_SPEC, "selector"), errors)
 
 
 def deployment(obj: Object, errors: Errors) -> None:
     spec = obj["spec"]
-    _selector_and_template(obj, spec.get("template"), "ReplicaSet", errors)
+    _selector_and_template(obj, spec["template"], "ReplicaSet", errors)
     strategy, place = spec.get("strategy") or {}, at(_SPEC, "strategy")
     rolling = strategy.get("rollingUpdate")
-    if strategy.get("type") == "Recreate" and rolling is not None:
-        errors.forbidden(at(place, "rollingUpdate"), "may not be specified when strategy `type` is 'Recreate'")
+    if strategy.get("type") != "RollingUpdate" and rolling is not None:
+        errors.discard(at(place, "rollingUpdate"))
+        if strategy.get("type") == "Recreate":
+            errors.forbidden(at(place, "rollingUpdate"), "may not be specified when strategy `type` is 'Recreate'")
     elif rolling is not None:
         place = at(place, "rollingUpdate", "maxUnavailable")
         if is_zero(rolling.get("maxUnavailable")) and is_zero(rolling.get("maxSurge")):
@@ -61,14 +68,15 @@ def deployment(obj: Object, errors: Errors) -> None:
 
 
 def replica_set(obj: Object, errors: Errors) -> None:
-    _selector_and_template(obj, obj["spec"].get("template"), "ReplicaSet", errors)
+    _selector_and_template(obj, obj["spec"]["template"], "ReplicaSet", errors)
 
 
 def daemon_set(obj: Object, errors: Errors) -> None:
-    _selector_and_template(obj, obj["spec"].get("template"), "DaemonSet", errors)
+    _selector_and_template(obj, obj["spec"]["template"], "DaemonSet", errors)
     strategy, place = obj["spec"].get("updateStrategy") or {}, at(_SPEC, "updateStrategy", "rollingUpdate")
     rolling = strategy.get("rollingUpdate")
     if strategy.get("type") != "RollingUpdate" or rolling is None:
+        errors.discard(place)
         return
     unavailable, surge = rolling.get("maxUnavailable", 1), rolling.get("maxSurge", 0)
     if is_zero(unavailable) and is_zero(surge):
@@ -82,26 +90,33 @@ def daemon_set(obj: Object, errors: Errors) -> None:
 def stateful_set(obj: Object, errors: Errors) -> None:
     spec = obj["spec"]
     _stateful_set_strategy(spec.get("updateStrategy") or {}, at(_SPEC, "updateStrategy"), errors)
-    template = _with_claims(spec["template"], spec.get("volumeClaimTemplates") or ())
+    template = _as_pods_have_it(spec)
+    errors.discard(at(_SPEC, "template"))
+    REGISTRY.struct("PodTemplateSpec").check(template, at(_SPEC, "template"), errors)
     _selector_and_template(obj, template, "StatefulSet", errors)
 
 
-def _with_claims(template: Object, claims: Any) -> Object:
-    """The template as the pods will have it: each claim is a volume, in place of one of the same name."""
-    names = [name for claim in claims if (name := (claim.get("metadata") or {}).get("name"))]
-    if not names or not template.get("spec"):
-        return template
-    own = [volume for volume in template["spec"].get("volumes") or () if volume["name"] not in names]
-    more = [{"name": name, "persistentVolumeClaim": {"claimName": name}} for name in names]
-    return {**template, "spec": {**template["spec"], "volumes": [*own, *more]}}
+def _as_pods_have_it(spec: Object) -> Object:
+    """Returns a StatefulSet's template without the fields that its controller sets, and with a volume for each claim
+    in place of one of the same name."""
+    template = spec["template"]
+    pod = {name: value for name, value in template["spec"].items() if name not in ("hostname", "subdomain")}
+    if claims := spec.get("volumeClaimTemplates"):
+        names = dict.fromkeys((claim.get("metadata") or {}).get("name", "") for claim in claims)
+        own = [volume for volume in pod.get("volumes") or () if volume["name"] not in names]
+        pod["volumes"] = [*({"name": name, "persistentVolumeClaim": {"claimName": name}} for name in names), *own]
+    return {**template, "spec": pod}
 
 
 def _stateful_set_strategy(strategy: Object, path: Path, errors: Errors) -> None:
     rolling, path = strategy.get("rollingUpdate"), at(path, "rollingUpdate")
     if rolling is None:
         return
-    if strategy.get("type") == "OnDelete":
-        errors.invalid(path, rolling, "only allowed for updateStrategy 'RollingUpdate'")
+    if strategy.get("type") != "RollingUpdate":
+        errors.discard(path)
+        if strategy.get("type") == "OnDelete":
+            errors.invalid(path, rolling, "only allowed for updateStrategy 'RollingUpdate'")
+        return
     unavailable = rolling.get("maxUnavailable")
     if unavailable is not None:
         if is_zero(unavailable):
@@ -119,3 +134,21 @@ def stateful_set_update(new: Object, old: Object, errors: Errors) -> None:
 
 def controller_revision_update(new: Object, old: Object, errors: Errors) -> None:
     check_immutable(new.get("data"), old.get("data"), at(ROOT, "data"), errors)
+
+
+def _controller_revision(obj: Object, errors: Errors) -> None:
+    if type(obj.get("data")) is not dict:
+        errors.required(at(ROOT, "data"), "data is mandatory, and must be a JSON object")
+
+
+def _status_update(new: Object, old: Object, errors: Errors) -> None:
+    now, before = ((obj.get("status") or {}).get("collisionCount") for obj in (new, old))
+    if before is not None and (now is None or now < before):
+        errors.invalid(at(ROOT, "status", "collisionCount"), now or 0, "cannot be decremented")
+
+
+_RULES = {
+    "DeploymentStatus": _replica_counts("updatedReplicas"),
+    "ReplicaSetStatus": _replica_counts("fullyLabeledReplicas"),
+    "StatefulSetStatus": _replica_counts("currentReplicas", "updatedReplicas"),
+}

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster.api.batch import defaults, printers, schema, strategy, validation
+from cluster.api.batch import _status_rules, defaults, printers, schema, strategy, validation
 from cluster.api.kind import Kind
 from cluster.api.schema import REGISTRY
 from cluster.api.strategy import init_status
@@ -11,7 +11,7 @@ REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS)
 KINDS = (
     Kind("Job", "batch", "v1", "jobs", "job", status=True, fields=("status.successful",), validate=validation.job,
          validate_update=validation.job_update, prepare=strategy.prepare_job, categories=("all",),
-         printer=printers.JOB),
+         validate_status_update=_status_rules.status_update, printer=printers.JOB),
     Kind("CronJob", "batch", "v1", "cronjobs", "cronjob", ("cj",), status=True, validate=validation.cron_job,
          prepare=init_status, categories=("all",), printer=printers.CRON_JOB),
 )  # fmt: skip

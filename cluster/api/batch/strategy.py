@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from cluster.api.batch.validation import PREFIX, UID, expected_labels
 from cluster.api.meta import Object, dict_or_empty, name_of, uid_of
 from cluster.api.strategy import init_status
@@ -10,19 +12,17 @@ from cluster.api.strategy import init_status
 def prepare_job(obj: Object, now: str) -> None:
     """The selector and the labels of its pods, unless `manualSelector` is true."""
     init_status(obj, now)
-    spec = obj.get("spec")
-    if type(spec) is not dict or spec.get("manualSelector") is True or type(spec.get("template")) is not dict:
+    spec = dict_or_empty(obj.get("spec"))
+    if spec.get("manualSelector") is True:
         return
-    template, metadata = spec["template"], obj["metadata"]
-    inner = dict_or_empty(template.get("metadata"))
-    labels = dict_or_empty(inner.get("labels"))
-    if labels and not metadata.get("labels"):
-        metadata["labels"] = dict(labels)
-    labels = {**expected_labels(name_of(obj), uid_of(obj)), **labels}
-    selector = dict_or_empty(spec.get("selector"))
-    wanted = {PREFIX + UID: uid_of(obj), **dict_or_empty(selector.get("matchLabels"))}
-    obj["spec"] = {
-        **spec,
-        "selector": {**selector, "matchLabels": wanted},
-        "template": {**template, "metadata": {**inner, "labels": labels}},
-    }
+    labels = expected_labels(name_of(obj), uid_of(obj))
+    obj |= _with_entries(obj, ("spec", "template", "metadata", "labels"), labels)
+    obj |= _with_entries(obj, ("spec", "selector", "matchLabels"), {PREFIX + UID: uid_of(obj)})
+
+
+def _with_entries(value: Any, way: tuple[str, ...], entries: dict[str, str]) -> Any:
+    """Returns a copy in which the map at the end of the way has these entries too. A wrong shape stays as it is."""
+    value = {} if value is None else value
+    if type(value) is not dict:
+        return value
+    return {**value, way[0]: _with_entries(value.get(way[0]), way[1:], entries)} if way else {**entries, **value}

@@ -5,10 +5,13 @@ from __future__ import annotations
 import re
 
 from cluster.api import formats
+from cluster.api.apps.validation import _is_malformed
 from cluster.api.batch import cron
-from cluster.api.core.pod_validation import pod_spec
+from cluster.api.batch._status_rules import has_condition, parse_indexes
+from cluster.api.core._pod_formats import prefixed_path
+from cluster.api.core.pod_validation import _template as pod_template
 from cluster.api.field_errors import ROOT, Errors, MapKey, Path, at
-from cluster.api.field_validation import check_immutable, label_selector
+from cluster.api.field_validation import IMMUTABLE
 from cluster.api.meta import Object, labels_of, name_of, uid_of
 from cluster.api.selectors import from_label_selector
 
@@ -19,7 +22,8 @@ MAX_CRON_JOB_NAME = 52
 """Characters: the names of its Jobs have 11 more."""
 UID, NAME = "controller-uid", "job-name"
 PREFIX = "batch.kubernetes.io/"
-_SCHEDULING = ("affinity", "nodeSelector", "tolerations", "schedulingGates")
+_MANY_COMPLETIONS, _LIMIT_WITH_MANY = 100_000, 10_000
+_SCHEDULING = ("nodeSelector", "tolerations", "schedulingGates")
 _ZONE = re.compile(r"[A-Za-z0-9._+-]{1,14}(/[A-Za-z0-9._+-]{1,14})*")
 
 
@@ -32,18 +36,18 @@ def job(obj: Object, errors: Errors) -> None:
     spec = obj["spec"]
     selector = spec.get("selector")
     labels = labels_of(spec["template"])
+    is_usable = selector is not None and not (errors.found and _is_malformed(selector))
     if selector is not None and not spec.get("manualSelector"):
-        _generated(obj, labels, errors)
+        _generated(obj, labels, is_usable, errors)
+    if labels_of(obj) == labels == expected_labels(name_of(obj), uid_of(obj)):
+        errors.discard(at(ROOT, "metadata", "labels"))  # they are a copy of the template's, which are reported
     job_spec(spec, _SPEC, errors)
     if selector is None:
         errors.required(at(_SPEC, "selector"))
-    else:
-        label_selector(selector, at(_SPEC, "selector"), errors)
-        if not from_label_selector(selector).matches(labels):
-            errors.invalid(
-                at(_SPEC, "template", "metadata", "labels"), labels, "`selector` does not match template `labels`"
-            )
-    if spec.get("completionMode") == "Indexed" and spec.get("completions"):
+    if selector is None or (is_usable and not from_label_selector(selector).matches(labels)):
+        why = "`selector` does not match template `labels`"
+        errors.invalid(at(_SPEC, "template", "metadata", "labels"), labels, why)
+    if spec.get("completionMode") == "Indexed" and spec.get("completions", 0) > 0:
         longest = f"{name_of(obj)}-{spec['completions'] - 1}"
         if formats.dns_label(longest):
             errors.invalid(
@@ -53,7 +57,7 @@ def job(obj: Object, errors: Errors) -> None:
             )
 
 
-def _generated(obj: Object, labels: dict[str, str], errors: Errors) -> None:
+def _generated(obj: Object, labels: dict[str, str], is_usable: bool, errors: Errors) -> None:
     """Without `manualSelector`, the labels and the selector must be those that the server generated."""
     expected = expected_labels(name_of(obj), uid_of(obj))
     for key, value in expected.items():
@@ -62,7 +66,7 @@ def _generated(obj: Object, labels: dict[str, str], errors: Errors) -> None:
             errors.required(place, f"must be '{value}'")
         elif labels[key] != value:
             errors.invalid(place, labels[key], f"must be '{value}'")
-    if not from_label_selector(obj["spec"]["selector"]).matches(expected):
+    if is_usable and not from_label_selector(obj["spec"]["selector"]).matches(expected):
         errors.invalid(at(_SPEC, "selector"), obj["spec"]["selector"], "`selector` not auto-generated")
 
 
@@ -73,21 +77,24 @@ def job_spec(spec: Object, path: Path, errors: Errors) -> None:
     if spec.get("completionMode") == "Indexed":
         _indexed(spec, path, errors)
     else:
-        for name in ("backoffLimitPerIndex", "maxFailedIndexes", "successPolicy"):
+        errors.discard(at(path, "successPolicy"))
+        is_known = spec.get("completionMode", "NonIndexed") == "NonIndexed"
+        for name in ("backoffLimitPerIndex", "maxFailedIndexes", "successPolicy") if is_known else ("successPolicy",):
             if spec.get(name) is not None:
                 errors.invalid(at(path, name), spec[name], "requires indexed completion mode")
     managed = spec.get("managedBy")
     if managed is not None:
-        domain, slash, rest = managed.partition("/")
-        if not slash or not rest or formats.dns_subdomain(domain):
-            errors.invalid(at(path, "managedBy"), managed, 'must be a domain-prefixed path (such as "acme.io/foo")')
+        if not managed:
+            errors.required(at(path, "managedBy"))
+        elif wrong := prefixed_path(managed):
+            errors.invalid(at(path, "managedBy"), managed, wrong)
         if len(managed) > 63:
             errors.too_long(at(path, "managedBy"), "may not be more than 63 bytes")
     if spec.get("podFailurePolicy") is not None:
         _failure_policy(spec, at(path, "podFailurePolicy", "rules"), errors)
         if spec.get("podReplacementPolicy", "Failed") != "Failed":
             errors.unsupported(at(path, "podReplacementPolicy"), spec["podReplacementPolicy"], ["Failed"])
-    _template(spec, at(path, "template", "spec"), errors)
+    _template(spec, at(path, "template"), errors)
 
 
 def _indexed(spec: Object, path: Path, errors: Errors) -> None:
@@ -99,16 +106,41 @@ def _indexed(spec: Object, path: Path, errors: Errors) -> None:
         errors.invalid(at(path, "parallelism"), spec["parallelism"], text)
     if completions is not None and most is not None and most > completions:
         errors.invalid(at(path, "maxFailedIndexes"), most, "must be less than or equal to completions")
+    if most is not None and most > MAX_PARALLELISM:
+        errors.invalid(at(path, "maxFailedIndexes"), most, f"must be less than or equal to {MAX_PARALLELISM}")
+    if (completions or 0) > _MANY_COMPLETIONS and "backoffLimitPerIndex" in spec:
+        when = f"when completions is above {_MANY_COMPLETIONS} and backoffLimitPerIndex is set"
+        if most is None:
+            errors.required(at(path, "maxFailedIndexes"), f"must be specified {when}")
+        for name in ("parallelism", "maxFailedIndexes"):
+            if spec.get(name, 0) > _LIMIT_WITH_MANY:
+                errors.invalid(at(path, name), spec[name], f"must be less than or equal to {_LIMIT_WITH_MANY} {when}")
+    for index, rule in enumerate(
+        spec["successPolicy"]["rules"] if "successPolicy" in spec and completions is not None else ()
+    ):
+        _success_rule(rule, spec["completions"], at(path, "successPolicy", "rules", index), errors)
+
+
+def _success_rule(rule: Object, completions: int, path: Path, errors: Errors) -> None:
+    text, count, most = rule.get("succeededIndexes"), rule.get("succeededCount"), completions
+    if text is None and count is None:
+        errors.required(path, "at least one of succeededCount or succeededIndexes must be specified")
+    if text is not None:
+        try:
+            most = sum(len(each) for each in parse_indexes(text, completions))
+        except ValueError as error:
+            errors.invalid(at(path, "succeededIndexes"), text, f"error parsing succeededIndexes: {error}")
+            most = 0
+    if count is not None and count > most:
+        why = f"must be less than or equal to {most}, the number of indexes that can succeed"
+        errors.invalid(at(path, "succeededCount"), count, why)
 
 
 def _template(spec: Object, path: Path, errors: Errors) -> None:
     """The template must describe pods that end."""
-    pod = spec["template"].get("spec")
-    if pod is None:
-        errors.required(at(path, "containers"))
-        return
-    pod_spec(pod, path, errors)
-    policy, place = pod.get("restartPolicy", "Always"), at(path, "restartPolicy")
+    pod_template(spec["template"], path, errors)
+    policy = (spec["template"].get("spec") or {}).get("restartPolicy", "Always")
+    place = at(path, "spec", "restartPolicy")
     if policy == "Always":
         errors.required(place, 'valid values: "OnFailure", "Never"')
     elif spec.get("podFailurePolicy") is not None and policy != "Never":
@@ -118,15 +150,15 @@ def _template(spec: Object, path: Path, errors: Errors) -> None:
 def _failure_policy(spec: Object, path: Path, errors: Errors) -> None:
     pod = spec["template"].get("spec") or {}
     names = [c["name"] for which in ("containers", "initContainers") for c in pod.get(which) or ()]
-    for index, rule in enumerate(spec["podFailurePolicy"]["rules"]):
+    for index, rule in enumerate(spec["podFailurePolicy"].get("rules") or ()):
         place = at(path, index)
         codes, conditions = rule.get("onExitCodes"), rule.get("onPodConditions")
         if rule["action"] == "FailIndex" and spec.get("backoffLimitPerIndex") is None:
             errors.invalid(at(place, "action"), "FailIndex", "requires the backoffLimitPerIndex to be set")
         if codes is not None and conditions:
-            errors.forbidden(place, "specifying both OnExitCodes and OnPodConditions is not supported")
+            errors.invalid(place, rule, "specifying both OnExitCodes and OnPodConditions is not supported")
         if codes is None and not conditions:
-            errors.required(place, "specifying one of OnExitCodes and OnPodConditions is required")
+            errors.invalid(place, rule, "specifying one of OnExitCodes and OnPodConditions is required")
         if codes is not None:
             _exit_codes(codes, names, at(place, "onExitCodes"), errors)
 
@@ -141,8 +173,6 @@ def _exit_codes(codes: Object, names: list[str], path: Path, errors: Errors) -> 
     for index, value in enumerate(values):
         if codes["operator"] == "In" and value == 0:
             errors.invalid(at(path, "values", index), value, "must not be 0 for the In operator")
-        if value in values[:index]:
-            errors.duplicate(at(path, "values", index), value)
     if values != sorted(values):
         errors.invalid(at(path, "values"), values, "must be ordered")
 
@@ -157,26 +187,30 @@ def job_update(new: Object, old: Object, errors: Errors) -> None:
         "managedBy",
         "successPolicy",
     ):
-        check_immutable(spec.get(name), was.get(name), at(_SPEC, name), errors)
-    elastic = (
-        spec.get("completionMode") == "Indexed"
-        and spec.get("completions") is not None
-        and spec["completions"] == spec.get("parallelism")
-    )
-    if not elastic:
-        check_immutable(spec.get("completions"), was.get("completions"), at(_SPEC, "completions"), errors)
-    started = (old.get("status") or {}).get("startTime")
-    waits = was.get("suspend") and not started
-    if _fixed(spec["template"], waits) != _fixed(was["template"], waits):
-        errors.invalid(at(_SPEC, "template"), spec["template"], "field is immutable")
+        if spec.get(name) != was.get(name):
+            errors.invalid(at(_SPEC, name), spec.get(name), IMMUTABLE)
+    completions = spec.get("completions")
+    if spec.get("completionMode") != "Indexed":
+        if completions != was.get("completions"):
+            errors.invalid(at(_SPEC, "completions"), completions, IMMUTABLE)
+    elif completions not in (None, was.get("completions"), spec.get("parallelism")):
+        errors.invalid(at(_SPEC, "completions"), completions, "can only be modified in tandem with spec.parallelism")
+    status = old.get("status") or {}
+    rests = was.get("suspend") and not status.get("active")
+    template, before = spec["template"], was["template"]
+    if rests and (not status.get("startTime") or has_condition(status, "Suspended")):
+        template, before = _fixed(template), _fixed(before)
+    if template != before:
+        errors.invalid(at(_SPEC, "template"), spec["template"], IMMUTABLE)
 
 
-def _fixed(template: Object, waits: bool) -> Object:
-    """The part of a template that cannot change. While a Job `waits` to run for the first time, its scheduling can."""
-    if not waits:
-        return template
+def _fixed(template: Object) -> Object:
+    """Returns the part of a template that cannot change even while its Job is suspended."""
+    spec = {name: value for name, value in template["spec"].items() if name not in _SCHEDULING}
+    spec["affinity"] = {name: value for name, value in spec.get("affinity", {}).items() if name != "nodeAffinity"}
+    for which in ("containers", "initContainers"):
+        spec[which] = [{**container, "resources": None} for container in spec.get(which, ())]
     metadata = {k: v for k, v in (template.get("metadata") or {}).items() if k not in ("labels", "annotations")}
-    spec = {k: v for k, v in (template.get("spec") or {}).items() if k not in _SCHEDULING}
     return {"metadata": metadata, "spec": spec}
 
 
@@ -186,17 +220,19 @@ def cron_job(obj: Object, errors: Errors) -> None:
     try:
         cron.parse(schedule)
     except ValueError as error:
-        if "TZ" not in schedule:
+        if schedule and "TZ" not in schedule:
             errors.invalid(place, schedule, str(error))
     if "TZ" in schedule:
         errors.invalid(place, schedule, "cannot use TZ or CRON_TZ in schedule, use timeZone field instead")
     if (wrong := time_zone(spec.get("timeZone"))) is not None:
         errors.invalid(at(_SPEC, "timeZone"), spec["timeZone"], wrong)
-    inner = spec["jobTemplate"].get("spec")
-    if inner is None:
-        errors.required(at(_SPEC, "jobTemplate", "spec"))
-    else:
-        job_spec(inner, at(_SPEC, "jobTemplate", "spec"), errors)
+    inner, place = spec["jobTemplate"]["spec"], at(_SPEC, "jobTemplate", "spec")
+    job_spec(inner, place, errors)
+    if "selector" in inner:
+        errors.discard(at(place, "selector"))
+        errors.invalid(at(place, "selector"), inner["selector"], "`selector` will be auto-generated")
+    if inner.get("manualSelector"):
+        errors.unsupported(at(place, "manualSelector"), True, ["nil", "false"])
     if len(name_of(obj)) > MAX_CRON_JOB_NAME:
         text = f"must be no more than {MAX_CRON_JOB_NAME} characters"
         errors.invalid(at(ROOT, "metadata", "name"), name_of(obj), text)

@@ -11,8 +11,8 @@ LeaseSpec
   holderIdentity                 string                The current holder.
   leaseDurationSeconds           int(1..)              Seconds after the last renewal at which another candidate may
                                                        take the Lease.
-  acquireTime                    time                  When the current holder acquired the Lease.
-  renewTime                      time                  When the current holder last renewed the Lease.
+  acquireTime                    micro-time            When the current holder acquired the Lease.
+  renewTime                      micro-time            When the current holder last renewed the Lease.
   leaseTransitions               int(0..)              How many times the holder has changed.
   preferredHolder                string                The candidate to which the current holder should pass the Lease.
   strategy                       string                How the holder is chosen.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster.api.core.pod_validation import pod_spec, pod_template_spec
+from cluster.api.core.pod_validation import _template, pod_template_spec
 from cluster.api.field_errors import ROOT, Errors, at
 from cluster.api.meta import Object, labels_of
 
@@ -24,8 +24,4 @@ def replication_controller(obj: Object, errors: Errors) -> None:
 
 
 def pod_template(obj: Object, errors: Errors) -> None:
-    spec = (obj.get("template") or {}).get("spec")
-    if spec is None:
-        errors.required(at(ROOT, "template", "spec"))
-    else:
-        pod_spec(spec, at(ROOT, "template", "spec"), errors)
+    _template(obj.get("template") or {}, at(ROOT, "template"), errors)

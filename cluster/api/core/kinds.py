@@ -4,17 +4,13 @@ from __future__ import annotations
 
 from cluster.api import formats
 from cluster.api.core import (
-    _meta_schema,
-    _pod_defaults,
-    _template_schema,
+    _pod_tables,
     defaults,
-    pod_schema,
     pod_validation,
     printers,
     schema,
     strategy,
     validation,
-    volume_schema,
 )
 from cluster.api.core import volume_validation as volumes
 from cluster.api.kind import Kind
@@ -34,10 +30,7 @@ _POD_FIELDS = (
 )
 
 REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS)
-REGISTRY.declare(pod_schema.FIELDS, _pod_defaults.DEFAULTS)
-REGISTRY.declare(volume_schema.FIELDS)
-REGISTRY.declare(_meta_schema.FIELDS)
-REGISTRY.declare(_template_schema.FIELDS)
+_pod_tables.declare(REGISTRY)
 KINDS = (
     Kind("Namespace", "", "v1", "namespaces", "namespace", ("ns",), namespaced=False, status=True, generation=False,
          fields=("status.phase",), validate_name=formats.dns_label, validate_update=validation.namespace_update,
@@ -46,7 +39,9 @@ KINDS = (
          fields=("spec.unschedulable",), validate=validation.node, validate_update=validation.node_update,
          printer=printers.NODE),
     Kind("Pod", "", "v1", "pods", "pod", ("po",), status=True, fields=_POD_FIELDS, validate=pod_validation.pod,
-         validate_update=pod_validation.pod_update, categories=("all",), printer=printers.POD),
+         validate_create=pod_validation._pod_create, validate_update=pod_validation.pod_update,
+         validate_status_update=pod_validation._pod_status_update, prepare=strategy._prepare_pod,
+         categories=("all",), printer=printers.POD),
     Kind("PodTemplate", "", "v1", "podtemplates", "podtemplate", validate=validation.pod_template,
          printer=printers.POD_TEMPLATE),
     Kind("ReplicationController", "", "v1", "replicationcontrollers", "replicationcontroller", ("rc",), status=True,
@@ -65,9 +60,9 @@ KINDS = (
          printer=printers.SERVICE_ACCOUNT),
     Kind("PersistentVolume", "", "v1", "persistentvolumes", "persistentvolume", ("pv",), namespaced=False, status=True,
          generation=False, validate=volumes.volume, validate_update=volumes.volume_update,
-         prepare=strategy.prepare_volume, printer=printers.VOLUME),
+         prepare=strategy.prepare_volume, complete_update=strategy._complete_volume, printer=printers.VOLUME),
     Kind("PersistentVolumeClaim", "", "v1", "persistentvolumeclaims", "persistentvolumeclaim", ("pvc",), status=True,
-         generation=False, validate=volumes.claim, validate_update=volumes.claim_update,
+         generation=False, validate_update=volumes.claim_update,
          prepare=strategy.prepare_claim, printer=printers.CLAIM),
     Kind("Event", "", "v1", "events", "event", ("ev",), generation=False, fields=_EVENT_FIELDS,
          validate=validation.event, printer=printers.EVENT),

@@ -1,49 +1,160 @@
-"""Validation of pods and pod templates, with their containers and volumes (Kubernetes: pkg/apis/core/validation).
+"""Validation of pods and pod templates as a whole, and of their updates.
 
-The schema has checked types, required fields and single values before, so the rules rely on the shape of an object.
+The schema and the rules of its structs have checked the parts. What is here needs several parts of a pod at once.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import json
+import re
+from collections.abc import Mapping
 from typing import Any
 
-from cluster.api import quantity, views
-from cluster.api.field_errors import ROOT, Errors, MapKey, Path, at
-from cluster.api.field_validation import label_selector
+from cluster.api import formats, quantity, views
+from cluster.api.core import _container_rules as containers
+from cluster.api.core import _security_rules as security
+from cluster.api.core._pod_status_rules import status_update
+from cluster.api.core._scheduling_rules import distinct_constraints
+from cluster.api.core._scheduling_rules import node_term as node_term
+from cluster.api.core._scheduling_rules import toleration as toleration
+from cluster.api.field_errors import ROOT, UNDECODABLE, UNKNOWN_FIELD, Errors, MapKey, Path, at
 from cluster.api.meta import Object
+from cluster.api.schema import REGISTRY
 
 Map = Mapping[str, Any]
-_STANDARD = ("cpu", "memory", "ephemeral-storage")
-_PROBES = ("livenessProbe", "readinessProbe", "startupProbe")
+_SPEC, _ANNOTATIONS = at(ROOT, "spec"), at(ROOT, "metadata", "annotations")
+_MIRROR = "kubernetes.io/config.mirror"
+_DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
+_TOLERATIONS = "scheduler.alpha.kubernetes.io/tolerations"
+_NOT_EPHEMERAL = (
+    *("ports", *containers.PROBES, "lifecycle"),
+    *("resources", "resizePolicy", "restartPolicy", "restartPolicyRules"),
+)
+"""The fields that an ephemeral container may not have, because the pod must not depend on it."""
 
 
 def containers_and_volumes(spec: Map, path: Path, errors: Errors) -> None:
-    """A pod spec's containers, init containers and volumes."""
-    volumes: dict[str, None] = {}
-    for index, volume in enumerate(spec.get("volumes") or ()):
-        volumes[volume["name"]] = None
-        _volume(volume, at(path, "volumes", index), errors)
-    names: dict[str, None] = {}
-    host_ports: dict[tuple[Any, ...], None] = {}
-    for which in ("initContainers", "containers"):
+    """Checks a pod spec's containers of all three sorts against each other and against its volumes."""
+    volumes = _usable_volumes(spec, path == _SPEC, errors)
+    names: set[str] = set()
+    host_ports: set[str] = set()
+    for which in ("containers", "initContainers", "ephemeralContainers"):
         for index, container in enumerate(spec.get(which) or ()):
-            place = at(path, which, index)
-            if which == "containers" and container["name"] in names:
-                errors.duplicate(at(place, "name"), container["name"])
-            if which == "initContainers":
-                names[container["name"]] = None
-                _init_container(container, place, errors)
-            _restarts(container, spec, place, errors)
-            _env_files(container, spec, place, errors)
-            _container(container, place, errors)
-            _mounts(container, volumes, place, errors)
-            taken = host_ports if which == "containers" else {}  # init containers run one after the other
-            _ports(container, taken, bool(spec.get("hostNetwork")), place, errors)
-    if spec.get("resources"):
-        _pod_level_resources(spec, at(path, "resources"), errors)
-    if spec.get("hostnameOverride"):
-        _hostname_override(spec, at(path, "hostnameOverride"), errors)
+            place = ((path, which), index)
+            if which != "containers" and container["name"] in names:
+                errors.duplicate((place, "name"), container["name"])
+            names.add(container["name"])
+            _container(container, spec, volumes, place, errors)
+            if "ports" in container:  # init containers run one after the other
+                containers.ports(container, host_ports if which == "containers" else set(), place, errors)
+            if which == "initContainers" and container.get("restartPolicy") != "Always":
+                why = "may not be set for init containers without restartPolicy=Always"
+                _forbid(container, ("lifecycle", *containers.PROBES), place, why, errors)
+            elif which == "ephemeralContainers":
+                _ephemeral_container(container, spec, place, errors)
+    if "resources" in spec:
+        containers.pod_level_resources(spec, (path, "resources"), errors)
+
+
+def _usable_volumes(spec: Map, is_pod: bool, errors: Errors) -> dict[str, Map]:
+    """Returns the volumes by name. As in Kubernetes, one that has an error counts as missing for its mounts."""
+    found: dict[str, Map] = {}
+    for volume in spec.get("volumes") or ():
+        if not errors.found or not (_has_errors(volume) or (is_pod and _lacks_image(volume))):
+            found.setdefault(volume["name"], volume)
+    return found
+
+
+def _lacks_image(volume: Map) -> bool:
+    return len(volume) == 2 and "image" in volume and not volume["image"].get("reference")
+
+
+def _has_errors(volume: Map) -> bool:
+    own = Errors()
+    REGISTRY.struct("Volume").check(volume, ROOT, own)
+    return bool(own.found)
+
+
+def _forbid(container: Map, names: tuple[str, ...], path: Path, why: str, errors: Errors) -> None:
+    for name in names:
+        if name in container and (name != "resources" or container[name]):
+            if name in ("lifecycle", *containers.PROBES):
+                errors.discard((path, name))
+            errors.forbidden((path, name), why)
+
+
+def _container(container: Map, spec: Map, volumes: Map, path: Path, errors: Errors) -> None:
+    if not container.get("image"):
+        errors.required((path, "image"))
+    if "env" in container:
+        containers.variables(container, spec, path, errors)
+    if "volumeMounts" in container:
+        containers.mounts(container, volumes, path, errors)
+    if "volumeDevices" in container:
+        containers.devices(container, volumes, path, errors)
+    if "lifecycle" in container:
+        containers.lifecycle(container["lifecycle"], spec, (path, "lifecycle"), errors)
+    if "resizePolicy" in container:
+        containers.resize_policies(container, spec, (path, "resizePolicy"), errors)
+    if "claims" in container.get("resources", ()):
+        containers.claims(container["resources"], spec, (path, "resources"), errors)
+    if "restartPolicyRules" in container and "restartPolicy" not in container:
+        errors.required((path, "restartPolicy"), "must specify restartPolicy when restart rules are used")
+    if "securityContext" in container:
+        if container["securityContext"].get("procMount") == "Unmasked" and spec.get("hostUsers", True):
+            why = "`hostUsers` must be false to use `Unmasked`"
+            errors.invalid(at(path, "securityContext", "procMount"), "Unmasked", why)
+        if "windowsOptions" in container["securityContext"]:
+            security.host_processes(spec, path[0][0], errors)
+
+
+def _ephemeral_container(container: Map, spec: Map, path: Path, errors: Errors) -> None:
+    why, target = "cannot be set for an Ephemeral Container", container.get("targetContainerName")
+    if target and all(each["name"] != target for each in (*spec["containers"], *spec.get("initContainers", ()))):
+        errors.not_found((path, "targetContainerName"), target)
+    _forbid(container, _NOT_EPHEMERAL, path, why, errors)
+    for index, mount in enumerate(container.get("volumeMounts") or ()):
+        _forbid(mount, ("subPath", "subPathExpr"), at(path, "volumeMounts", index), why, errors)
+
+
+def pod_spec(spec: Map, path: Path, errors: Errors) -> None:
+    """Checks the spec of a pod or of a template."""
+    containers_and_volumes(spec, path, errors)
+    if context := spec.get("securityContext"):
+        if "sysctls" in context:
+            security.sysctls(spec, path, errors)
+        if "windowsOptions" in context:
+            security.host_processes(spec, path, errors)
+    if "os" in spec:
+        security.operating_system(spec, path, errors)
+    if spec.get("hostUsers") is False:
+        security.own_users(spec, path, errors)
+    if spec.get("shareProcessNamespace") and spec.get("hostPID"):
+        why = "ShareProcessNamespace and HostPID cannot both be enabled"
+        errors.invalid(at(path, "securityContext", "shareProcessNamespace"), True, why)
+    if spec.get("hostNetwork"):
+        _host_network(spec, path, errors)
+    if "hostnameOverride" in spec:
+        _hostname_override(spec, (path, "hostnameOverride"), errors)
+    if "dnsConfig" in spec or spec.get("dnsPolicy") == "None":
+        _dns(spec, (path, "dnsConfig"), errors)
+    if "overhead" in spec:
+        containers.resources({"limits": spec["overhead"]}, (path, "overhead"), errors)
+    if "topologySpreadConstraints" in spec:
+        distinct_constraints(spec["topologySpreadConstraints"], (path, "topologySpreadConstraints"), errors)
+    if "schedulingGates" in spec:
+        first = {gate["name"]: index for index, gate in reversed(list(enumerate(spec["schedulingGates"])))}
+        for index, gate in enumerate(spec["schedulingGates"]):
+            if first[gate["name"]] != index:
+                errors.duplicate(at(path, "schedulingGates", index), gate["name"])
+
+
+def _host_network(spec: Map, path: Path, errors: Errors) -> None:
+    for number, container in enumerate(spec["containers"]):
+        for index, port in enumerate(container.get("ports") or ()):
+            if port.get("hostPort", port["containerPort"]) != port["containerPort"]:
+                why = "must match `containerPort` when `hostNetwork` is true"
+                errors.invalid(at(path, "containers", number, "ports", index, "hostPort"), port["hostPort"], why)
 
 
 def _hostname_override(spec: Map, path: Path, errors: Errors) -> None:
@@ -53,196 +164,64 @@ def _hostname_override(spec: Map, path: Path, errors: Errors) -> None:
         errors.forbidden(path, f"may not be specified when {other} is true")
 
 
-def _restarts(container: Map, spec: Map, path: Path, errors: Errors) -> None:
-    if container.get("restartPolicyRules") and not container.get("restartPolicy"):
-        errors.required(at(path, "restartPolicy"), "must specify restartPolicy when restart rules are used")
-    for policy in container.get("resizePolicy") or ():
-        if spec.get("restartPolicy") == "Never" and policy["restartPolicy"] != "NotRequired":
-            why = "must be 'NotRequired' when `restartPolicy` is 'Never'"
-            errors.invalid(at(path, "resizePolicy"), policy["restartPolicy"], why)
-
-
-def _env_files(container: Map, spec: Map, path: Path, errors: Errors) -> None:
-    for index, entry in enumerate(container.get("env") or ()):
-        if entry.get("valueFrom") and (ref := entry["valueFrom"].get("fileKeyRef")):
-            place = at(path, "env", index, "valueFrom", "fileKeyRef")
-            if not any(each["name"] == ref["volumeName"] and "emptyDir" in each for each in spec.get("volumes") or ()):
-                errors.invalid(at(place, "volumeName"), ref["volumeName"], "referenced volume must be of type emptyDir")
-            if ".." in ref["path"].split("/"):
-                errors.invalid(at(place, "path"), ref["path"], "must not contain '..'")
-
-
-def _pod_level_resources(spec: Map, path: Path, errors: Errors) -> None:
-    """cpu, memory and huge pages of the pod as a whole: no less than its containers request together."""
-    resources = spec["resources"]
-    for which in ("limits", "requests"):
-        for name in resources.get(which) or ():
-            if name not in ("cpu", "memory") and not name.startswith("hugepages-"):
-                errors.unsupported((at(path, which), MapKey(name)), name, ["cpu", "hugepages-", "memory"])
-    _resources(resources, path, errors)
-    together = views.pod_requests({"spec": {**spec, "resources": None, "overhead": None}})
-    for name, amount in quantity.resources(resources.get("requests")).items():
-        if together.get(name, 0) > amount:
-            least = quantity.format_resource(name, together[name])
-            why = f"must be greater than or equal to aggregate container requests of {least}"
-            errors.invalid((at(path, "requests"), MapKey(name)), str(resources["requests"][name]), why)
-
-
-def _volume(volume: Map, path: Path, errors: Errors) -> None:
-    sources = [name for name, value in volume.items() if name != "name" and value is not None]
-    if not sources:
-        errors.required(path, "must specify a volume type")
-    for extra in sources[1:]:
-        errors.forbidden(at(path, extra), "may not specify more than 1 volume type")
-    for name, key in (("configMap", "name"), ("secret", "secretName")):
-        if name in volume and not volume[name].get(key):
-            errors.required(at(path, name, key))
-
-
-def _init_container(container: Map, path: Path, errors: Errors) -> None:
-    if container.get("restartPolicy") != "Always":
-        for field in ("lifecycle", *_PROBES):
-            if container.get(field) is not None:
-                errors.forbidden(at(path, field), "may not be set for init containers without restartPolicy=Always")
-
-
-def _container(container: Map, path: Path, errors: Errors) -> None:
-    if not container.get("image"):
-        errors.required(at(path, "image"))
-    elif container["image"] != container["image"].strip():
-        errors.invalid(at(path, "image"), container["image"], "must not have leading or trailing whitespace")
-    if container.get("resources"):
-        _resources(container["resources"], at(path, "resources"), errors)
-    for index, entry in enumerate(container.get("env") or ()):
-        _env(entry, at(path, "env", index), errors)
-    for index, source in enumerate(container.get("envFrom") or ()):
-        _one_of(source, ("configMapRef", "secretRef"), at(path, "envFrom", index), "source", errors)
-    for which in _PROBES:
-        if container.get(which):
-            _probe(container[which], which, at(path, which), errors)
-    for which in ("postStart", "preStop"):
-        handler = (container.get("lifecycle") or {}).get(which)
-        if handler is not None:
-            handlers = ("exec", "httpGet", "tcpSocket", "sleep")
-            _one_of(handler, handlers, at(path, "lifecycle", which), "handler type", errors)
-    resizable = ["cpu", "memory"]
-    for index, policy in enumerate(container.get("resizePolicy") or ()):
-        name, place = policy["resourceName"], at(path, "resizePolicy", index)
-        if name in resizable:
-            resizable.remove(name)
-        elif name in ("cpu", "memory"):
-            errors.duplicate(place, name)
-        else:
-            errors.unsupported(place, name, ("cpu", "memory"))
-
-
-def _one_of(value: Map, names: tuple[str, ...], path: Path, what: str, errors: Errors) -> None:
-    found = [name for name in names if value.get(name) is not None]
-    if not found:
-        errors.required(path, f"must specify a {what}")
-    for extra in found[1:]:
-        errors.forbidden(at(path, extra), f"may not specify more than 1 {what}")
-
-
-def _probe(probe: Map, which: str, path: Path, errors: Errors) -> None:
-    _one_of(probe, ("exec", "httpGet", "tcpSocket", "grpc"), path, "handler type", errors)
-    if which != "readinessProbe" and probe.get("successThreshold", 1) != 1:
-        errors.invalid(at(path, "successThreshold"), probe["successThreshold"], "must be 1")
-    if which == "readinessProbe" and probe.get("terminationGracePeriodSeconds") is not None:
-        errors.invalid(
-            at(path, "terminationGracePeriodSeconds"),
-            probe["terminationGracePeriodSeconds"],
-            "must not be set for readinessProbes",
-        )
-
-
-def _env(entry: Map, path: Path, errors: Errors) -> None:
-    source = entry.get("valueFrom")
-    if source is None:
+def _dns(spec: Map, path: Path, errors: Errors) -> None:
+    if "dnsConfig" not in spec:
+        errors.required(path, "must provide `dnsConfig` when `dnsPolicy` is None")
         return
-    kinds = ("fieldRef", "resourceFieldRef", "configMapKeyRef", "secretKeyRef", "fileKeyRef")
-    found = [name for name in kinds if source.get(name) is not None]
-    if entry.get("value"):
-        errors.invalid(at(path, "valueFrom"), "", "may not be specified when `value` is not empty")
-    if not found:
-        errors.invalid(
-            at(path, "valueFrom"),
-            "",
-            f"must specify one of: {', '.join(f'`{k}`' for k in kinds[:-1])} or `{kinds[-1]}`",
-        )
-    elif len(found) > 1:
-        errors.invalid(at(path, "valueFrom"), "", "may not have more than one field specified at a time")
+    servers, searches = spec["dnsConfig"].get("nameservers", ()), spec["dnsConfig"].get("searches", ())
+    if spec.get("dnsPolicy") == "None" and not servers:
+        errors.required((path, "nameservers"), "must provide at least one DNS nameserver when `dnsPolicy` is None")
+    if len(servers) > 3:
+        errors.invalid((path, "nameservers"), servers, "must not have more than 3 nameservers")
+    if len(searches) > 32 or len(" ".join(searches)) > 2048:
+        why = "must not have more than 32 search paths, or more than 2048 characters (including spaces)"
+        errors.invalid((path, "searches"), searches, why)
 
 
-def _resources(resources: Map, path: Path, errors: Errors) -> None:
-    limits, requests = resources.get("limits") or {}, resources.get("requests") or {}
-    for which, amounts in (("limits", limits), ("requests", requests)):
-        for name in amounts:
-            if "/" not in name and name not in _STANDARD and not name.startswith("hugepages-"):
-                place = (at(path, which), MapKey(name))
-                errors.invalid(place, name, "must be a standard resource type or fully qualified")
-    for name, amount in requests.items():
-        limit = limits.get(name)
-        if limit is None or limit == amount:
-            continue
-        place = (at(path, "requests"), MapKey(name))
-        if "/" in name and quantity.parse(amount) != quantity.parse(limit):
-            errors.invalid(place, str(amount), f"must be equal to {name} limit of {limit}")
-        elif quantity.parse(amount) > quantity.parse(limit):
-            errors.invalid(at(path, "requests"), str(amount), f"must be less than or equal to {name} limit of {limit}")
+def _annotations(annotations: Map, spec: Map, path: Path, errors: Errors) -> None:
+    security.profile_annotations(annotations, spec, path, errors)
+    if _MIRROR in annotations and not spec.get("nodeName"):
+        why = "must set spec.nodeName if mirror pod annotation is set"
+        errors.invalid((path, MapKey(_MIRROR)), annotations[_MIRROR], why)
+    cost = annotations.get(_DELETION_COST, "0")
+    if not re.fullmatch(r"0|-[0-9]{1,20}|[1-9][0-9]{0,10}", cost) or not -(2**31) <= int(cost) < 2**31:
+        errors.invalid((path, MapKey(_DELETION_COST)), cost, "must be a 32bit integer")
+    if annotations.get(_TOLERATIONS):
+        _toleration_annotation(annotations[_TOLERATIONS], path, errors)
 
 
-def _mounts(container: Map, volumes: Map, path: Path, errors: Errors) -> None:
-    devices = {(key, each[key]) for each in container.get("volumeDevices") or () for key in ("name", "devicePath")}
-    for index, mount in enumerate(container.get("volumeMounts") or ()):
-        place = at(path, "volumeMounts", index)
-        if mount["name"] not in volumes:
-            errors.not_found(at(place, "name"), mount["name"])
-        sub = mount.get("subPath") or ""
-        if sub and mount.get("subPathExpr"):
-            errors.invalid(
-                at(place, "subPathExpr"), mount["subPathExpr"], "subPathExpr and subPath are mutually exclusive"
-            )
-        for own, theirs, word in (("name", "name", ""), ("mountPath", "devicePath", "as a path ")):
-            if (theirs, mount[own]) in devices:
-                errors.invalid(at(place, own), mount[own], f"must not already exist {word}in volumeDevices")
-        if sub.startswith("/"):
-            errors.invalid(at(place, "subPath"), sub, "must be a relative path")
-        if ".." in sub.split("/"):
-            errors.invalid(at(place, "subPath"), sub, "must not contain '..'")
+def _toleration_annotation(text: str, path: Path, errors: Errors) -> None:
+    try:
+        found = json.loads(text)
+    except (ValueError, RecursionError):
+        found = text
+    own, field = Errors(), REGISTRY.struct("PodSpec").field("tolerations")
+    assert field is not None
+    field.type.check([] if found is None else found, (path, _TOLERATIONS), own)
+    if any(error.reason == UNDECODABLE for error in own.found):
+        errors.invalid(path, _TOLERATIONS, "must be a list of tolerations in JSON")
+    else:
+        errors.found += [error for error in own.found if error.reason != UNKNOWN_FIELD]
 
 
-def _ports(container: Map, taken: dict[tuple[Any, ...], None], host: bool, path: Path, errors: Errors) -> None:
-    names: dict[str, None] = {}
-    for index, port in enumerate(container.get("ports") or ()):
-        place = at(path, "ports", index)
-        name, number = port.get("name"), port.get("hostPort")
-        if name:
-            if name in names:
-                errors.duplicate(at(place, "name"), name)
-            names[name] = None
-        if host and number != port["containerPort"]:
-            errors.invalid(
-                at(place, "containerPort"), port["containerPort"], "must match `hostPort` when `hostNetwork` is true"
-            )
-        if number:
-            key = (port.get("protocol", "TCP"), port.get("hostIP", ""), number)
-            if key in taken:
-                errors.duplicate(at(place, "hostPort"), number)
-            taken[key] = None
+# ── templates ────────────────────────────────────────────────────────────────
 
 
-def pod(obj: Object, errors: Errors) -> None:
-    pod_spec(obj["spec"], at(ROOT, "spec"), errors)
+def _template(template: Map, path: Path, errors: Errors) -> None:
+    """Checks a pod template of any kind."""
+    spec, place = template.get("spec") or {"containers": []}, (path, "spec")
+    pod_spec(spec, place, errors)
+    if annotations := (template.get("metadata") or {}).get("annotations"):
+        _annotations(annotations, spec, (path, "annotations"), errors)
+        security.profiles_match_annotations(annotations, spec, place, errors)
+    if spec.get("ephemeralContainers"):
+        errors.forbidden((place, "ephemeralContainers"), "ephemeral containers not allowed in pod template")
 
 
 def pod_template_spec(template: Map, kind: str, path: Path, errors: Errors) -> None:
-    """The template of a `kind` whose pods run until they are deleted."""
-    spec = template.get("spec")
-    if spec is None:
-        errors.required(at(path, "spec"))
-        return
-    pod_spec(spec, at(path, "spec"), errors)
+    """Checks the template of a `kind` whose pods run until they are deleted."""
+    _template(template, path, errors)
+    spec = template.get("spec") or {}
     if spec.get("restartPolicy", "Always") != "Always":
         errors.unsupported(at(path, "spec", "restartPolicy"), spec["restartPolicy"], ["Always"])
     if spec.get("activeDeadlineSeconds") is not None:
@@ -250,95 +229,73 @@ def pod_template_spec(template: Map, kind: str, path: Path, errors: Errors) -> N
         errors.forbidden(at(path, "spec", "activeDeadlineSeconds"), text)
 
 
-def pod_spec(spec: Map, path: Path, errors: Errors) -> None:
-    containers_and_volumes(spec, path, errors)
-    for index, found in enumerate(spec.get("tolerations") or ()):
-        toleration(found, at(path, "tolerations", index), errors)
-    affinity = spec.get("affinity")
-    if affinity:
-        _affinity(affinity, at(path, "affinity"), errors)
-    for index, constraint in enumerate(spec.get("topologySpreadConstraints") or ()):
-        place = at(path, "topologySpreadConstraints", index)
-        label_selector(constraint.get("labelSelector"), at(place, "labelSelector"), errors)
-        if constraint.get("minDomains") is not None and constraint["whenUnsatisfiable"] != "DoNotSchedule":
-            errors.invalid(
-                at(place, "minDomains"),
-                constraint["minDomains"],
-                "can only use minDomains if whenUnsatisfiable=DoNotSchedule, not ScheduleAnyway",
-            )
-    if spec.get("dnsPolicy") == "None" and not (spec.get("dnsConfig") or {}).get("nameservers"):
-        errors.required(
-            at(path, "dnsConfig", "nameservers"), "must provide at least one DNS nameserver when `dnsPolicy` is None"
-        )
+# ── pods ─────────────────────────────────────────────────────────────────────
 
 
-def toleration(found: Map, path: Path, errors: Errors) -> None:
-    operator = found.get("operator") or "Equal"
-    if not found.get("key") and operator != "Exists":
-        errors.invalid(
-            at(path, "operator"),
-            found.get("operator", ""),
-            "operator must be Exists when `key` is empty, which means 'match all values and all keys'",
-        )
-    if operator == "Exists" and found.get("value"):
-        errors.invalid(at(path, "operator"), found["value"], "value must be empty when `operator` is 'Exists'")
-    if found.get("tolerationSeconds") is not None and found.get("effect") != "NoExecute":
-        errors.invalid(
-            at(path, "effect"),
-            found.get("effect", ""),
-            "effect must be 'NoExecute' when `tolerationSeconds` is set",
-        )
+def pod(obj: Object, errors: Errors) -> None:
+    spec, metadata = obj["spec"], obj.get("metadata") or {}
+    for index, volume in enumerate(spec.get("volumes") or ()):
+        if "ephemeral" in volume or "image" in volume or ("projected" in volume and "serviceAccountName" not in spec):
+            _volume_of_pod(volume, metadata.get("name", ""), spec, at(_SPEC, "volumes", index), errors)
+    pod_spec(spec, _SPEC, errors)
+    if "annotations" in metadata:
+        _annotations(metadata["annotations"], spec, _ANNOTATIONS, errors)
+    for container, place in security.all_containers(spec, _SPEC):
+        if (image := container.get("image", "")) != image.strip():
+            errors.invalid((place, "image"), image, "must not have leading or trailing whitespace")
 
 
-def _affinity(affinity: Map, path: Path, errors: Errors) -> None:
-    node = affinity.get("nodeAffinity") or {}
-    place = at(path, "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution", "nodeSelectorTerms")
-    required = node.get("requiredDuringSchedulingIgnoredDuringExecution") or {}
-    for index, term in enumerate(required.get("nodeSelectorTerms") or ()):
-        node_term(term, at(place, index), errors)
-    place = at(path, "nodeAffinity", "preferredDuringSchedulingIgnoredDuringExecution")
-    for index, preferred in enumerate(node.get("preferredDuringSchedulingIgnoredDuringExecution") or ()):
-        node_term(preferred["preference"], at(place, index, "preference"), errors)
-    for which in ("podAffinity", "podAntiAffinity"):
-        found = affinity.get(which) or {}
-        place = at(path, which, "requiredDuringSchedulingIgnoredDuringExecution")
-        for index, term in enumerate(found.get("requiredDuringSchedulingIgnoredDuringExecution") or ()):
-            _pod_term(term, at(place, index), errors)
-        place = at(path, which, "preferredDuringSchedulingIgnoredDuringExecution")
-        for index, preferred in enumerate(found.get("preferredDuringSchedulingIgnoredDuringExecution") or ()):
-            _pod_term(preferred["podAffinityTerm"], at(place, index, "podAffinityTerm"), errors)
+def _volume_of_pod(volume: Map, pod_name: str, spec: Map, path: Path, errors: Errors) -> None:
+    """Checks what a template's volume may still lack."""
+    if _lacks_image(volume):
+        errors.required(at(path, "image", "reference"))
+    for index, source in enumerate(volume.get("projected", {}).get("sources", ())):
+        if "serviceAccountToken" in source and "serviceAccountName" not in spec:
+            why = "must not be specified when serviceAccountName is not set"
+            errors.forbidden(at(path, "projected", "sources", index, "serviceAccountToken"), why)
+    if "ephemeral" not in volume or not pod_name or not volume["name"]:
+        return
+    claim = f"{pod_name}-{volume['name']}"
+    if wrong := formats.dns_subdomain(claim):
+        errors.invalid((path, "name"), volume["name"], f'PVC name "{claim}": {wrong}')
+    for index, other in enumerate(spec["volumes"]):
+        if other.get("persistentVolumeClaim", {}).get("claimName") == claim:
+            why = "must not reference a PVC that gets created for an ephemeral volume"
+            errors.invalid(at(path[0], index, "persistentVolumeClaim", "claimName"), claim, why)
 
 
-def _pod_term(term: Map, path: Path, errors: Errors) -> None:
-    label_selector(term.get("labelSelector"), at(path, "labelSelector"), errors)
-    label_selector(term.get("namespaceSelector"), at(path, "namespaceSelector"), errors)
+def _pod_create(obj: Object, errors: Errors) -> None:
+    spec = obj["spec"]
+    if "ephemeralContainers" in spec:
+        errors.forbidden((_SPEC, "ephemeralContainers"), "cannot be set on create")
+    if "schedulingGates" in spec and spec.get("nodeName"):
+        errors.forbidden((_SPEC, "nodeName"), "cannot be set until all schedulingGates have been cleared")
+    if annotations := (obj.get("metadata") or {}).get("annotations"):
+        security.profiles_match_annotations(annotations, spec, _SPEC, errors)
 
 
-def node_term(term: Map, path: Path, errors: Errors) -> None:
-    for index, requirement in enumerate(term.get("matchExpressions") or ()):
-        _requirement(requirement, at(path, "matchExpressions", index), errors)
-    for index, requirement in enumerate(term.get("matchFields") or ()):
-        place = at(path, "matchFields", index)
-        if requirement["key"] != "metadata.name":
-            errors.invalid(at(place, "key"), requirement["key"], "not a valid field selector key")
-        if requirement["operator"] not in ("In", "NotIn"):
-            errors.invalid(at(place, "operator"), requirement["operator"], "not a valid selector operator")
-        elif len(requirement.get("values") or ()) != 1:
-            errors.required(at(place, "values"), "must be only one value when `operator` is 'In' or 'NotIn'")
+def _fixed_annotations(new: Object, old: Object, errors: Errors) -> None:
+    now, before = new["metadata"].get("annotations") or {}, old["metadata"].get("annotations") or {}
+    for key in {**before, **now} if now != before else ():
+        if (key == _MIRROR or key.startswith(security.APP_ARMOR)) and now.get(key) != before.get(key):
+            errors.forbidden((_ANNOTATIONS, MapKey(key)), "may not be added, removed or updated")
 
 
-def _requirement(requirement: Map, path: Path, errors: Errors) -> None:
-    values: Sequence[str] = requirement.get("values") or ()
-    operator = requirement["operator"]
-    if operator in ("In", "NotIn") and not values:
-        errors.required(at(path, "values"), "must be specified when `operator` is 'In' or 'NotIn'")
-    elif operator in ("Exists", "DoesNotExist") and values:
-        errors.forbidden(at(path, "values"), "may not be specified when `operator` is 'Exists' or 'DoesNotExist'")
-    elif operator in ("Gt", "Lt"):
-        if len(values) != 1:
-            errors.required(at(path, "values"), "must be specified single value when `operator` is 'Lt' or 'Gt'")
-        elif not values[0].lstrip("+-").isdecimal():
-            errors.invalid(at(path, "values"), values[0], "must be an integer when `operator` is 'Lt' or 'Gt'")
+def _pod_status_update(new: Object, old: Object, errors: Errors) -> None:
+    _fixed_annotations(new, old, errors)
+    status_update(new.get("status") or {}, old.get("status") or {}, old["spec"], errors)
+
+
+def _ephemeral_update(new: Object, old: Object, errors: Errors) -> None:
+    """Ephemeral containers can be added, but not changed or removed."""
+    if _MIRROR in (old["metadata"].get("annotations") or ()):
+        errors.forbidden(ROOT, "static pods do not support ephemeral containers")
+    found = {container["name"]: container for container in new["spec"].get("ephemeralContainers") or ()}
+    for before in old["spec"].get("ephemeralContainers") or ():
+        if (now := found.get(before["name"])) != before:
+            what = "removed" if now is None else "changed"
+            why = f'existing ephemeral containers "{before["name"]}" may not be {what}\n'
+            errors.forbidden((_SPEC, "ephemeralContainers"), why)
 
 
 _POD_UPDATES = (
@@ -350,43 +307,46 @@ _POD_UPDATES = (
 
 def pod_update(new: Object, old: Object, errors: Errors) -> None:
     """Only images, the deadline (set or shortened) and additional tolerations may change in a pod's spec."""
+    _fixed_annotations(new, old, errors)
     spec, was = new["spec"], old["spec"]
     if spec == was:
         return
-    path = at(ROOT, "spec")
     for which in ("containers", "initContainers"):
         if len(spec.get(which) or ()) != len(was.get(which) or ()):
-            errors.forbidden(at(path, which), "pod updates may not add or remove containers")
+            errors.forbidden((_SPEC, which), "pod updates may not add or remove containers")
             return
     deadline, before = spec.get("activeDeadlineSeconds"), was.get("activeDeadlineSeconds")
     if before is not None and (deadline is None or deadline > before):
-        errors.invalid(
-            at(path, "activeDeadlineSeconds"), deadline, f"must be less than or equal to previous value ({before})"
-        )
+        why = f"must be less than or equal to previous value ({before})"
+        errors.invalid((_SPEC, "activeDeadlineSeconds"), deadline, why)
     if not _tolerated(was) <= _tolerated(spec):
-        errors.forbidden(
-            at(path, "tolerations"), "existing toleration can not be modified except its tolerationSeconds"
-        )
-    if any(gate not in (was.get("schedulingGates") or ()) for gate in spec.get("schedulingGates") or ()):
-        errors.forbidden(at(path, "schedulingGates"), "only deletion is allowed, but found new scheduling gates")
-    if was.get("schedulingGates"):
+        errors.forbidden((_SPEC, "tolerations"), "existing toleration can not be modified except its tolerationSeconds")
+    gates = {gate["name"] for gate in was.get("schedulingGates") or ()}
+    for index, gate in enumerate(spec.get("schedulingGates") or ()):
+        if gate["name"] not in gates:
+            why = f"only deletion is allowed, but found new scheduling gate '{gate['name']}'"
+            errors.forbidden(at(_SPEC, "schedulingGates", index, "name"), why)
+    if gates:
         _narrowed_placement(spec, was, errors)
         spec, was = _without_placement(spec), _without_placement(was)
-    if _fixed(spec) != _fixed(was):
-        changed = [name for name in {**was, **spec} if _fixed(spec).get(name) != _fixed(was).get(name)]
-        errors.forbidden(path, f"{_POD_UPDATES}; changed: {', '.join(sorted(changed))}")
+    fixed, had = _fixed(spec), _fixed(was)
+    if changed := sorted(name for name in {**had, **fixed} if fixed.get(name) != had.get(name)):
+        errors.forbidden(_SPEC, f"{_POD_UPDATES}; changed: {', '.join(changed)}")
 
 
 def pod_resize(new: Object, old: Object, errors: Errors) -> None:
-    """`new` differs from `old` in resources and resize policies only."""
-    spec, was, path = new["spec"], old["spec"], at(ROOT, "spec")
-    containers_and_volumes(spec, path, errors)
+    """Checks a pod that differs from `old` in resources and resize policies only."""
+    spec, was = new["spec"], old["spec"]
+    if _MIRROR in (old["metadata"].get("annotations") or ()):
+        errors.forbidden(ROOT, "static pods cannot be resized")
+    elif (was.get("os") or {}).get("name") == "windows":
+        errors.forbidden(ROOT, "windows pods cannot be resized")
     if views.qos_class({"spec": spec}) != (qos := views.qos_class({"spec": was})):
-        errors.invalid(path, qos, "Pod QOS Class may not change as a result of resizing")
-    _resized(spec, was, path, errors)
+        errors.invalid(_SPEC, qos, "Pod QOS Class may not change as a result of resizing")
+    _resized(spec, was, _SPEC, errors)
     for which in ("containers", "initContainers"):
         for index, (container, before) in enumerate(zip(spec.get(which, ()), was.get(which, ()), strict=True)):
-            _resized(container, before, at(path, which, index), errors)
+            _resized(container, before, at(_SPEC, which, index), errors)
 
 
 def _resized(holder: Map, before: Map, path: Path, errors: Errors) -> None:
@@ -396,9 +356,12 @@ def _resized(holder: Map, before: Map, path: Path, errors: Errors) -> None:
         new, old = resources.get(which) or {}, had.get(which) or {}
         if old.keys() - new.keys():
             errors.forbidden(at(path, "resources", which), f"resource {which} cannot be removed")
-        others_changed |= any(new[name] != old.get(name) for name in new.keys() - {"cpu", "memory"})
+        for name in {*new, *old} - {"cpu", "memory"}:
+            others_changed |= (
+                name not in new or name not in old or quantity.parse(new[name]) != quantity.parse(old[name])
+            )
     if others_changed:
-        errors.forbidden(at(path, "resources"), "only cpu and memory resources are mutable")
+        errors.forbidden(_SPEC, "only cpu and memory resources are mutable")
 
 
 def _tolerated(spec: Map) -> set[tuple[str, ...]]:
@@ -421,6 +384,7 @@ def _narrowed_placement(spec: Map, was: Map, errors: Errors) -> None:
         errors.invalid(
             at(ROOT, "spec", *way), terms, "no additions/deletions to non-empty NodeSelectorTerms list are allowed"
         )
+        return
     for index, (term, had) in enumerate(zip(terms, before, strict=False)):
         if any(term.get(name, [])[: len(old)] != old for name, old in had.items()):
             errors.invalid(

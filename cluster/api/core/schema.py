@@ -203,7 +203,7 @@ Event                            Something that happened to an object. Events ar
   count                          int(0..)              How many times it has happened.
   firstTimestamp                 time                  When it happened first.
   lastTimestamp                  time                  When it happened last.
-  eventTime                      time                  When it happened, to the microsecond.
+  eventTime                      micro-time            When it happened, to the microsecond.
   series                         EventSeries           Set if the event is repeated.
   action                         string                What was done or failed.
   related                        ObjectReference       A second object that the event is about.
@@ -215,7 +215,7 @@ EventSource
   host                           string                The node of the component.
 EventSeries
   count                          int                   How many times the event has happened.
-  lastObservedTime               time                  When it happened last.
+  lastObservedTime               micro-time            When it happened last.
 
 LimitRange                       Bounds and defaults for the resources of each container, pod or claim in a namespace.
   apiVersion                     string

@@ -2,88 +2,67 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from posixpath import normpath
 from typing import Any
 
 from cluster.api import formats, quantity
-from cluster.api.core.pod_validation import node_term
+from cluster.api.core._container_rules import is_native
+from cluster.api.core._volume_rules import ISCSI_LIMIT, PERSISTENT_SOURCES, one_of, too_long_for_iscsi
+from cluster.api.core._volume_rules import driver_name as driver_name
 from cluster.api.field_errors import ROOT, Errors, MapKey, Path, at
-from cluster.api.field_validation import check_immutable, label_selector
-from cluster.api.meta import Object
+from cluster.api.field_validation import check_immutable
+from cluster.api.meta import Object, name_of
+from cluster.api.scalars import Check
 
 _SPEC = at(ROOT, "spec")
 _ONCE = "ReadWriteOncePod"
-_NOT_SOURCES = (
-    "capacity",
-    "accessModes",
-    "persistentVolumeReclaimPolicy",
-    "storageClassName",
-    "volumeMode",
-    "mountOptions",
-    "claimRef",
-    "nodeAffinity",
-    "volumeAttributesClassName",
+_CLASS_ANNOTATION = "volume.beta.kubernetes.io/storage-class"
+_RESIZE_STATES = (
+    *("ControllerResizeInProgress", "ControllerResizeInfeasible"),
+    *("NodeResizePending", "NodeResizeInProgress", "NodeResizeInfeasible"),
 )
 
 
 def sources(spec: Object) -> dict[str, Any]:
-    """The volume sources in a PersistentVolume's spec: exactly one if it is valid."""
-    return {name: value for name, value in spec.items() if name not in _NOT_SOURCES and value is not None}
+    """Returns the volume sources in a PersistentVolume's spec: exactly one if it is valid."""
+    return {name: spec[name] for name in PERSISTENT_SOURCES if spec.get(name) is not None}
 
 
 def volume(obj: Object, errors: Errors) -> None:
-    volume_spec(obj["spec"], _SPEC, errors)
+    spec = obj["spec"]
+    volume_spec(spec, _SPEC, errors)
+    if "iscsi" in spec and too_long_for_iscsi(name_of(obj), spec["iscsi"]):
+        errors.invalid(at(_SPEC, "iscsi", "targetportal"), spec["iscsi"]["targetPortal"], ISCSI_LIMIT)
 
 
 def volume_spec(spec: Object, path: Path, errors: Errors) -> None:
     _modes(spec, path, "", errors)
     capacity, place = spec.get("capacity") or {}, at(path, "capacity")
+    errors.discard(place)
     if not capacity:
         errors.required(place)
-    elif set(capacity) != {"storage"}:
+    if set(capacity) != {"storage"}:
         errors.unsupported(place, capacity, ["storage"])
     _positive(capacity, place, errors)
-    found = sources(spec)
-    if not found:
-        errors.required(path, "must specify a volume type")
-    for extra in list(found)[1:]:
-        errors.forbidden(at(path, extra), "may not specify more than 1 volume type")
-    _source(spec, path, errors)
-    affinity = spec.get("nodeAffinity")
-    if affinity is not None:
-        place = at(path, "nodeAffinity", "required")
-        if affinity.get("required") is None:
-            errors.required(place, "must specify required node constraints")
-        for index, term in enumerate((affinity.get("required") or {}).get("nodeSelectorTerms") or ()):
-            node_term(term, at(place, "nodeSelectorTerms", index), errors)
-
-
-def _source(spec: Object, path: Path, errors: Errors) -> None:
-    for name in ("hostPath", "local"):
-        if spec.get(name) and ".." in spec[name]["path"].split("/"):
-            errors.invalid(at(path, name, "path"), spec[name]["path"], "must not contain '..'")
-    if spec.get("hostPath", {}).get("path") == "/" and spec.get("persistentVolumeReclaimPolicy") == "Recycle":
-        place = at(path, "persistentVolumeReclaimPolicy")
-        errors.forbidden(place, "may not be 'recycle' for a hostPath mount of '/'")
-    if spec.get("local") and spec.get("nodeAffinity") is None:
+    found = list(sources(spec))  # Kubernetes does not count a flexVolume behind another source
+    one_of(spec, [*found[:1], *(name for name in found[1:] if name != "flexVolume")], path, "volume type", errors)
+    is_root = "hostPath" in spec and not normpath(spec["hostPath"]["path"]).strip("/")
+    if is_root and spec.get("persistentVolumeReclaimPolicy") == "Recycle":
+        errors.forbidden(at(path, "persistentVolumeReclaimPolicy"), "may not be 'recycle' for a hostPath mount of '/'")
+    if found[:1] == ["local"] and "nodeAffinity" not in spec:
         errors.required(at(path, "nodeAffinity"), "Local volume requires node affinity")
-    if spec.get("nfs") and not spec["nfs"]["path"].startswith("/"):
-        errors.invalid(at(path, "nfs", "path"), spec["nfs"]["path"], "must be an absolute path")
-    if spec.get("csi"):
-        driver_name(spec["csi"]["driver"], at(path, "csi", "driver"), errors)
-
-
-def driver_name(name: str, path: Path, errors: Errors) -> None:
-    if len(name) > 63:
-        errors.too_long(path, "may not be more than 63 bytes")
-    if wrong := formats.dns_subdomain(name.lower()):
-        errors.invalid(path, name, wrong)
+    if spec.get("volumeAttributesClassName") == "":
+        errors.required(at(path, "volumeAttributesClassName"), "an empty string is disallowed")
+    if "volumeAttributesClassName" in spec and "csi" not in spec:
+        errors.required(at(path, "csi"), "has to be specified when using volumeAttributesClassName")
 
 
 def _modes(spec: Object, path: Path, detail: str, errors: Errors) -> None:
     modes, place = spec.get("accessModes") or [], at(path, "accessModes")
     if not modes:
         errors.required(place, detail)
-    if _ONCE in modes and len(set(modes)) > 1:
+    if _ONCE in modes and not {"ReadWriteOnce", "ReadWriteMany", "ReadOnlyMany"}.isdisjoint(modes):
         errors.forbidden(place, f"may not use {_ONCE} with other access modes")
 
 
@@ -95,12 +74,17 @@ def _positive(amounts: Object, path: Path, errors: Errors) -> None:
 
 def volume_update(new: Object, old: Object, errors: Errors) -> None:
     spec, was = new["spec"], old["spec"]
-    if sources(spec) != sources(was):
+    now, before = sources(spec), sources(was)
+    if "csi" in now and "csi" in before and "controllerExpandSecretRef" not in before["csi"]:
+        now["csi"] = {name: value for name, value in now["csi"].items() if name != "controllerExpandSecretRef"}
+    if now != before:
         path = at(_SPEC, "persistentvolumesource")
         errors.forbidden(path, "spec.persistentvolumesource is immutable after creation")
-    check_immutable(spec.get("volumeMode"), was.get("volumeMode"), at(_SPEC, "volumeMode"), errors)
+    check_immutable(spec.get("volumeMode"), was.get("volumeMode"), at(ROOT, "volumeMode"), errors)
     if was.get("nodeAffinity") is not None:
-        check_immutable(spec.get("nodeAffinity"), was["nodeAffinity"], at(_SPEC, "nodeAffinity"), errors)
+        check_immutable(spec.get("nodeAffinity"), was["nodeAffinity"], at(ROOT, "nodeAffinity"), errors)
+    if "volumeAttributesClassName" in was and "volumeAttributesClassName" not in spec:
+        errors.forbidden(at(_SPEC, "volumeAttributesClassName"), "update from non-nil value to nil is forbidden")
 
 
 def claim(obj: Object, errors: Errors) -> None:
@@ -108,43 +92,77 @@ def claim(obj: Object, errors: Errors) -> None:
 
 
 def claim_spec(spec: Object, path: Path, errors: Errors) -> None:
-    """The spec of a PersistentVolumeClaim, or of a template for one."""
+    """Checks the spec of a PersistentVolumeClaim, or of a template for one."""
     _modes(spec, path, "at least 1 access mode is required", errors)
-    label_selector(spec.get("selector"), at(path, "selector"), errors)
     requests, place = (spec.get("resources") or {}).get("requests") or {}, at(path, "resources")
     if "storage" not in requests:
         errors.required((place, MapKey("storage")))
     else:
         _positive({"storage": requests["storage"]}, place, errors)
     for name in ("dataSource", "dataSourceRef"):
-        source = spec.get(name)
-        if source and not source.get("apiGroup") and source["kind"] != "PersistentVolumeClaim":
+        if name in spec and not spec[name].get("apiGroup") and spec[name]["kind"] != "PersistentVolumeClaim":
             text = "must be 'PersistentVolumeClaim' when referencing the default apiGroup"
-            errors.invalid(at(path, name), source["kind"], text)
+            errors.invalid(at(path, name), spec[name]["kind"], text)
+    if "dataSource" in spec and "dataSourceRef" in spec:
+        reference = dict(spec["dataSourceRef"])
+        if reference.pop("namespace", ""):
+            errors.invalid(path, "dataSource", "may not be specified when dataSourceRef.namespace is specified")
+        elif reference != spec["dataSource"]:
+            errors.invalid(path, "dataSource", "must match dataSourceRef")
 
 
 def claim_update(new: Object, old: Object, errors: Errors) -> None:
-    """Only the volume, a missing class and, once bound, a larger request can be set."""
-    spec, was = dict(new.get("spec") or {}), dict(old.get("spec") or {})
-    if not was.get("volumeName"):
-        was["volumeName"] = spec.get("volumeName")
-    if was.get("storageClassName") is None:
-        was["storageClassName"] = spec.get("storageClassName")
-    bound = (old.get("status") or {}).get("phase") == "Bound"
-    requested, before = _requested(spec), _requested(was)
-    if bound:
-        was["resources"] = spec.get("resources")
-        was["volumeAttributesClassName"] = spec.get("volumeAttributesClassName")
-    if {k: v for k, v in spec.items() if v is not None} != {k: v for k, v in was.items() if v is not None}:
+    """Only the volume, a missing class and, once bound, the size and the class of attributes can be set."""
+    spec, was = new.get("spec") or {}, old.get("spec") or {}
+    is_bound = (old.get("status") or {}).get("phase") == "Bound"
+    free = [] if was.get("volumeName") else ["volumeName"]
+    if _may_get_class(new, old, errors):
+        free.append("storageClassName")
+    if is_bound:
+        free.append("volumeAttributesClassName")
+    if _fixed_part(spec, free, is_bound) != _fixed_part(
+        was, free, is_bound and "requests" in spec.get("resources", ())
+    ):
         text = "resources.requests and volumeAttributesClassName for bound claims"
         errors.forbidden(_SPEC, f"spec is immutable after creation except {text}")
-    elif requested is not None and before is not None and requested < before:
-        has = ((old.get("status") or {}).get("capacity") or {}).get("storage", "0")
-        if requested <= quantity.parse(has):
-            place = at(_SPEC, "resources", "requests", "storage")
-            errors.forbidden(place, "field can not be less than status.capacity")
+    has = quantity.parse(((old.get("status") or {}).get("capacity") or {}).get("storage", "0"))
+    if _requested(spec) < _requested(was) and _requested(spec) <= has:
+        errors.forbidden(at(_SPEC, "resources", "requests", "storage"), "field can not be less than status.capacity")
+    check_immutable(spec.get("volumeMode"), was.get("volumeMode"), at(ROOT, "volumeMode"), errors)
+    attributes = (old.get("status") or {}).get("currentVolumeAttributesClassName")
+    if attributes and was.get("volumeAttributesClassName") and not spec.get("volumeAttributesClassName"):
+        errors.forbidden(at(_SPEC, "volumeAttributesClassName"), "may not be removed once the class is in use")
+
+
+def _may_get_class(new: Object, old: Object, errors: Errors) -> bool:
+    """Returns whether storageClassName may be set now, and reports a change of the annotation that preceded it."""
+    now, before = ((obj["metadata"].get("annotations") or {}).get(_CLASS_ANNOTATION) for obj in (new, old))
+    wanted = new["spec"].get("storageClassName")
+    is_first = "storageClassName" not in old["spec"] and wanted is not None and before in (None, wanted)
+    if not (is_first and before is not None and now is None):
+        check_immutable(now, before, at(ROOT, "metadata", "annotations", _CLASS_ANNOTATION), errors)
+    return is_first
+
+
+def _fixed_part(spec: Object, free: list[str], can_grow: bool) -> Object:
+    resources = spec.get("resources") or {}
+    requests = {k: v for k, v in (resources.get("requests") or {}).items() if k != "storage" or not can_grow}
+    return {**{k: v for k, v in spec.items() if k not in free}, "resources": {**resources, "requests": requests}}
 
 
 def _requested(spec: Object) -> Any:
-    amount = ((spec.get("resources") or {}).get("requests") or {}).get("storage")
-    return None if amount is None else quantity.parse(amount)
+    return quantity.parse(((spec.get("resources") or {}).get("requests") or {}).get("storage", "0"))
+
+
+def _claim_status(status: Object, path: Path, errors: Errors) -> None:
+    for field in ("allocatedResources", "allocatedResourceStatuses"):
+        for name, value in (status.get(field) or {}).items():
+            if wrong := formats.qualified_name(name):
+                errors.invalid((path, field), name, wrong)
+            elif is_native(name) and name != "storage":
+                errors.unsupported((path, field), name, ["storage"])
+            elif field == "allocatedResourceStatuses" and value not in _RESIZE_STATES:
+                errors.unsupported((path, field), value, _RESIZE_STATES)
+
+
+_RULES: Mapping[str, Check] = {"PersistentVolumeClaimSpec": claim_spec, "PersistentVolumeClaimStatus": _claim_status}

@@ -5,7 +5,7 @@ EventV1                          Something that happened to an object. Events ar
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta
-  eventTime                      time                  When it happened first.
+  eventTime                      micro-time            When it happened first.
   series                         EventSeries           Set if the event is repeated.
   reportingController            string                The component that reported the event, such as
                                                        kubernetes.io/kubelet.

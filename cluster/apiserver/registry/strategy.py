@@ -12,8 +12,9 @@ from typing import Any
 
 from cluster.api import meta as m
 from cluster.api.defaults import default
-from cluster.api.field_errors import FieldError
+from cluster.api.field_errors import ROOT, UNDECODABLE, FieldError, _ShapeErrors
 from cluster.api.kinds import Kind
+from cluster.api.schema import REGISTRY
 from cluster.api.validate import validate
 from cluster.api.views import pod_phase, qos_class
 from cluster.api.wire._empty_values import aligned
@@ -78,6 +79,7 @@ def prepare_create(kind: Kind, given: Object, now: float, rng: Random) -> Object
     """A new object with the server's metadata, before admission, defaults and validation."""
     if (refusal := strategy.terminating_error(kind)) is not None:
         raise refusal
+    _require_decodable(kind, given, {})
     obj = {**given, "metadata": {k: v for k, v in given["metadata"].items() if k not in _SERVERS_OWN}}
     meta = obj["metadata"]
     if meta.get("resourceVersion"):
@@ -110,6 +112,18 @@ def prepare_create(kind: Kind, given: Object, now: float, rng: Random) -> Object
         spec = obj.get("spec")
         obj["spec"] = {**(spec if type(spec) is dict else {}), "finalizers": ["kubernetes"]}
     return obj
+
+
+def _require_decodable(kind: Kind, given: Object, old: Object) -> None:
+    """Raises Invalid for a value of the wrong type in the parts that the server replaces, as Go decodes those too."""
+    sent, had = given["metadata"], old.get("metadata", {})
+    own = {name: sent[name] for name in (*_SERVERS_OWN, "selfLink") if name in sent and sent[name] != had.get(name)}
+    status = given.get("status") if kind.status and not kind.custom else None
+    if own or status not in (None, {}, old.get("status")):
+        errors, struct = _ShapeErrors(), REGISTRY.struct("Pod" if kind.custom else kind.kind)
+        struct.check({"metadata": own, "status": status}, ROOT, errors)
+        if wrong := [error for error in errors.found if error.reason == UNDECODABLE]:
+            raise apiserver_errors.invalid(kind, m.name_of(given), wrong)
 
 
 def _new_pod_status(pod: Object) -> Object:
@@ -162,6 +176,8 @@ def default_and_validate(kind: Kind, obj: Object, old: Object | None = None, *, 
         errors = mutating_policies.syntax_errors(full)
     if errors:
         raise apiserver_errors.invalid(kind, m.name_of(obj), errors)
+    if old is not None and kind.complete_update is not None:
+        kind.complete_update(full, old if full.get("spec") == old.get("spec") else _renewed(old, full))
     return full
 
 
@@ -178,6 +194,7 @@ def _renewed(old: Object, new: Object) -> Object:
 def prepare_update(kind: Kind, old: Object, given: Object) -> PreparedWrite:
     """Replace everything except status; NO_CHANGE if the object stays the same."""
     check_preconditions(kind, old, m.uid_of(given), given["metadata"].get("resourceVersion") or "")
+    _require_decodable(kind, given, old)
     new = {**given, "metadata": _server_metadata(old, given["metadata"])}
     if kind.status:
         new.pop("status", None)

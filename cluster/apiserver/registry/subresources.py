@@ -6,19 +6,17 @@ from dataclasses import replace
 from typing import Any
 
 from cluster.api import meta as m
-from cluster.api.core.pod_validation import pod_resize
+from cluster.api.core._pod_status_rules import status_update
 from cluster.api.field_errors import ROOT, UNDECODABLE, Errors, FieldError, at
 from cluster.api.kinds import Kind
 from cluster.api.schema import REGISTRY
 from cluster.api.selectors import from_workload_selector
 from cluster.api.wire._empty_values import without_empty
 from cluster.apiserver import errors
-from cluster.apiserver import errors as apiserver_errors
 from cluster.apiserver.apiextensions import strategy
 from cluster.apiserver.registry.strategy import (
     PreparedWrite,
     _changes_generation,
-    _renewed,
     check_preconditions,
     default_and_validate,
     finish_update,
@@ -53,6 +51,7 @@ def _set_status_and_metadata(kind: Kind, old: Object, given: Object) -> Prepared
     if not kind.status or all((wanted.get(name) or None) == (had.get(name) or None) for name in names):
         return set_status(kind, old, given)
     check_preconditions(kind, old, m.uid_of(given), wanted.get("resourceVersion") or "")
+    given = _with_kept_fields(given, old) if kind.key == "Pod" else given
     new = {**old, "metadata": had | {name: wanted.get(name) for name in names}, "status": given.get("status")}
     return finish_update(old, default_and_validate(kind, new, old, subresource="status"))
 
@@ -63,6 +62,8 @@ def set_status(kind: Kind, old: Object, given: Object) -> PreparedWrite:
         raise StatusError("MethodNotAllowed", f"{kind.group_resource} have no status subresource")
     check_preconditions(kind, old, m.uid_of(given), given["metadata"].get("resourceVersion") or "")
     new = {**old}
+    if kind.key == "Pod":
+        given = _with_kept_fields(given, old)
     if given.get("status") is None:
         new.pop("status", None)
     else:
@@ -70,18 +71,44 @@ def set_status(kind: Kind, old: Object, given: Object) -> PreparedWrite:
         if (
             kind.key == "Pod"
             and type(given["status"]) is dict
-            and (status := _valid_pod_status(given["status"])) is not None
+            and (status := _valid_pod_status(given["status"], old)) is not None
         ):
             return finish_update(old, {**old, "status": status})
     return finish_update(old, default_and_validate(kind, new, old, subresource="status"))
 
 
-def _valid_pod_status(given: Object) -> Object | None:
-    """With its defaults. The most frequent write leaves the rest of the pod alone: no rule relates the two."""
+def _with_kept_fields(given: Object, old: Object) -> Object:
+    """Returns a pod whose status keeps the stored class and observed generations where it names none."""
+    status, was = given.get("status") or {}, old.get("status") or {}
+    if type(status) is not dict:
+        return given
+    kept = {name: was[name] for name in ("qosClass", "observedGeneration") if name in was and _is_unset(status, name)}
+    seen = {
+        each["type"]: each["observedGeneration"] for each in was.get("conditions", ()) if "observedGeneration" in each
+    }
+    if seen and type(status.get("conditions")) is list:
+        kept["conditions"] = [
+            {**each, "observedGeneration": seen[str(each.get("type"))]}
+            if type(each) is dict and str(each.get("type")) in seen and _is_unset(each, "observedGeneration")
+            else each
+            for each in status["conditions"]
+        ]
+    return {**given, "status": {**status, **kept}} if kept else given
+
+
+def _is_unset(value: Object, name: str) -> bool:
+    return value.get(name) is None or value[name] == ("" if name == "qosClass" else 0)
+
+
+def _valid_pod_status(given: Object, old: Object) -> Object | None:
+    """Returns a pod's new status with its defaults, or None if it has an error. This most frequent write is checked
+    without the rest of the pod."""
     struct, errors = REGISTRY.struct("PodStatus"), Errors()
     assert struct.fill is not None  # structs always have one
     status: Object = struct.fill(without_empty(given, "core.PodStatus"))
     struct.check(status, ROOT, errors)
+    if not errors.found:
+        status_update(status, old.get("status") or {}, old["spec"], errors)
     return None if errors.found else status
 
 
@@ -151,19 +178,23 @@ def resize(kind: Kind, old: Object, given: Object) -> PreparedWrite:
     spec = {**old["spec"], "resources": wanted.get("resources")}
     for which in ("containers", "initContainers"):
         ours, theirs = spec.get(which) or [], [m.dict_or_empty(each) for each in m.list_or_empty(wanted.get(which))]
-        if [each["name"] for each in ours] != [each.get("name") for each in theirs]:
-            wrong.forbidden(
-                at(ROOT, "spec", which), "containers may not be added, removed, renamed or reordered on resize"
-            )
+        renamed = [
+            i for i, (own, other) in enumerate(zip(ours, theirs, strict=False)) if own["name"] != other.get("name")
+        ]
+        if len(ours) != len(theirs):
+            wrong.forbidden(at(ROOT, "spec", which), "containers may not be added or removed on resize")
+        elif renamed:
+            for index in renamed:
+                why = "containers may not be renamed or reordered on resize"
+                wrong.forbidden(at(ROOT, "spec", which, index, "name"), why)
         elif ours:
             spec[which] = [
                 {**own, "resources": other.get("resources"), "resizePolicy": other.get("resizePolicy")}
                 for own, other in zip(ours, theirs, strict=True)
             ]
-    new = default_and_validate(kind, {**old, "spec": spec}, old, subresource="resize")
-    pod_resize(new, old, wrong)
     if wrong.found:
         raise errors.invalid(kind, m.name_of(old), wrong.found)
+    new = default_and_validate(kind, {**old, "spec": spec}, old, subresource="resize")
     if _changes_generation(kind, old, new):
         new["metadata"]["generation"] = m.generation_of(old) + 1
     return finish_update(old, new)
@@ -240,32 +271,6 @@ def replace_ephemeral_containers(kind: Kind, old: Object, given: Object) -> Prep
     spec = old.get("spec") or {}
     new = {**old, "spec": {**spec, "ephemeralContainers": (given.get("spec") or {}).get("ephemeralContainers") or []}}
     full = default_and_validate(kind, new, old, subresource=EPHEMERAL_CONTAINERS)
-    errors = _ephemeral_container_errors(full["spec"], _renewed(old, full)["spec"])
-    if errors:
-        raise apiserver_errors.invalid(kind, m.name_of(old), errors)
+    if _changes_generation(kind, old, full):
+        full["metadata"]["generation"] = m.generation_of(old) + 1
     return finish_update(old, full)
-
-
-def _ephemeral_container_errors(spec: Object, was: Object) -> list[FieldError]:
-    errors = []
-    own = [str(c["name"]) for part in ("containers", "initContainers") for c in spec.get(part) or ()]
-    mains = [str(c["name"]) for c in spec.get("containers") or ()]
-    found = {str(c["name"]): c for c in spec.get("ephemeralContainers", ())}
-    for index, container in enumerate(spec.get("ephemeralContainers", ())):
-        place, name = f"{EPHEMERAL_CONTAINERS_FIELD}[{index}]", str(container["name"])
-        if name in own or found[name] is not container:
-            errors.append(FieldError(f"{place}.name", "FieldValueDuplicate", f'Duplicate value: "{name}"'))
-        target = container.get("targetContainerName")
-        if target and target not in mains:
-            errors.append(FieldError(f"{place}.targetContainerName", "FieldValueNotFound", f'Not found: "{target}"'))
-        for field in FORBIDDEN_FIELDS:
-            if container.get(field):
-                why = "Forbidden: cannot be set for an Ephemeral Container"
-                errors.append(FieldError(f"{place}.{field}", "FieldValueForbidden", why))
-    for before in was.get("ephemeralContainers") or ():
-        now = found.get(before["name"])
-        if now is None or now != before:
-            what = "removed" if now is None else "changed"
-            why = f'Forbidden: existing ephemeral containers "{before["name"]}" may not be {what}\n'
-            errors.append(FieldError(EPHEMERAL_CONTAINERS_FIELD, "FieldValueForbidden", why))
-    return errors

@@ -28,7 +28,14 @@ from cluster.apiserver.admission.review import CONNECT, CREATE, DELETE, UPDATE, 
 from cluster.apiserver.arguments import Arguments
 from cluster.apiserver.call import Call
 from cluster.apiserver.offload import Offload
-from cluster.apiserver.registry import deletion_conditions, field_manager, service_allocator, strategy, subresources
+from cluster.apiserver.registry import (
+    _inherited_errors,
+    deletion_conditions,
+    field_manager,
+    service_allocator,
+    strategy,
+    subresources,
+)
 from cluster.apiserver.registry.decoder import decode, decode_request_object, require_well_formed
 from cluster.apiserver.registry.reads import ReadVerbs
 from cluster.apiserver.registry.service_allocator import ServiceAllocator
@@ -213,7 +220,7 @@ class WriteVerbs:
             await self._admission.mutate(review, call)
             assert review.obj is not None
             obj = strategy.recompute_qos_class(kind, obj, review.obj)
-        obj = await self._offload.run(call.size, strategy.default_and_validate, kind, obj)
+        obj = await self._validated(kind, obj, call)
         if applied is not None:
             config = conversion.convert_to(given, applied.version)
             entries = await self._offload.run(call.size, managed_fields.entries_for_apply, config, applied)
@@ -227,6 +234,17 @@ class WriteVerbs:
             await self._admission.validate(review, call)
         async with self._admission.quotas.lock(review):
             return await self._write_new(kind, obj, call, within, review)
+
+    async def _validated(self, kind: Kind, obj: Object, call: Call) -> Object:
+        """Returns a new object with its defaults. Raises Invalid for errors that it does not have from its owner."""
+        try:
+            return await self._offload.run(call.size, strategy.default_and_validate, kind, obj)
+        except StatusError as error:
+            owners = _inherited_errors.stored_owners(kind, obj, self._cache) if error.reason == "Invalid" else []
+            full = await self._offload.run(call.size, _inherited_errors.excused, kind, obj, owners) if owners else None
+            if full is None:
+                raise
+            return full
 
     async def _write_new(
         self, kind: Kind, obj: Object, call: Call, within: tuple[str, int], review: Review | None

@@ -18,13 +18,12 @@ REFUSED: list[tuple[Object, str]] = [
     # pods
     (pod(containers=[]), "spec.containers: Required value"),
     (pod(containers=[{"name": "a", "image": "x"}] * 2), 'spec.containers[1].name: Duplicate value: "a"'),
-    (pod(initContainers=[{"name": "main", "image": "x"}]), f'{C}.name: Duplicate value: "main"'),
+    (pod(initContainers=[{"name": "main", "image": "x"}]), 'spec.initContainers[0].name: Duplicate value: "main"'),
     (pod(containers=[{"name": "a"}]), f"{C}.image: Required value"),
     (pod(containers=[{"name": "A_b", "image": "x"}]), f'{C}.name: Invalid value: "A_b": a lowercase RFC 1123 label'),
     (pod(restartPolicy="Sometimes"),
      'spec.restartPolicy: Unsupported value: "Sometimes": supported values: "Always", '),
-    (pod(terminationGracePeriodSeconds=-1),
-     "spec.terminationGracePeriodSeconds: Invalid value: -1: must be greater than"),
+    (pod(activeDeadlineSeconds=-1), "spec.activeDeadlineSeconds: Invalid value: -1: must be between 1"),
     (container(imagee="x"), f'{C}.imagee: unknown field, did you mean "image"?'),
     (container(command="sh"), f'{C}.command: Invalid value: "sh": must be of type array'),
     (container(ports=[{"containerPort": 70000}]),
@@ -32,7 +31,7 @@ REFUSED: list[tuple[Object, str]] = [
     (container(ports=[{"containerPort": 80, "name": "http"}, {"containerPort": 81, "name": "http"}]),
      f'{C}.ports[1].name: Duplicate value: "http"'),
     (container(ports=[{"containerPort": 80, "hostPort": 9}, {"containerPort": 81, "hostPort": 9}]),
-     f"{C}.ports[1].hostPort: Duplicate value: 9"),
+     f'{C}.ports[1].hostPort: Duplicate value: "TCP//9"'),
     (container(ports=[{"containerPort": 80, "name": "way-too-long-name"}]), f"{C}.ports[0].name: Invalid value"),
     (container(env=[{"name": "X="}]), f'{C}.env[0].name: Invalid value: "X=": a valid environment variable name'),
     (container(env=[{"name": "X", "value": "a", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}]),
@@ -61,7 +60,7 @@ REFUSED: list[tuple[Object, str]] = [
     (pod(hostnameOverride="a", hostNetwork=True), "spec.hostnameOverride: Forbidden: may not be specified when"),
     (pod(hostnameOverride="a." * 32 + "a"), "spec.hostnameOverride: Too long"),
     (container(env=[{"name": "A", "valueFrom": {"fileKeyRef": {"volumeName": "v", "path": "f", "key": "A"}}}]),
-     f'{C}.env[0].valueFrom.fileKeyRef.volumeName: Invalid value: "v"'),
+     f'{C}.env[0].valueFrom.fileKeyRef.volumeName: Not found: "v"'),
     (pod(initContainers=[{"name": "i", "image": "x", "livenessProbe": PROBE}]),
      "spec.initContainers[0].livenessProbe: Forbidden: may not be set for init containers"),
     (pod(volumes=[{"name": "v", "emptyDir": {}, "hostPath": {"path": "/"}}]),
@@ -119,7 +118,8 @@ REFUSED: list[tuple[Object, str]] = [
     (workload("DaemonSet", template={"metadata": {"labels": {"app": "web"}}, "spec": {
         "restartPolicy": "Never", "containers": [{"name": "a", "image": "x"}]}}),
      'spec.template.spec.restartPolicy: Unsupported value: "Never": supported values: "Always"'),
-    (workload("Deployment", template={"metadata": {"labels": {"app": "web"}}}), "spec.template.spec: Required value"),
+    (workload("Deployment", template={"metadata": {"labels": {"app": "web"}}}),
+     "spec.template.spec.containers: Required value"),
     # network
     (service(ports=[]), "spec.ports: Required value"),
     (service(ports=[{"port": 1}, {"port": 2, "name": "b"}]), "spec.ports[0].name: Required value"),
@@ -189,11 +189,11 @@ def test_valid_objects_have_no_errors(good: Object) -> None:
 
 
 @pytest.mark.parametrize("subresource", ["status"])
-def test_a_write_to_status_is_checked_by_the_schema_only(subresource: str) -> None:
+def test_a_write_to_status_is_checked_without_the_spec(subresource: str) -> None:
     changed = merge(pod(), {"spec": {"nodeName": "worker-1"}, "status": {"phase": "Running"}})
     assert validate(changed, pod(), subresource=subresource) == []
-    wrong = merge(pod(), {"status": {"phase": "Walking"}})
-    assert [e.path for e in validate(wrong, pod(), subresource=subresource)] == ["status.phase"]
+    wrong = merge(pod(), {"status": {"nominatedNodeName": "Not A Node"}})
+    assert [e.path for e in validate(wrong, pod(), subresource=subresource)] == ["status.nominatedNodeName"]
 
 
 SELECTOR = {"selector": {"matchLabels": {"tier": "x"}}, "template": {"metadata": {"labels": {"tier": "x"}}}}

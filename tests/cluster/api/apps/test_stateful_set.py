@@ -44,11 +44,12 @@ INVALID: list[tuple[Object, str]] = [
     (sts(selector={"matchLabels": {"app": "x"}}),
      'spec.template.metadata.labels: Invalid value: {"app": "db"}: `selector` does not match template `labels`'),
     (sts(updateStrategy={"type": "OnDelete", "rollingUpdate": {"partition": 1}}),
-     "spec.updateStrategy.rollingUpdate: Invalid value: {\"partition\": 1}: only allowed for updateStrategy "
+     "spec.updateStrategy.rollingUpdate: Invalid value: {\"partition\": 1, \"maxUnavailable\": 1}: "
+     "only allowed for updateStrategy "
      "'RollingUpdate'"),
     (sts(updateStrategy={"rollingUpdate": {"maxUnavailable": "0%"}}),
      'spec.updateStrategy.rollingUpdate.maxUnavailable: Invalid value: "0%": cannot be 0'),
-    (sts(podManagementPolicy="Any"), 'spec.podManagementPolicy: Unsupported value: "Any": supported values: '
+    (sts(podManagementPolicy="Any"), 'spec.podManagementPolicy: Invalid value: "Any": must be one of '
      '"OrderedReady", "Parallel"'),
     (sts(replicas=-1), "spec.replicas: Invalid value: -1: must be greater than or equal to 0"),
     (sts(template={"metadata": {"labels": {"app": "db"}}, "spec": {**POD_SPEC, "restartPolicy": "Never"}}),
@@ -83,7 +84,7 @@ def test_which_fields_an_update_may_change(new: Object, old: Object, text: str) 
 
 def test_defaults() -> None:
     spec = sts(volumeClaimTemplates=[claim("data")])["spec"]
-    assert spec["updateStrategy"] == {"type": "RollingUpdate", "rollingUpdate": {"partition": 0}}
+    assert spec["updateStrategy"] == {"type": "RollingUpdate", "rollingUpdate": {"partition": 0, "maxUnavailable": 1}}
     assert spec["persistentVolumeClaimRetentionPolicy"] == {"whenDeleted": "Retain", "whenScaled": "Retain"}
     [filled] = spec["volumeClaimTemplates"]
     assert (filled["kind"], filled["apiVersion"], filled["status"]) == (

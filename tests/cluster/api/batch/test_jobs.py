@@ -55,7 +55,8 @@ INVALID: list[tuple[Object, str]] = [
     (job(completionMode="Indexed", completions=2, backoffLimitPerIndex=1, maxFailedIndexes=3),
      "spec.maxFailedIndexes: Invalid value: 3: must be less than or equal to completions"),
     (job(managedBy="me"), 'spec.managedBy: Invalid value: "me": must be a domain-prefixed path'),
-    (job(podFailurePolicy={"rules": [{"action": "Ignore"}]}), "spec.podFailurePolicy.rules[0]: Required value: "
+    (job(podFailurePolicy={"rules": [{"action": "Ignore"}]}),
+     'spec.podFailurePolicy.rules[0]: Invalid value: {"action": "Ignore"}: '
      "specifying one of OnExitCodes and OnPodConditions is required"),
     (job(podFailurePolicy={"rules": [{"action": "Count", "onExitCodes": {"operator": "In", "values": [0, 0]}}]}),
      "spec.podFailurePolicy.rules[0].onExitCodes.values[0]: Invalid value: 0: must not be 0 for the In operator"),
@@ -123,7 +124,7 @@ def test_a_job_gets_a_selector_and_labels_for_its_own_pods() -> None:
     }
     assert spec["selector"] == {"matchLabels": {"batch.kubernetes.io/controller-uid": UID}}
     assert spec["template"]["metadata"]["labels"] == {**generated, "app": "x"}
-    assert metadata["labels"] == {"app": "x"}
+    assert metadata["labels"] == {**generated, "app": "x"}
     assert job()["metadata"]["labels"] == generated
     assert own == {"metadata": {"labels": {"app": "x"}}, "spec": ENDS}
     names = ("completions", "parallelism", "backoffLimit", "completionMode", "suspend", "podReplacementPolicy")

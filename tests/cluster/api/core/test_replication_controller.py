@@ -32,7 +32,7 @@ INVALID: list[tuple[Object, str]] = [
     (rc(selector={"app": "x"}), "spec.template.metadata.labels: Invalid value"),
     (create("ReplicationController", spec={}), "spec.selector: Required value"),
     (create("ReplicationController", spec={"selector": {"a": "b"}}), "spec.template: Required value"),
-    (create("PodTemplate"), "template.spec: Required value"),
+    (create("PodTemplate"), "template.spec.containers: Required value"),
 ]  # fmt: skip
 
 

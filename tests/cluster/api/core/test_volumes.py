@@ -51,9 +51,9 @@ INVALID: list[tuple[Object, str]] = [
     (create("PersistentVolume", spec={"capacity": {"storage": "1"}, "accessModes": ONCE}),
      "spec: Required value: must specify a volume type"),
     (pv(nfs={"server": "s", "path": "/x"}, hostPath={"path": "/x"}),
-     "spec.hostPath: Forbidden: may not specify more than 1 volume type"),
+     "spec.nfs: Forbidden: may not specify more than 1 volume type"),
     (pv(accessModes=[]), "spec.accessModes: Required value"),
-    (pv(accessModes=["ReadWriteSometimes"]), 'spec.accessModes[0]: Unsupported value: "ReadWriteSometimes"'),
+    (pv(accessModes=["ReadWriteSometimes"]), 'spec.accessModes: Unsupported value: "ReadWriteSometimes"'),
     (pv(accessModes=["ReadWriteOnce", "ReadWriteOncePod"]),
      "spec.accessModes: Forbidden: may not use ReadWriteOncePod with other access modes"),
     (pv(capacity={}), "spec.capacity: Required value"),
@@ -63,14 +63,14 @@ INVALID: list[tuple[Object, str]] = [
     (pv(hostPath={"path": "/"}, persistentVolumeReclaimPolicy="Recycle"),
      "spec.persistentVolumeReclaimPolicy: Forbidden: may not be 'recycle' for a hostPath mount of '/'"),
     (pv(local={"path": "/x"}), "spec.nodeAffinity: Required value: Local volume requires node affinity"),
-    (pv(nodeAffinity={}), "spec.nodeAffinity.required: Required value: must specify required node constraints"),
+    (pv(nodeAffinity={}), "spec.nodeAffinity.required: Required value"),
     (pv(nfs={"server": "s", "path": "x"}), 'spec.nfs.path: Invalid value: "x": must be an absolute path'),
     (pv(csi={"driver": "a_b", "volumeHandle": "1"}), 'spec.csi.driver: Invalid value: "a_b"'),
     (pvc(accessModes=[]), "spec.accessModes: Required value: at least 1 access mode is required"),
     (pvc(resources={}), "spec.resources[storage]: Required value"),
     (pvc(resources=storage("0")), 'spec.resources[storage]: Invalid value: "0": must be greater than zero'),
     (pvc(storageClassName="Not Ok"), 'spec.storageClassName: Invalid value: "Not Ok"'),
-    (pvc(dataSource={"kind": "Pod", "name": "a"}), "must be 'PersistentVolumeClaim' when referencing the default"),
+    (pvc(dataSourceRef={"kind": "Pod", "name": "a"}), "must be 'PersistentVolumeClaim' when referencing the default"),
 ]  # fmt: skip
 
 
@@ -87,9 +87,9 @@ FIXED = "spec: Forbidden: spec is immutable after creation except resources.requ
 
 UPDATES: list[tuple[Object, Object, str]] = [
     (pv(hostPath={"path": "/other"}), pv(), "spec.persistentvolumesource is immutable after creation"),
-    (pv(volumeMode="Block"), pv(), 'spec.volumeMode: Invalid value: "Block": field is immutable'),
+    (pv(volumeMode="Block"), pv(), 'volumeMode: Invalid value: "Block": field is immutable'),
     (pv(nodeAffinity=AFFINITY), pv(), ""),
-    (pv(), pv(nodeAffinity=AFFINITY), "spec.nodeAffinity: Invalid value: null: field is immutable"),
+    (pv(), pv(nodeAffinity=AFFINITY), "nodeAffinity: Invalid value: null: field is immutable"),
     (pv(persistentVolumeReclaimPolicy="Delete", capacity={"storage": "6Gi"}), pv(), ""),
     (pvc(volumeName="vol"), pvc(), ""),
     (pvc(volumeName="other"), pvc(volumeName="vol"), FIXED),

@@ -11,8 +11,8 @@ def test_an_empty_value_is_as_good_as_none():
         if empty is None or theirs.pointer or ours.required:
             continue
         found, errors, without = struct.fill({ours.name: empty}).get(ours.name), Errors(), Errors()
-        struct.check({ours.name: found}, ROOT, errors)
-        struct.check({}, ROOT, without)
+        struct.check(struct.fill({ours.name: empty}), ROOT, errors)
+        struct.check(struct.fill({}), ROOT, without)
         if not set(errors.found) <= set(without.found) or (found or None) != (struct.fill({}).get(ours.name) or None):
             wrong.append(f"{struct.name}.{ours.name}")
     assert wrong == []

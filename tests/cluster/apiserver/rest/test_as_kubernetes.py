@@ -149,7 +149,7 @@ CASES = {
         (f"PATCH {PODS}/a/resize", resized(limits={"cpu": "1", "memory": "1Gi"}), 422, "QOS"),
         (f"PATCH {PODS}/a/resize", resized(limits=None), 422, "cannot be removed"),
         (f"PATCH {PODS}/a/resize", resized(limits={"ephemeral-storage": "1"}), 422, "only cpu and memory"),
-        (f"PUT {PODS}/a/resize", A | {"spec": 1}, 422, "may not be added, removed"),
+        (f"PUT {PODS}/a/resize", A | {"spec": 1}, 422, "may not be added or removed"),
     ],
     "since 1.33": [
         (f"GET {CORE}/endpoints", None, 200, "deprecated in v1.33+"),
