@@ -70,9 +70,12 @@ class PodInfo:
     """Equal for pods that every static filter treats alike."""
     only_nodes: tuple[str, ...] | None
     """The only nodes that its required affinity names, None if it names none (DaemonSet pods name one)."""
-    _default_cpu: int = 0
+    _default_cpu: int = field(init=False)
     """The amount that scores add to `cpu` for containers that state no request."""
-    _default_memory: int = 0
+    _default_memory: int = field(init=False)
+
+    def __post_init__(self) -> None:
+        self._default_cpu, self._default_memory = _default_requests(self.obj)
 
     @classmethod
     def of(cls, pod: Object) -> PodInfo:
@@ -83,7 +86,6 @@ class PodInfo:
         node_affinity = affinity.get("nodeAffinity")
         namespace, labels = meta.namespace_of(pod), meta.labels_of(pod)
         shape = (spec.get("nodeSelector"), node_affinity, spec.get("tolerations"), spec.get("nodeName"))
-        default_cpu, default_memory = _default_requests(pod)
         return cls(
             key=meta.key_of(pod),
             uid=meta.uid_of(pod),
@@ -103,8 +105,6 @@ class PodInfo:
             claims=tuple(use.claim for use in claims_of(pod)),
             static_filter_key=repr(shape),
             only_nodes=_named_nodes(node_affinity) if node_affinity else None,
-            _default_cpu=default_cpu,
-            _default_memory=default_memory,
         )
 
 
