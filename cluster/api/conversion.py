@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
 from cluster.api.autoscaling import conversion as autoscaling
+from cluster.api.events import _validation as event_rules
 from cluster.api.events import conversion as events
 from cluster.api.events import schema as events_schema
 from cluster.api.kind import Kind, VersionConversion
@@ -24,7 +25,8 @@ _AUTOSCALER, _EVENT = KINDS["HorizontalPodAutoscaler"], KINDS["Event"]
 VERSIONS: tuple[Kind, ...] = (
     replace(_AUTOSCALER, version="v1", form=VersionConversion(
         _AUTOSCALER, "HorizontalPodAutoscalerV1", autoscaling.to_v1, autoscaling.from_v1)),
-    replace(_EVENT, group="events.k8s.io", version="v1", form=VersionConversion(
+    replace(_EVENT, group="events.k8s.io", version="v1", validate_create=event_rules.create,
+            validate_update=event_rules.update, form=VersionConversion(
         _EVENT, "EventV1", events.to_events_v1, events.from_events_v1, events.SELECTORS)),
 )  # fmt: skip
 """The versions besides those of `KINDS`."""

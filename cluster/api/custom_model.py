@@ -10,8 +10,8 @@ from cluster.api.apiextensions import structural_schema
 from cluster.api.apiextensions.structural_schema import StructuralSchema
 from cluster.api.apiextensions.value_validation import check
 from cluster.api.field_errors import ROOT, Errors
-from cluster.api.meta import Object
-from cluster.api.schema import Struct
+from cluster.api.meta import Object, dict_or_empty
+from cluster.api.schema import REGISTRY, Struct
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +41,9 @@ class CustomResourceSchema:
 
     def unknown_fields(self, obj: Object) -> list[str]:
         """Paths of fields that the schema does not have."""
-        return structural_schema.unknown_fields(self.node, obj, root=True)
+        known = REGISTRY.struct("ObjectMeta").fields or {}
+        of_metadata = [f"metadata.{name}" for name in dict_or_empty(obj.get("metadata")) if name not in known]
+        return [*of_metadata, *structural_schema.unknown_fields(self.node, obj, root=True)]
 
     def prune(self, obj: Object) -> Object:
         """The object without unknown fields."""
@@ -53,6 +55,6 @@ class CustomResourceSchema:
         found: Object = structural_schema.apply_defaults(self.node, obj)
         return found
 
-    def validate(self, obj: Object, errors: Errors) -> None:
-        """Everything except metadata and CEL rules."""
-        check(self.node, obj, ROOT, errors)
+    def validate(self, obj: Object, errors: Errors, old: Object | None = None) -> None:
+        """Checks everything except metadata and CEL rules. Values that `old` has too pass."""
+        check(self.node, obj, ROOT, errors, old)

@@ -6,7 +6,7 @@ Like all rules of the groups they rely on the schema having checked types, requi
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from cluster.api import formats
@@ -70,3 +70,21 @@ def _replica_counts(*names: str) -> Callable[[Any, Path, Errors], None]:
             errors.invalid((path, "availableReplicas"), available, "cannot be greater than readyReplicas")
 
     return check
+
+
+def _unique_names(items: Iterable[Mapping[str, Any]], path: Path, errors: Errors, key: str = "name") -> None:
+    """Reports items with the name of an earlier one, in a list that is not merged by that name."""
+    seen = set()
+    for index, item in enumerate(items):
+        if item.get(key, "") in seen:
+            errors.duplicate(at(path, index, key), item.get(key, ""))
+        seen.add(item.get(key, ""))
+
+
+def _unique_items(items: Iterable[str], path: Path, errors: Errors) -> None:
+    """Reports repeated items of a list that is not merged as a set."""
+    seen = set()
+    for index, item in enumerate(items):
+        if item in seen:
+            errors.duplicate(at(path, index), item)
+        seen.add(item)

@@ -85,22 +85,34 @@ def _claim(claim: Object) -> Amounts:
 
 
 def matches_scopes(quota: Object, kind: Kind, obj: Object) -> bool:
-    """Whether the quota counts the object. A quota with scopes counts pods only."""
+    """Whether the quota counts the object. A quota with scopes counts only pods, or only claims."""
     spec = quota.get("spec") or {}
     wanted = [(scope, "Exists", ()) for scope in spec.get("scopes") or ()]
     for each in (spec.get("scopeSelector") or {}).get("matchExpressions") or ():
         wanted.append((each.get("scopeName"), each.get("operator"), tuple(each.get("values") or ())))
     if not wanted:
         return True
+    if kind.key == "PersistentVolumeClaim":
+        return all(scope == "VolumeAttributesClass" and _of_class(obj, how, values) for scope, how, values in wanted)
     return kind.key == "Pod" and all(_in_scope(obj, *each) for each in wanted)
+
+
+def _of_class(claim: Object, operator: str, values: tuple[str, ...]) -> bool:
+    """A claim counts for the class that it asks for, and for the one that its volume still has."""
+    status = claim.get("status") or {}
+    names = {(claim.get("spec") or {}).get("volumeAttributesClassName"), status.get("currentVolumeAttributesClassName")}
+    return any(_selects(name, operator, values) for name in names - {None, ""} or {""})
+
+
+def _selects(name: str | None, operator: str, values: tuple[str, ...]) -> bool:
+    holds = {"In": name in values, "NotIn": name not in values, "Exists": bool(name), "DoesNotExist": not name}
+    return holds.get(operator, False)
 
 
 def _in_scope(pod: Object, scope: str, operator: str, values: tuple[str, ...]) -> bool:
     spec = pod.get("spec") or {}
     if scope == "PriorityClass":
-        name = spec.get("priorityClassName") or ""
-        holds = {"In": name in values, "NotIn": name not in values, "Exists": bool(name), "DoesNotExist": not name}
-        return holds.get(operator, False)
+        return _selects(spec.get("priorityClassName") or "", operator, values)
     terminating = spec.get("activeDeadlineSeconds") is not None
     match scope:
         case "Terminating":

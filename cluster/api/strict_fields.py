@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from cluster.api.apiextensions._keywords import unknown_keywords
 from cluster.api.conversion import struct_of
 from cluster.api.meta import Object
 from cluster.api.schema import ListOf, MapOf, Struct, Type
@@ -15,7 +16,8 @@ _NESTED = (dict, list)
 def unknown_fields(obj: Object) -> list[str]:
     """Their paths, such as spec.template.spec.containers[0].imagee. [] for an unknown kind."""
     struct = _struct(obj)
-    return [] if _all_known(struct, obj) else list(_unknown(struct, obj, ""))
+    found = [] if _all_known(struct, obj) else list(_unknown(struct, obj, ""))
+    return [*found, *unknown_keywords(obj)] if obj.get("kind") == "CustomResourceDefinition" else found
 
 
 def drop_unknown_fields(obj: Object) -> Object:

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Any, Protocol
 
+from cluster.api import formats
 from cluster.api.meta import micro_timestamp, name_of, namespace_of, object_reference, timestamp, uid_of
 from cluster.client.workload import deferral
 from cluster.errors import StatusError
@@ -103,7 +104,11 @@ class EventRecorder:
         """Takes it out of the bundle, unless its Event has expired."""
         (name, count), occurrence = self._correlated.pop(key), bundle[key]
         count += occurrence.count
-        change = {"count": count, "message": occurrence.message, "lastTimestamp": timestamp(occurrence.last)}
+        change = {
+            "count": count,
+            "message": _shortened(occurrence.message),
+            "lastTimestamp": timestamp(occurrence.last),
+        }
         try:
             await self._writer.patch("Event", name, change, namespace=namespace_of(occurrence.about) or "default")
             self._correlated[key] = name, count
@@ -144,12 +149,16 @@ class EventRecorder:
             "involvedObject": object_reference(about),
             "type": type,
             "reason": reason,
-            "message": occurrence.message,
+            "message": _shortened(occurrence.message),
             "source": {"component": source, "host": self._host.machine},
             "firstTimestamp": timestamp(occurrence.first),
             "lastTimestamp": timestamp(occurrence.last),
             "eventTime": micro_timestamp(occurrence.first),
             "count": occurrence.count,
+            # An Event with eventTime needs these three.
+            "action": reason,
+            "reportingComponent": self._component() if formats.qualified_name(source) else source,
+            "reportingInstance": self._host.name,
         }
 
     def _component(self) -> str:
@@ -160,3 +169,9 @@ class EventRecorder:
         """Unique, and in order of time: lists are sorted by name, and kubectl keeps that order within one second."""
         self._nanoseconds = max(self._nanoseconds + 1, int(at * 1e9))
         return f"{self._nanoseconds:016x}{self._host.rng.getrandbits(64) & 0xFFFF:04x}"
+
+
+def _shortened(message: str) -> str:
+    """Returns the message within the 1,024 bytes that the API allows."""
+    data = message.encode(errors="replace")
+    return message if len(data) <= 1024 else data[:1021].decode(errors="ignore") + "..."

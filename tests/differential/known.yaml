@@ -58,8 +58,12 @@
   why: there are no feature gates
 
 - what: MutatingAdmissionPolicy
-  here: an `applyConfiguration` may replace an atomic list; a wrong field fails the request, not the policy's creation
-  why: CEL is not type-checked
+  here: an `applyConfiguration` may replace an atomic list
+  why: it is merged as by server-side apply
+
+- what: "`status.typeChecking` of a ValidatingAdmissionPolicy"
+  here: stays empty; a wrong field of `object` fails the request
+  why: expressions are compiled, but not held against the kinds that the policy matches
 
 - what: APIService with a Service
   here: stored, never Available
@@ -72,3 +76,70 @@
 - what: a terminating namespace
   here: has conditions once something holds it, none about discovery
   why: the apiserver empties it itself
+
+- what: endpoints and `externalIPs` on 127.0.0.0/8
+  here: accepted
+  why: all machines and pods of this cluster have loopback addresses
+  excuses:
+    - {aspect: accepted, kind: Endpoints|EndpointSlice|Service, message: "(?s).*may not be in the loopback range.*"}
+
+- what: "`externalIPs` and `trafficDistribution: PreferClose` of a Service"
+  here: get a warning
+  why: Kubernetes deprecated them after 1.34
+  excuses:
+    - {aspect: warning, kind: Service, kubernetes: "0|1", message: "(?s).*(externalIPs|PreferClose.) is deprecated.*"}
+
+- what: an Ingress or a LoadBalancer Service without its add-on
+  here: gets a warning that names the option of `up`
+  why: it would stay without an address, and without an explanation
+  excuses:
+    - {aspect: warning, kind: Ingress|Service, kubernetes: "0", message: "(?s).*`capstan down`, then.*"}
+
+- what: VolumeAttributesClass
+  here: has no finalizer, so it can be deleted while a claim names it
+  why: no driver of this cluster changes a volume's attributes
+  excuses:
+    - {aspect: object, kind: VolumeAttributesClass, place: "metadata\\.finalizers.*"}
+
+- what: the answer to a review
+  here: has no managedFields and no creationTimestamp
+  why: a review is never stored
+  excuses:
+    - {aspect: object, kind: .*Review, place: "metadata\\.(managedFields|creationTimestamp).*"}
+
+- what: a node port outside 30000 to 32767 in a dry run
+  here: refused
+  why: Kubernetes refuses it too, but only when the Service is really written
+  excuses:
+    - {aspect: refused, kind: Service, message: "(?s).*(range of valid ports|must be a free port).*"}
+
+- what: FlowSchemas and PriorityLevelConfigurations
+  here: validated and stored, but none is built in, and they get no conditions
+  why: the priority levels of this apiserver are fixed
+  excuses:
+    - {aspect: object, kind: FlowSchema, place: "status\\.conditions.*|.*api-priority-and-fairness.*"}
+    - {aspect: accepted, kind: FlowSchema|PriorityLevelConfiguration, kubernetes: 409 AlreadyExists}
+
+- what: the status of a CSINode, and `devices` and counters of a ResourceSlice
+  here: a CSINode has a status, empty `devices` are left out, and counters may stand in another slice
+  why: Kubernetes changed them after 1.34
+  excuses:
+    - {aspect: object, kind: CSINode, place: status, capstan: "\\{\\}"}
+    - {aspect: object, kind: ResourceSlice, place: spec.devices, kubernetes: "null"}
+    - {aspect: accepted|field, kind: ResourceSlice, place: ".*\\.counterSet", kubernetes: FieldValueInvalid}
+
+- what: "`strategy` and `preferredHolder` of a Lease"
+  here: stored
+  why: Kubernetes drops them unless a feature gate is on, and there are no feature gates
+  excuses:
+    - {aspect: object, kind: Lease, place: ".*(strategy|preferredHolder)"}
+
+- what: an autoscaler in autoscaling/v1
+  here: its annotations hold the other metrics in the form of v2, and without the one for cpu
+  why: they only have to survive reading and writing in v1
+  excuses:
+    - {aspect: object, kind: HorizontalPodAutoscaler, place: "metadata\\.annotations.*"}
+
+- what: the estimated cost of a rule in CEL
+  here: a value of unknown size, such as `string(self.count)`, counts as small; Kubernetes refuses the rule
+  why: every evaluation is limited by its steps

@@ -9,7 +9,7 @@ from cluster.api.schema import REGISTRY
 GROUP = "admissionregistration.k8s.io"
 API_EXTENSIONS = ("api-extensions",)
 
-REGISTRY.declare(schema.FIELDS)
+REGISTRY.declare(schema.FIELDS, rules=validation._RULES)
 KINDS = (
     Kind("MutatingWebhookConfiguration", GROUP, "v1", "mutatingwebhookconfigurations", "mutatingwebhookconfiguration",
          namespaced=False, validate=validation.webhooks, categories=API_EXTENSIONS, printer=printers.WEBHOOKS),

@@ -12,9 +12,9 @@ ValidatingWebhookConfiguration   Services that can refuse objects before they ar
   metadata                       ObjectMeta
   webhooks                       [ValidatingWebhook] by name  The webhooks.
 MutatingWebhook
-  name!                          string                A domain name with at least three parts, such as
+  name!                          ruled                 A domain name with at least three parts, such as
                                                        image.policy.example.com.
-  clientConfig!                  WebhookClientConfig   Where the webhook is.
+  clientConfig!                  WebhookClientConfig = {}  Where the webhook is.
   rules                          [RuleWithOperations]  The requests that are sent to the webhook.
   failurePolicy                  Fail|Ignore = Fail    Whether a request fails or goes on if the webhook cannot be
                                                        called.
@@ -23,19 +23,20 @@ MutatingWebhook
                                                        too. Has no effect in this cluster.
   namespaceSelector              LabelSelector = {}    Labels that the namespace of the object must have.
   objectSelector                 LabelSelector = {}    Labels that the object must have.
-  sideEffects!                   None|NoneOnDryRun     None, or NoneOnDryRun if the webhook changes other things except
+  sideEffects!*                  None|NoneOnDryRun     None, or NoneOnDryRun if the webhook changes other things except
                                                        in a dry run.
-  timeoutSeconds                 int = 10              Seconds to wait for the webhook, 1 to 30.
-  admissionReviewVersions        [string]              The versions of AdmissionReview that the webhook supports: v1 or
+  timeoutSeconds                 int32 = 10            Seconds to wait for the webhook, 1 to 30.
+  admissionReviewVersions        [ruled]               The versions of AdmissionReview that the webhook supports: v1 or
                                                        v1beta1.
   reinvocationPolicy             IfNeeded|Never = Never
                                                        IfNeeded calls the webhook again if a later one has changed the
                                                        object.
-  matchConditions                [MatchCondition] by name  Further conditions for calling the webhook. All must be true.
+  matchConditions                [MatchCondition] by name max 64
+                                                       Further conditions for calling the webhook. All must be true.
 ValidatingWebhook
-  name!                          string                A domain name with at least three parts, such as
+  name!                          ruled                 A domain name with at least three parts, such as
                                                        image.policy.example.com.
-  clientConfig!                  WebhookClientConfig   Where the webhook is.
+  clientConfig!                  WebhookClientConfig = {}  Where the webhook is.
   rules                          [RuleWithOperations]  The requests that are sent to the webhook.
   failurePolicy                  Fail|Ignore = Fail    Whether a request fails or goes on if the webhook cannot be
                                                        called.
@@ -44,41 +45,42 @@ ValidatingWebhook
                                                        too. Has no effect in this cluster.
   namespaceSelector              LabelSelector = {}    Labels that the namespace of the object must have.
   objectSelector                 LabelSelector = {}    Labels that the object must have.
-  sideEffects!                   None|NoneOnDryRun     None, or NoneOnDryRun if the webhook changes other things except
+  sideEffects!*                  None|NoneOnDryRun     None, or NoneOnDryRun if the webhook changes other things except
                                                        in a dry run.
-  timeoutSeconds                 int = 10              Seconds to wait for the webhook, 1 to 30.
-  admissionReviewVersions        [string]              The versions of AdmissionReview that the webhook supports: v1 or
+  timeoutSeconds                 int32 = 10            Seconds to wait for the webhook, 1 to 30.
+  admissionReviewVersions        [ruled]               The versions of AdmissionReview that the webhook supports: v1 or
                                                        v1beta1.
-  matchConditions                [MatchCondition] by name  Further conditions for calling the webhook. All must be true.
+  matchConditions                [MatchCondition] by name max 64
+                                                       Further conditions for calling the webhook. All must be true.
 WebhookClientConfig
-  url                            string                An address such as https://HOST:PORT/PATH. Cannot be combined
+  url                            ruled                 An address such as https://HOST:PORT/PATH. Cannot be combined
                                                        with `service`.
   service                        WebhookServiceReference  A Service of the cluster.
   caBundle                       base64                Certificates of the authorities that may have signed the
                                                        webhook's certificate, as PEM.
 WebhookServiceReference
-  namespace!                     string                The namespace of the Service.
-  name!                          string                The name of the Service.
-  path                           string                The path of the request.
+  namespace!                     text                  The namespace of the Service.
+  name!                          text                  The name of the Service.
+  path                           ruled                 The path of the request.
   port                           port = 443            The port of the Service.
 RuleWithOperations
-  operations                     [string]              CREATE, UPDATE, DELETE, CONNECT or *.
-  apiGroups                      [string]              API groups of the resources; "" is the core group, * matches all.
-  apiVersions                    [string]              API versions of the resources; * matches all.
-  resources                      [string]              Such as pods, pods/status or pods/*; * matches all resources, */*
+  operations!                    [*|CONNECT|CREATE|DELETE|UPDATE]  CREATE, UPDATE, DELETE, CONNECT or *.
+  apiGroups!                     [ruled]               API groups of the resources; "" is the core group, * matches all.
+  apiVersions!                   [ruled]               API versions of the resources; * matches all.
+  resources!                     [ruled]               Such as pods, pods/status or pods/*; * matches all resources, */*
                                                        all subresources too.
   scope                          *|Cluster|Namespaced = *
                                                        Whether only objects in namespaces match, or only objects of the
                                                        cluster.
 MatchCondition
   name!                          qualified-name        Identifies the condition.
-  expression!                    string                A CEL expression over object, oldObject and request.
+  expression!                    ruled                 A CEL expression over object, oldObject, request and authorizer.
 
 ValidatingAdmissionPolicy        Rules in CEL that objects must meet to be stored. A binding puts them into force.
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta
-  spec!                          ValidatingAdmissionPolicySpec
+  spec!                          ValidatingAdmissionPolicySpec = {}
   status                         ValidatingAdmissionPolicyStatus
 ValidatingAdmissionPolicySpec
   paramKind                      ParamKind             The kind of the objects with parameters for the policy.
@@ -86,13 +88,14 @@ ValidatingAdmissionPolicySpec
   validations                    [Validation]          The rules. All must hold.
   failurePolicy                  Fail|Ignore = Fail    Whether a request fails or goes on if an expression cannot be
                                                        evaluated.
-  auditAnnotations               [AuditAnnotation] by key  What is added to the audit log.
-  matchConditions                [MatchCondition] by name  Further conditions for checking a request. All must be true.
-  variables                      [Variable] by name    Expressions that others can use as variables.NAME.
-ParamKind
-  apiVersion!                    string                The API version of the kind.
-  kind!                          string                The kind.
-MatchResources
+  auditAnnotations               [AuditAnnotation]     What is added to the audit log.
+  matchConditions                [MatchCondition] by name max 64
+                                                       Further conditions for checking a request. All must be true.
+  variables                      [Variable] by name repeats  Expressions that others can use as variables.NAME.
+ParamKind atomic
+  apiVersion!                    ruled                 The API version of the kind.
+  kind!                          kind-name             The kind.
+MatchResources atomic
   namespaceSelector              LabelSelector = {}    Labels that the namespace of the object must have.
   objectSelector                 LabelSelector = {}    Labels that the object must have.
   resourceRules                  [NamedRuleWithOperations]  The requests that match.
@@ -101,57 +104,57 @@ MatchResources
   matchPolicy                    Equivalent|Exact = Equivalent
                                                        Whether requests in another version of the same resource match
                                                        too. Has no effect in this cluster.
-NamedRuleWithOperations
-  resourceNames                  [string]              Restricts the rule to objects with these names.
-  operations                     [string]              CREATE, UPDATE, DELETE, CONNECT or *.
-  apiGroups                      [string]              API groups of the resources; "" is the core group, * matches all.
-  apiVersions                    [string]              API versions of the resources; * matches all.
-  resources                      [string]              Such as pods, pods/status or pods/*; * matches all resources, */*
+NamedRuleWithOperations atomic
+  resourceNames                  [path-segment]        Restricts the rule to objects with these names.
+  operations!                    [*|CONNECT|CREATE|DELETE|UPDATE]  CREATE, UPDATE, DELETE, CONNECT or *.
+  apiGroups!                     [ruled]               API groups of the resources; "" is the core group, * matches all.
+  apiVersions!                   [ruled]               API versions of the resources; * matches all.
+  resources!                     [ruled]               Such as pods, pods/status or pods/*; * matches all resources, */*
                                                        all subresources too.
   scope                          *|Cluster|Namespaced = *
                                                        Whether only objects in namespaces match, or only objects of the
                                                        cluster.
 Validation
-  expression!                    string                A CEL expression over object, oldObject, request, params,
+  expression!                    ruled                 A CEL expression over object, oldObject, request, params,
                                                        namespaceObject and variables. The request is refused if it is
                                                        false.
-  message                        string                The message if the request is refused.
-  reason                         Forbidden|Invalid|RequestEntityTooLarge|Unauthorized
+  message                        ruled                 The message if the request is refused.
+  reason                         Forbidden|Invalid|RequestEntityTooLarge
                                                        The reason in the response if the request is refused.
-  messageExpression              string                A CEL expression that returns the message.
+  messageExpression              ruled                 A CEL expression that returns the message.
 AuditAnnotation
-  key!                           string                The key of the annotation.
-  valueExpression!               string                A CEL expression that returns the value.
-Variable
-  name!                          string                The name of the variable.
-  expression!                    string                A CEL expression that returns its value.
+  key                            ruled                 The key of the annotation.
+  valueExpression!               ruled                 A CEL expression that returns the value.
+Variable atomic
+  name!                          ruled                 The name of the variable.
+  expression!                    ruled                 A CEL expression that returns its value.
 ValidatingAdmissionPolicyStatus
-  observedGeneration             int                   The metadata.generation that this status is about.
+  observedGeneration             int64                 The metadata.generation that this status is about.
   typeChecking                   TypeChecking          Possible mistakes in the expressions.
-  conditions                     [Condition] by type   The latest observations of the controller.
+  conditions                     [MetaCondition] by type  The latest observations of the controller.
 TypeChecking
   expressionWarnings             [ExpressionWarning]   The possible mistakes.
 ExpressionWarning
-  fieldRef!                      string                The path of the expression.
-  warning!                       string                What may be wrong.
+  fieldRef!                      text                  The path of the expression.
+  warning!                       text                  What may be wrong.
 
 ValidatingAdmissionPolicyBinding  Puts a ValidatingAdmissionPolicy into force.
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta
-  spec!                          ValidatingAdmissionPolicyBindingSpec
+  spec!                          ValidatingAdmissionPolicyBindingSpec = {}
 ValidatingAdmissionPolicyBindingSpec
-  policyName                     string                The name of the policy.
+  policyName!                    dns-subdomain         The name of the policy.
   paramRef                       ParamRef              The objects with parameters for the policy.
   matchResources                 MatchResources        Restricts the policy further than its own matchConstraints.
   validationActions              [Audit|Deny|Warn] set
                                                        What happens if a rule does not hold: Deny refuses the request,
                                                        Warn returns a warning, Audit adds it to the audit log.
-ParamRef
-  name                           string                The name of the object. Cannot be combined with `selector`.
-  namespace                      string                The namespace of the object.
+ParamRef atomic
+  name                           path-segment          The name of the object. Cannot be combined with `selector`.
+  namespace                      text                  The namespace of the object.
   selector                       LabelSelector         Labels of the objects.
-  parameterNotFoundAction        Allow|Deny            Whether a request is allowed or denied if there is no such
+  parameterNotFoundAction!       Allow|Deny            Whether a request is allowed or denied if there is no such
                                                        object.
 
 MutatingAdmissionPolicy          Changes, written in CEL, to objects before they are stored. A binding puts them into
@@ -159,11 +162,12 @@ MutatingAdmissionPolicy          Changes, written in CEL, to objects before they
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta
-  spec!                          MutatingAdmissionPolicySpec
+  spec!                          MutatingAdmissionPolicySpec = {}
 MutatingAdmissionPolicySpec
   paramKind                      ParamKind             The kind of the objects with parameters for the policy.
   matchConstraints               MatchResources        The requests that the policy changes.
-  matchConditions                [MatchCondition] by name  Further conditions for changing a request. All must be true.
+  matchConditions                [MatchCondition] by name max 64
+                                                       Further conditions for changing a request. All must be true.
   variables                      [Variable]            Expressions that others can use as variables.NAME.
   mutations!                     [Mutation]            The changes, one after the other.
   failurePolicy                  Fail|Ignore = Fail    Whether a request fails or goes on if a change cannot be made.
@@ -174,16 +178,16 @@ Mutation
   applyConfiguration             MutationExpression    Returns an Object{...}, which is merged as by server-side apply.
   jsonPatch                      MutationExpression    Returns a list of JSONPatch{op: ..., path: ..., value: ...}.
 MutationExpression
-  expression!                    string                A CEL expression over object, oldObject, request, params,
+  expression!                    ruled                 A CEL expression over object, oldObject, request, params,
                                                        namespaceObject and variables.
 
 MutatingAdmissionPolicyBinding   Puts a MutatingAdmissionPolicy into force.
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta
-  spec!                          MutatingAdmissionPolicyBindingSpec
+  spec!                          MutatingAdmissionPolicyBindingSpec = {}
 MutatingAdmissionPolicyBindingSpec
-  policyName                     string                The name of the policy.
+  policyName!                    dns-subdomain         The name of the policy.
   paramRef                       ParamRef              The objects with parameters for the policy.
   matchResources                 MatchResources        Restricts the policy further than its own matchConstraints.
 """

@@ -12,8 +12,8 @@ from urllib.parse import urlsplit
 
 from cluster.api import formats
 from cluster.api.field_errors import ROOT, Errors, Path, at
-from cluster.api.field_validation import label_selector
-from cluster.api.meta import Object
+from cluster.api.field_validation import _unique_items, _unique_names
+from cluster.api.meta import Object, name_of
 
 Map = Mapping[str, Any]
 
@@ -21,6 +21,11 @@ OPERATIONS = ("*", "CREATE", "UPDATE", "DELETE", "CONNECT")
 MAX_MATCH_CONDITIONS = 64
 _URL = "desired format: https://host[:port]/path"
 _IDENTIFIER = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+_RESERVED = frozenset(
+    """true false null in as break const continue else for function if import let loop package namespace return var
+    void while""".split()
+)
+"""The words that CEL does not take as names."""
 _SPEC = at(ROOT, "spec")
 _BOTH = (
     "must not contain both Deny and Warn (repeating the same validation failure information in the API response and "
@@ -32,20 +37,15 @@ def webhooks(obj: Object, errors: Errors) -> None:
     for index, hook in enumerate(obj.get("webhooks") or ()):
         place = at(ROOT, "webhooks", index)
         name = hook["name"]
-        if wrong := formats.dns_subdomain(name):
+        if name and (wrong := formats.dns_subdomain(name)):
             errors.invalid(at(place, "name"), name, wrong)
-        elif name.count(".") < 2:
+        elif name and name.count(".") < 2:
             errors.invalid(at(place, "name"), name, "should be a domain with at least three segments separated by dots")
         _review_versions(hook.get("admissionReviewVersions") or (), at(place, "admissionReviewVersions"), errors)
-        for number, rule in enumerate(hook.get("rules") or ()):
-            _rule(rule, at(place, "rules", number), errors)
         if not 1 <= hook.get("timeoutSeconds", 10) <= 30:
             text = "the timeout value must be between 1 and 30 seconds"
             errors.invalid(at(place, "timeoutSeconds"), hook["timeoutSeconds"], text)
-        for selector in ("namespaceSelector", "objectSelector"):
-            label_selector(hook.get(selector), at(place, selector), errors)
         _client(hook["clientConfig"], at(place, "clientConfig"), errors)
-        _match_conditions(hook, place, errors)
 
 
 def _review_versions(versions: Sequence[str], path: Path, errors: Errors) -> None:
@@ -66,8 +66,12 @@ def _client(config: Map, path: Path, errors: Errors) -> None:
         errors.required(path, "exactly one of url or service is required")
     elif url is not None:
         _url(url, at(path, "url"), errors)
-    elif service is not None and (where := service.get("path") or "") and not where.startswith("/"):
-        errors.invalid(at(path, "service", "path"), where, "must start with a '/'")
+    elif service is not None and (where := service.get("path") or "/") != "/":
+        if not where.startswith("/"):
+            errors.invalid(at(path, "service", "path"), where, "must start with a '/'")
+        for index, segment in enumerate(where.removeprefix("/").removesuffix("/").split("/")):
+            if wrong := formats.dns_subdomain(segment):
+                errors.invalid(at(path, "service", "path"), where, f"segment[{index}]: {wrong}")
 
 
 def _url(text: str, path: Path, errors: Errors) -> None:
@@ -91,14 +95,10 @@ def _url(text: str, path: Path, errors: Errors) -> None:
 def _rule(rule: Map, path: Path, errors: Errors) -> None:
     for name in ("operations", "apiGroups", "apiVersions", "resources"):
         words, place = rule.get(name) or (), at(path, name)
-        if not words:
-            errors.required(place)
-        if "*" in words and sum(name != "resources" or "/" not in word for word in words) > 1:
+        others = [word for word in words if word not in ("", "*") and "/" not in word]
+        if "*" in words and (others if name == "resources" else len(words) > 1):
             text = "if '*' is present, must not specify other " + _OTHERS[name]
             errors.invalid(place, list(words), text)
-    for index, word in enumerate(rule.get("operations") or ()):
-        if word not in OPERATIONS:
-            errors.unsupported(at(path, "operations", index), word, OPERATIONS)
     for index, word in enumerate(rule.get("apiVersions") or ()):
         if not word:
             errors.required(at(path, "apiVersions", index))
@@ -106,6 +106,7 @@ def _rule(rule: Map, path: Path, errors: Errors) -> None:
         if not word:
             errors.required(at(path, "resources", index))
     _overlaps(rule.get("resources") or (), at(path, "resources"), errors)
+    _unique_items(rule.get("resourceNames") or (), at(path, "resourceNames"), errors)
 
 
 _OTHERS = {
@@ -120,43 +121,36 @@ def _overlaps(resources: Sequence[str], path: Path, errors: Errors) -> None:
     """Refuse resources that "*/*", "pods/*" or "*/status" in the same list include already."""
     if "*/*" in resources and len(resources) > 1:
         errors.invalid(path, list(resources), "if '*/*' is present, must not specify other resources")
-        return
     for index, word in enumerate(resources):
         resource, slash, part = word.partition("/")
-        if slash and part != "*" and f"{resource}/*" in resources:
+        if slash and f"{resource}/*" in resources[:index]:
             errors.invalid(at(path, index), word, f"if '{resource}/*' is present, must not specify {word}")
-        if slash and resource != "*" and f"*/{part}" in resources:
+        if slash and f"*/{part}" in resources[:index]:
             errors.invalid(at(path, index), word, f"if '*/{part}' is present, must not specify {word}")
 
 
-def _match_conditions(holder: Map, path: Path, errors: Errors) -> None:
-    found = holder.get("matchConditions") or ()
-    if len(found) > MAX_MATCH_CONDITIONS:
-        errors.add(
-            at(path, "matchConditions"),
-            "FieldValueTooMany",
-            f"Too many: {len(found)}: must have at most {MAX_MATCH_CONDITIONS} items",
-        )
+def _expression(holder: Map, path: Path, errors: Errors) -> None:
+    if holder["expression"].isspace():
+        errors.required(at(path, "expression"), "expression is not specified")
 
 
 # ── policies ─────────────────────────────────────────────────────────────────────────────────────────────────
 
 
 def _any_policy(spec: Map, errors: Errors) -> None:
-    if spec.get("paramKind") is not None:
-        _param_kind(spec["paramKind"], at(_SPEC, "paramKind"), errors)
     if spec.get("matchConstraints") is None:
         errors.required(at(_SPEC, "matchConstraints"))
-    else:
-        _match_resources(spec["matchConstraints"], at(_SPEC, "matchConstraints"), errors)
-        if not spec["matchConstraints"].get("resourceRules"):
-            errors.required(at(_SPEC, "matchConstraints", "resourceRules"))
-    for index, variable in enumerate(spec.get("variables") or ()):
-        if not _IDENTIFIER.fullmatch(variable["name"]):
-            errors.invalid(
-                at(_SPEC, "variables", index, "name"), variable["name"], "name is not a valid CEL identifier"
-            )
-    _match_conditions(spec, _SPEC, errors)
+    elif not spec["matchConstraints"].get("resourceRules"):
+        errors.required(at(_SPEC, "matchConstraints", "resourceRules"))
+
+
+def _variable(variable: Map, path: Path, errors: Errors) -> None:
+    name = variable["name"]
+    if name.isspace():
+        errors.required(at(path, "name"), "name is not specified")
+    elif name and (not _IDENTIFIER.fullmatch(name) or name in _RESERVED):
+        errors.invalid(at(path, "name"), name, "name is not a valid CEL identifier")
+    _expression(variable, path, errors)
 
 
 def mutating_policy(obj: Object, errors: Errors) -> None:
@@ -182,52 +176,46 @@ def policy(obj: Object, errors: Errors) -> None:
     if not spec.get("validations") and not spec.get("auditAnnotations"):
         text = "validations or auditAnnotations must contain at least one item"
         errors.required(at(_SPEC, "validations"), text)
-    for index, validation in enumerate(spec.get("validations") or ()):
-        _validation(validation, at(_SPEC, "validations", index), errors)
-    for index, note in enumerate(spec.get("auditAnnotations") or ()):
-        if wrong := formats.qualified_name(note["key"]):
-            errors.invalid(at(_SPEC, "auditAnnotations", index, "key"), note["key"], wrong)
+        errors.required(at(_SPEC, "auditAnnotations"), text)
+    notes, path = spec.get("auditAnnotations") or (), at(_SPEC, "auditAnnotations")
+    if len(notes) > 20:
+        errors.invalid(path, len(notes), "must not have more than 20 auditAnnotations")
+    _unique_names(notes, path, errors, "key")
+    for index, note in enumerate(notes):
+        key = f"{name_of(obj)}/{note.get('key', '')}"
+        if wrong := formats.qualified_name(key):
+            errors.invalid(at(path, index, "key"), key, wrong)
+        if note["valueExpression"].isspace() or len(note["valueExpression"].strip()) > 5120:
+            errors.required(at(path, index, "valueExpression"), "must have 1 to 5120 bytes")
 
 
 def _param_kind(kind: Map, path: Path, errors: Errors) -> None:
-    if kind["apiVersion"].count("/") > 1:
-        errors.invalid(at(path, "apiVersion"), kind["apiVersion"], "unexpected GroupVersion string: too many slashes")
+    text, path = kind["apiVersion"], at(path, "apiVersion")
+    group, _, version = text.rpartition("/")
+    if "/" in group:
+        errors.invalid(path, text, "unexpected GroupVersion string: too many slashes")
+    elif text and (wrong := (group and formats.dns_subdomain(group)) or formats.dns_1035(version)):
+        errors.invalid(path, text, wrong)
 
 
 def _validation(validation: Map, path: Path, errors: Errors) -> None:
-    message = validation.get("message") or ""
-    if not validation["expression"].strip():
-        errors.required(at(path, "expression"), "expression is not specified")
-    if message and not message.strip():
-        errors.invalid(at(path, "message"), message, "message must be non-empty if specified")
-    elif "\n" in message:
-        errors.invalid(at(path, "message"), message, "message must not contain line breaks")
-    elif "\n" in validation["expression"] and not message:
-        errors.required(at(path, "message"), "message must be specified if expression contains line breaks")
-
-
-def _match_resources(found: Map, path: Path, errors: Errors) -> None:
-    for selector in ("namespaceSelector", "objectSelector"):
-        label_selector(found.get(selector), at(path, selector), errors)
-    for name in ("resourceRules", "excludeResourceRules"):
-        for index, rule in enumerate(found.get(name) or ()):
-            _rule(rule, at(path, name, index), errors)
-            names = rule.get("resourceNames") or ()
-            for number, word in enumerate(names):
-                if word in names[:number]:
-                    errors.duplicate(at(path, name, index, "resourceNames", number), word)
+    _expression(validation, path, errors)
+    for name in ("message", "messageExpression"):
+        if validation.get(name, "").isspace():
+            errors.invalid(at(path, name), validation[name], "must be non-empty if specified")
+    if re.search(r"[\n\r]", validation.get("message", "").strip()):
+        errors.invalid(at(path, "message"), validation["message"], "must not contain line breaks")
 
 
 def any_binding(obj: Object, errors: Errors) -> None:
-    spec = obj["spec"]
-    if not spec.get("policyName"):
-        errors.required(at(_SPEC, "policyName"))
-    elif wrong := formats.dns_subdomain(spec["policyName"]):
-        errors.invalid(at(_SPEC, "policyName"), spec["policyName"], wrong)
-    if spec.get("paramRef") is not None:
-        _param_ref(spec["paramRef"], at(_SPEC, "paramRef"), errors)
-    if spec.get("matchResources") is not None:
-        _match_resources(spec["matchResources"], at(_SPEC, "matchResources"), errors)
+    reference, path = obj["spec"].get("paramRef"), at(_SPEC, "paramRef")
+    if reference is None:
+        return
+    if reference.get("name") and "selector" in reference:
+        for name in ("name", "selector"):
+            errors.forbidden(at(path, name), "name and selector are mutually exclusive")
+    elif not reference.get("name") and "selector" not in reference:
+        errors.required(path, "one of name or selector must be specified")
 
 
 def binding(obj: Object, errors: Errors) -> None:
@@ -239,14 +227,10 @@ def binding(obj: Object, errors: Errors) -> None:
         errors.invalid(place, list(actions), _BOTH)
 
 
-def _param_ref(ref: Map, path: Path, errors: Errors) -> None:
-    name, selector = ref.get("name") or "", ref.get("selector")
-    if name and selector is not None:
-        errors.forbidden(at(path, "name"), "name and selector are mutually exclusive")
-    elif not name and selector is None:
-        errors.required(path, "one of name or selector must be specified")
-    elif name and (wrong := formats.dns_subdomain(name)):
-        errors.invalid(at(path, "name"), name, wrong)
-    label_selector(selector, at(path, "selector"), errors)
-    if not ref.get("parameterNotFoundAction"):
-        errors.required(at(path, "parameterNotFoundAction"))
+_RULES = {
+    **dict.fromkeys(("RuleWithOperations", "NamedRuleWithOperations"), _rule),
+    **dict.fromkeys(("MatchCondition", "MutationExpression"), _expression),
+    "ParamKind": _param_kind,
+    "Validation": _validation,
+    "Variable": _variable,
+}

@@ -5,34 +5,34 @@ CustomResourceDefinition         Adds a kind to the API.
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta
-  spec!                          CustomResourceDefinitionSpec
+  spec!                          CustomResourceDefinitionSpec = {}
   status                         CustomResourceDefinitionStatus
 CustomResourceDefinitionSpec
-  group!                         string                The API group of the kind, such as example.com. Cannot be
+  group!                         ruled                 The API group of the kind, such as example.com. Cannot be
                                                        changed.
-  names!                         CustomResourceDefinitionNames  The names of the kind.
+  names!                         CustomResourceDefinitionNames = {}  The names of the kind.
   scope!                         Cluster|Namespaced    Whether its objects are in namespaces or belong to the cluster.
                                                        Cannot be changed.
-  versions!                      [CustomResourceDefinitionVersion]  The versions of the kind, each with its schema.
+  versions                       [CustomResourceDefinitionVersion]  The versions of the kind, each with its schema.
   conversion                     CustomResourceConversion  How objects are converted between the versions.
   preserveUnknownFields          bool                  Must be false. Use x-kubernetes-preserve-unknown-fields in the
                                                        schema instead.
 CustomResourceDefinitionNames
-  plural!                        string                The name in paths, in lower case. The definition is named
+  plural!                        dns-1035-label        The name in paths, in lower case. The definition is named
                                                        PLURAL.GROUP. Cannot be changed.
-  singular                       string                The name for one object, in lower case. Defaults to `kind` in
+  singular!                      dns-1035-label        The name for one object, in lower case. Defaults to `kind` in
                                                        lower case.
-  shortNames                     [string]              Abbreviations for kubectl.
-  kind!                          string                The name in objects, in CamelCase. Cannot be changed.
-  listKind                       string                The name of lists. Defaults to `kind` with List appended.
-  categories                     [string]              Groups of kinds that kubectl can show together, such as all.
+  shortNames                     [dns-1035-label]      Abbreviations for kubectl.
+  kind!                          kind-name             The name in objects, in CamelCase. Cannot be changed.
+  listKind!                      kind-name             The name of lists. Defaults to `kind` with List appended.
+  categories                     [dns-1035-label]      Groups of kinds that kubectl can show together, such as all.
 CustomResourceDefinitionVersion
-  name!                          string                Such as v1 or v1beta1.
-  served!                        bool                  Whether clients can use the version.
-  storage!                       bool                  Whether objects are stored in this version. True for exactly one
+  name!0                         dns-1035-label        Such as v1 or v1beta1.
+  served                         bool = false          Whether clients can use the version.
+  storage                        bool = false          Whether objects are stored in this version. True for exactly one
                                                        version.
   deprecated                     bool                  Clients that use the version get a warning.
-  deprecationWarning             string                The text of that warning.
+  deprecationWarning             ruled                 The text of that warning.
   schema                         CustomResourceValidation  The fields of the objects.
   subresources                   CustomResourceSubresources  The subresources of the objects.
   additionalPrinterColumns       [CustomResourceColumnDefinition]  Columns of `kubectl get`, besides the name.
@@ -44,42 +44,42 @@ CustomResourceSubresources
                                                        and all other fields not.
   scale                          CustomResourceSubresourceScale  Supports `kubectl scale`.
 CustomResourceSubresourceScale
-  specReplicasPath!              string                The field with the number wanted, such as .spec.replicas.
-  statusReplicasPath!            string                The field with the current number, such as .status.replicas.
-  labelSelectorPath              string                The field with the selector as text, such as .status.selector.
+  specReplicasPath               ruled                 The field with the number wanted, such as .spec.replicas.
+  statusReplicasPath             ruled                 The field with the current number, such as .status.replicas.
+  labelSelectorPath              ruled                 The field with the selector as text, such as .status.selector.
                                                        Autoscalers need it.
 CustomResourceColumnDefinition
-  name!                          string                The title of the column.
-  type!                          string                Integer, number, string, boolean or date.
-  format                         string                The format of the value, such as int32 or date-time.
-  description                    string                What the column shows.
-  priority                       int                   Columns above 0 are only shown with -o wide.
-  jsonPath!                      string                The field, such as .spec.size.
+  name                           ruled                 The title of the column.
+  type                           ruled                 Integer, number, string, boolean or date.
+  format                         ruled                 The format of the value, such as int32 or date-time.
+  description                    text                  What the column shows.
+  priority                       int32                 Columns above 0 are only shown with -o wide.
+  jsonPath                       ruled                 The field, such as .spec.size.
 SelectableField
-  jsonPath!                      string                The field, such as .spec.color. Its type is string, integer or
+  jsonPath                       ruled                 The field, such as .spec.color. Its type is string, integer or
                                                        boolean.
 CustomResourceConversion
-  strategy!                      string                Must be None: only apiVersion differs between the versions.
+  strategy!                      None|Webhook          Must be None: only apiVersion differs between the versions.
   webhook                        any                   Not supported by this cluster.
 CustomResourceDefinitionStatus
-  conditions                     [CustomResourceDefinitionCondition] by type
+  conditions                     [CustomResourceDefinitionCondition] by type repeats
                                                        Whether the names are free, and whether the kind is served.
   acceptedNames                  CustomResourceDefinitionAcceptedNames  The names under which the kind is served.
-  storedVersions                 [string]              Versions in which objects may be stored. They cannot be removed
+  storedVersions                 [text]                Versions in which objects may be stored. They cannot be removed
                                                        from the definition.
-  observedGeneration             int                   The metadata.generation that this status is about.
+  observedGeneration             int64                 The metadata.generation that this status is about.
 CustomResourceDefinitionAcceptedNames
-  plural                         string                The name in paths.
-  singular                       string                The name for one object.
-  shortNames                     [string]              Abbreviations for kubectl.
-  kind                           string                The name in objects.
-  listKind                       string                The name of lists.
-  categories                     [string]              Groups of kinds that kubectl can show together.
+  plural                         dns-1035-label        The name in paths.
+  singular                       dns-1035-label        The name for one object.
+  shortNames                     [dns-1035-label]      Abbreviations for kubectl.
+  kind                           kind-name             The name in objects.
+  listKind                       kind-name             The name of lists.
+  categories                     [dns-1035-label]      Groups of kinds that kubectl can show together.
 CustomResourceDefinitionCondition
-  type!                          string                NamesAccepted, Established or Terminating.
-  status!                        string                True, False or Unknown.
-  reason                         string                The cause as one CamelCase word.
-  message                        string                The cause, for people.
+  type                           text = ""             NamesAccepted, Established or Terminating.
+  status                         text = ""             True, False or Unknown.
+  reason                         text                  The cause as one CamelCase word.
+  message                        text                  The cause, for people.
   lastTransitionTime             time                  When `status` last changed.
-  observedGeneration             int                   The metadata.generation that the condition was determined for.
+  observedGeneration             int64                 The metadata.generation that the condition was determined for.
 """

@@ -5,19 +5,28 @@ The messages are those of Kubernetes' ValidateStructural and ValidateCustomResou
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from typing import Any
 
-from cluster.api.apiextensions.structural_schema import parse_schema, pattern_of
+from cluster.api.apiextensions._keywords import RULE_TYPES
+from cluster.api.apiextensions._keywords import TYPES as _KEYWORDS
+from cluster.api.apiextensions.structural_schema import StructuralSchema, parse_schema, pattern_of, unknown_fields
 from cluster.api.apiextensions.value_validation import check
-from cluster.api.field_errors import Errors, MapKey, Path
+from cluster.api.field_errors import Errors, MapKey, Path, at, format_path
 
 TYPES = ("array", "boolean", "integer", "number", "object", "string")
-_NOT_SUPPORTED = ("$ref", "$schema", "id", "definitions", "dependencies", "patternProperties", "additionalItems")
+_NOT_SUPPORTED = ("$ref", "id", "definitions", "dependencies", "patternProperties", "additionalItems")
 _STRUCTURE = ("type", "description", "title", "default", "nullable", "additionalProperties",
               "x-kubernetes-preserve-unknown-fields", "x-kubernetes-embedded-resource", "x-kubernetes-list-type",
-              "x-kubernetes-list-map-keys", "x-kubernetes-map-type")  # fmt: skip
+              "x-kubernetes-list-map-keys", "x-kubernetes-map-type", "x-kubernetes-int-or-string",
+              "x-kubernetes-validations")  # fmt: skip
 """Keywords that are forbidden inside allOf, anyOf, oneOf and not."""
+_INT_OR_STRING = [{"type": "integer"}, {"type": "string"}]
+_OWN_FIELDS = {"apiVersion": "string", "kind": "string", "metadata": "object"}
+_REASONS = ("FieldValueDuplicate", "FieldValueForbidden", "FieldValueInvalid", "FieldValueRequired")
+_PATH_PART = re.compile(r"\.([^.\[\]]+)|\['((?:\\.|[^'\\])*)'\]")
 MAX_DEPTH = 64
 """Levels of a schema."""
 
@@ -33,17 +42,32 @@ def check_schema(schema: Any, path: Path, errors: Errors) -> None:
     _shape(schema, path, errors, 0)
     if len(errors.found) > found:
         return
-    if not schema.get("type"):
-        errors.required((path, "type"), "must not be empty at the root")
-    elif schema["type"] != "object":
+    if schema.get("type") and schema["type"] != "object":
         errors.invalid((path, "type"), schema["type"], "must be object at the root")
     if schema.get("nullable"):
         errors.forbidden((path, "nullable"), "nullable cannot be true at the root")
     if schema.get("additionalProperties") is not None:
         errors.forbidden((path, "additionalProperties"), "must not be used at the root")
-    _structural(schema, path, errors, root=True)
+    _structural(schema, path, errors, "at the root")
+    for parts, inner in alternatives(schema):
+        _covered(inner, schema, path, at(path, *parts), errors)
+    _keywords(schema, path, errors)
     if len(errors.found) == found:
+        _rule_paths(parse_schema(schema), path, errors)
         _defaults(schema, path, errors)
+        if schema.get("default") is not None:
+            check(replace(parse_schema(schema), embedded=True), schema["default"], (path, "default"), errors)
+
+
+def _field_path(node: StructuralSchema, text: str) -> tuple[list[str], StructuralSchema | None]:
+    """Returns the parts of a path such as .spec.labels['a.b'], and the node that it leads to, None if there is none."""
+    parts: list[str] = []
+    found: StructuralSchema | None = node
+    for dotted, quoted in _PATH_PART.findall(text):
+        name = dotted or re.sub(r"\\(.)", r"\1", quoted)
+        parts.append(MapKey(name) if found and found.additional else name)
+        found = found and found.properties.get(name, found.additional)
+    return parts, None if _PATH_PART.sub("", text) else found
 
 
 # ── shapes ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -68,37 +92,26 @@ def alternatives(schema: Schema) -> Iterator[tuple[tuple[Any, ...], Any]]:
         yield ("not",), schema["not"]
 
 
-def _below(path: Path, parts: tuple[Any, ...]) -> Path:
-    for part in parts:
-        path = (path, part)
-    return path
-
-
-_WORDS: Mapping[str, type | tuple[type, ...]] = {
-    "type": str, "format": str, "pattern": str, "description": str, "title": str, "nullable": bool,
-    "properties": dict, "required": list, "enum": list, "allOf": list, "anyOf": list, "oneOf": list,
-    "maximum": (int, float), "minimum": (int, float), "multipleOf": (int, float), "maxLength": int, "minLength": int,
-    "maxItems": int, "minItems": int, "maxProperties": int, "minProperties": int, "exclusiveMaximum": bool,
-    "exclusiveMinimum": bool, "uniqueItems": bool, "additionalProperties": (bool, dict),
-    "x-kubernetes-preserve-unknown-fields": bool, "x-kubernetes-embedded-resource": bool,
-    "x-kubernetes-int-or-string": bool, "x-kubernetes-list-type": str, "x-kubernetes-list-map-keys": list,
-    "x-kubernetes-map-type": str, "x-kubernetes-validations": list,
-}  # fmt: skip
 _SHOWN = {str: "string", bool: "boolean", dict: "object", list: "array", int: "integer", (int, float): "number"}
 
 
 def _shape(schema: Any, path: Path, errors: Errors, depth: int) -> None:
     """Check the types of all keywords, on which the other rules rely."""
     if not isinstance(schema, dict):
-        text = "items must be a schema object and not an array" if isinstance(schema, list) else "must be a schema"
-        errors.forbidden(path, text)
+        if isinstance(schema, list) and path[1] == "items":
+            errors.forbidden(path, "items must be a schema object and not an array")
+        else:
+            errors.wrong_type(path, schema, "object")
         return
     if depth > MAX_DEPTH:
         errors.forbidden(path, f"a schema has at most {MAX_DEPTH} levels")
         return
-    for word, right in _WORDS.items():
+    for word, right in _KEYWORDS.items():
         value = schema.get(word)
-        if value is not None and (not isinstance(value, right) or (isinstance(value, bool) and right in (int,))):
+        no_number = right in (int, (int, float)) and (
+            type(value) is bool or (type(value) is int and abs(value) >= 2**63)
+        )
+        if value is not None and (no_number or not isinstance(value, right)):
             shown = _SHOWN.get(right, "object or boolean")
             errors.wrong_type((path, word), value, shown)
             return
@@ -107,151 +120,200 @@ def _shape(schema: Any, path: Path, errors: Errors, depth: int) -> None:
             errors.wrong_type((path, word), schema[word], "array of strings")
             return
     for index, rule in enumerate(schema.get("x-kubernetes-validations") or ()):
-        if not isinstance(rule, dict) or not isinstance(rule.get("rule"), str) or not rule["rule"].strip():
-            errors.required(((path, "x-kubernetes-validations"), index), "rule is not specified")
+        for word, right in RULE_TYPES.items():
+            if not isinstance(rule, dict) or not isinstance(rule.get(word), right | None):
+                errors.wrong_type(at(path, "x-kubernetes-validations", index, word), rule, _SHOWN[right])
     for parts, inner in children(schema):
-        _shape(inner, _below(path, parts), errors, depth + 1)
+        _shape(inner, at(path, *parts), errors, depth + 1)
 
 
 # ── structure ────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def _structural(schema: Schema, path: Path, errors: Errors, *, root: bool = False, embedded: bool = False) -> None:
-    _keywords(schema, path, errors)
-    _typed(schema, path, errors)
-    _list(schema, path, errors)
-    additional = schema.get("additionalProperties")
-    if additional is not None and schema.get("properties"):
-        errors.forbidden((path, "additionalProperties"), "additionalProperties and properties are mutual exclusive")
-    elif additional is False:
-        errors.forbidden((path, "additionalProperties"), "additionalProperties cannot be set to false")
-    whole = root or bool(schema.get("x-kubernetes-embedded-resource"))
-    for parts, inner in alternatives(schema):
-        _alternative(inner, schema, _below(path, parts), errors)
-    if isinstance(additional, dict):
-        _child(additional, ("additionalProperties",), path, errors, "object fields")
-    if schema.get("items") is not None:
-        _child(schema["items"], ("items",), path, errors, "array items")
-    for name, inner in (schema.get("properties") or {}).items():
-        if whole and name == "metadata":
-            _metadata(inner, (((path, "properties"), MapKey(name))), errors)
-        _child(inner, ("properties", MapKey(name)), path, errors, "object fields")
+def _structural(schema: Schema, path: Path, errors: Errors, where: str) -> None:
+    """Every node says what its values are, outside of allOf, anyOf, oneOf and not."""
+    embedded, free = schema.get("x-kubernetes-embedded-resource"), schema.get("x-kubernetes-preserve-unknown-fields")
+    if embedded:
+        _must_be(schema, "object", "x-kubernetes-embedded-resource is true", path, errors)
+        if schema.get("additionalProperties") is not None:
+            errors.forbidden(
+                (path, "additionalProperties"), "must not be used if x-kubernetes-embedded-resource is set"
+            )
+        if not free and not schema.get("properties"):
+            text = "must not be empty if x-kubernetes-embedded-resource is true without "
+            errors.required((path, "properties"), text + "x-kubernetes-preserve-unknown-fields")
+    elif not (schema.get("type") or free or schema.get("x-kubernetes-int-or-string")):
+        errors.required((path, "type"), f"must not be empty {where}")
+    for word in ("x-kubernetes-preserve-unknown-fields", "x-kubernetes-embedded-resource"):
+        if schema.get(word) and schema.get("x-kubernetes-int-or-string"):
+            errors.invalid((path, word), True, "must be false if x-kubernetes-int-or-string is true")
+    if schema.get("type") == "array" and schema.get("items") is None:
+        errors.required((path, "items"), "must be specified")
+    if embedded or where == "at the root":
+        _own_fields(schema.get("properties") or {}, (path, "properties"), errors, root=where == "at the root")
+    for parts, inner in children(schema):
+        if parts[0] in ("properties", "additionalProperties", "items"):
+            what = "array items" if parts[0] == "items" else "object fields"
+            _structural(inner, at(path, *parts), errors, f"for specified {what}")
+        elif parts[0] != "anyOf" or schema["anyOf"] != _INT_OR_STRING:
+            _alternative(inner, at(path, *parts), errors, first=parts == ("allOf", 0))
 
 
-def _child(schema: Schema, parts: tuple[Any, ...], path: Path, errors: Errors, what: str) -> None:
-    here = _below(path, parts)
-    free = schema.get("x-kubernetes-int-or-string") or schema.get("x-kubernetes-preserve-unknown-fields")
-    if not schema.get("type") and not free:
-        errors.required((here, "type"), f"must not be empty for specified {what}")
-    _structural(schema, here, errors)
+def _must_be(schema: Schema, type: str, reason: str, path: Path, errors: Errors) -> None:
+    if not schema.get("type"):
+        errors.required((path, "type"), f"must be {type} if {reason}")
+    elif schema["type"] != type:
+        errors.invalid((path, "type"), schema["type"], f"must be {type} if {reason}")
 
 
-def _metadata(schema: Schema, path: Path, errors: Errors) -> None:
-    """The server defines metadata; a schema may only restrict the name."""
-    names = set(schema.get("properties") or {})
-    rest = {word for word in schema if word not in ("type", "properties", "description", "required")}
-    if names - {"name", "generateName"} or rest:
-        errors.forbidden(
-            path, "must not specify anything other than name and generateName, but metadata is implicitly specified"
-        )
+def _own_fields(properties: Schema, path: Path, errors: Errors, root: bool) -> None:
+    """The server defines apiVersion, kind and metadata. Of the root's metadata a schema may only restrict the name."""
+    for name, type in _OWN_FIELDS.items():
+        inner, place = properties.get(name), (path, MapKey(name))
+        if inner is not None and inner.get("type") != type:
+            errors.invalid((place, "type"), inner.get("type") or "", f"must be {type}")
+        if inner is not None and root and inner.get("default") is not None:
+            errors.forbidden((place, "default"), f"must not be set in top-level {name}")
+    metadata = properties.get("metadata") or {}
+    rest = [word for word in metadata if metadata[word] and word not in ("type", "properties", "default")]
+    if root and (rest or set(metadata.get("properties") or ()) - {"name", "generateName"}):
+        text = "must not specify anything other than name and generateName, but metadata is implicitly specified"
+        errors.forbidden((path, MapKey("metadata")), text)
+
+
+def _alternative(schema: Schema, path: Path, errors: Errors, first: bool = False) -> None:
+    """Schemas inside allOf, anyOf, oneOf and not may not add structure, except to say "integer or string"."""
+    for word in _STRUCTURE:
+        if schema.get(word) or (word in ("default", "additionalProperties") and schema.get(word) is not None):
+            errors.forbidden((path, word), "must be empty to be structural")
+    if "metadata" in (schema.get("properties") or {}):
+        errors.forbidden(at(path, "properties", MapKey("metadata")), "must not be specified in a nested context")
+    for parts, inner in children(schema):
+        if not (first and parts[0] == "anyOf" and schema["anyOf"] == _INT_OR_STRING):
+            _alternative(inner, at(path, *parts), errors)
+
+
+def _covered(schema: Schema, outer: Schema | None, outer_path: Path, path: Path, errors: Errors) -> None:
+    """The alternatives of the root may only mention fields that its structure has."""
+    if outer is None:
+        errors.required(outer_path, f"because it is defined in {format_path(path)}")
+        return
+    for parts, inner in children(schema):
+        if parts[0] in ("properties", "items"):
+            known = outer.get("items") if parts[0] == "items" else (outer.get("properties") or {}).get(parts[1])
+            _covered(inner, known, at(outer_path, *parts), at(path, *parts), errors)
+        else:
+            _covered(inner, outer, outer_path, at(path, *parts), errors)
+
+
+# ── keywords ─────────────────────────────────────────────────────────────────────────────────────────────────
 
 
 def _keywords(schema: Schema, path: Path, errors: Errors) -> None:
     for word in _NOT_SUPPORTED:
         if schema.get(word) is not None:
             errors.forbidden((path, word), f"{word} is not supported")
+    if schema.get("type") and schema["type"] not in TYPES:
+        errors.unsupported((path, "type"), schema["type"], TYPES)
+    if schema.get("type") == "null":
+        errors.forbidden((path, "type"), "type cannot be set to null, use nullable as an alternative")
     if schema.get("uniqueItems"):
-        errors.forbidden(
-            (path, "uniqueItems"), "uniqueItems cannot be set to true since the runtime complexity becomes quadratic"
-        )
-    pattern = schema.get("pattern")
-    if pattern:
+        text = "uniqueItems cannot be set to true since the runtime complexity becomes quadratic"
+        errors.forbidden((path, "uniqueItems"), text)
+    if schema.get("properties") and schema.get("additionalProperties") not in (None, True):
+        errors.forbidden((path, "additionalProperties"), "additionalProperties and properties are mutual exclusive")
+    if schema.get("x-kubernetes-preserve-unknown-fields") is False:
+        errors.invalid((path, "x-kubernetes-preserve-unknown-fields"), False, "must be true or undefined")
+    if pattern := schema.get("pattern"):
         try:
             pattern_of(pattern)
         except ValueError as error:
             errors.invalid((path, "pattern"), pattern, f"must be a valid regular expression, but isn't: {error}")
+    _merging(schema, path, errors)
+    for index, rule in enumerate(schema.get("x-kubernetes-validations") or ()):
+        _rule(rule, at(path, "x-kubernetes-validations", index), errors)
+    for parts, inner in children(schema):
+        _keywords(inner, at(path, *parts), errors)
 
 
-def _typed(schema: Schema, path: Path, errors: Errors) -> None:
-    type = schema.get("type")
-    if type and type not in TYPES:
-        errors.unsupported((path, "type"), type, TYPES)
-    if schema.get("x-kubernetes-int-or-string") and type:
-        errors.forbidden((path, "type"), "must be empty if x-kubernetes-int-or-string is true")
-    preserve = schema.get("x-kubernetes-preserve-unknown-fields")
-    if preserve is False:
-        errors.invalid((path, "x-kubernetes-preserve-unknown-fields"), False, "must be true or undefined")
-    if schema.get("x-kubernetes-embedded-resource"):
-        if type != "object":
-            errors.invalid((path, "type"), type or "", "must be object if x-kubernetes-embedded-resource is true")
-        if not preserve and not schema.get("properties"):
-            errors.required(
-                (path, "properties"),
-                "must not be empty if x-kubernetes-embedded-resource is true without "
-                "x-kubernetes-preserve-unknown-fields",
-            )
-    if type == "array" and schema.get("items") is None:
-        errors.required((path, "items"), "must be specified")
+def _merging(schema: Schema, path: Path, errors: Errors) -> None:
+    """Checks the keywords that say how maps and lists are merged."""
+    for word, type, words in (
+        ("x-kubernetes-map-type", "object", ("atomic", "granular")),
+        ("x-kubernetes-list-type", "array", ("atomic", "set", "map")),
+    ):
+        if schema.get(word) is not None:
+            _must_be(schema, type, f"{word} is specified", path, errors)
+            if schema[word] not in words:
+                errors.unsupported((path, word), schema[word], words)
+    kind, items, place = schema.get("x-kubernetes-list-type"), schema.get("items") or {}, (path, "items")
+    if schema.get("x-kubernetes-list-map-keys") and kind != "map":
+        text, where = "must be map if x-kubernetes-list-map-keys is non-empty", (path, "x-kubernetes-list-type")
+        errors.required(where, text) if kind is None else errors.invalid(where, kind, text)
+    if kind in ("set", "map") and items.get("nullable"):
+        errors.forbidden((place, "nullable"), f"cannot be nullable when x-kubernetes-list-type is {kind}")
+    if kind == "set" and items.get("type") in ("object", "array"):
+        word = "x-kubernetes-map-type" if items["type"] == "object" else "x-kubernetes-list-type"
+        if items.get(word, "atomic" if items["type"] == "array" else None) != "atomic":
+            errors.invalid((place, word), items.get(word), "must be atomic as item of a list of the type set")
+    if kind == "map":
+        _list_keys(schema, path, errors)
 
 
-def _list(schema: Schema, path: Path, errors: Errors) -> None:
-    kind, keys = schema.get("x-kubernetes-list-type"), schema.get("x-kubernetes-list-map-keys") or []
-    if schema.get("x-kubernetes-map-type") not in (None, "atomic", "granular"):
-        errors.unsupported((path, "x-kubernetes-map-type"), schema["x-kubernetes-map-type"], ("atomic", "granular"))
-    if kind is None:
-        if keys:
-            errors.required((path, "x-kubernetes-list-type"), "must be map if x-kubernetes-list-map-keys is non-empty")
-        return
-    if kind not in ("atomic", "set", "map"):
-        errors.unsupported((path, "x-kubernetes-list-type"), kind, ("atomic", "set", "map"))
-        return
-    if schema.get("type") != "array":
-        errors.invalid((path, "type"), schema.get("type") or "", "must be array if x-kubernetes-list-type is specified")
-        return
-    if kind != "map":
-        if keys:
-            errors.forbidden((path, "x-kubernetes-list-map-keys"), "must be empty if x-kubernetes-list-type is not map")
-        return
+def _list_keys(schema: Schema, path: Path, errors: Errors) -> None:
+    keys, where = schema.get("x-kubernetes-list-map-keys") or [], (path, "x-kubernetes-list-map-keys")
+    items, why = schema.get("items"), "if parent array's x-kubernetes-list-type is map"
     if not keys:
-        errors.required((path, "x-kubernetes-list-map-keys"), "must not be empty if x-kubernetes-list-type is map")
-    items = schema.get("items") or {}
-    if items.get("type") != "object":
-        right = "must be object if parent array's x-kubernetes-list-type is map"
-        errors.invalid(((path, "items"), "type"), items.get("type") or "", right)
+        errors.required(where, "must not be empty if x-kubernetes-list-type is map")
+    if items is None:
+        errors.required((path, "items"), "must have a schema if x-kubernetes-list-type is map")
         return
-    properties = items.get("properties") or {}
-    for index, key in enumerate(keys):
-        if key not in properties:
-            at = ((path, "x-kubernetes-list-map-keys"), index)
-            errors.invalid(at, key, "entries must all be names of item properties")
-        elif key not in (items.get("required") or ()) and "default" not in properties[key]:
-            errors.required(
-                ((((path, "items"), "properties"), MapKey(key)), "default"),
-                "this property is in x-kubernetes-list-map-keys, so it must have a default or be a required property",
-            )
+    if items.get("type") != "object":
+        errors.invalid(at(path, "items", "type"), items.get("type") or "", f"must be object {why}")
+        return
+    if len(set(keys)) < len(keys):
+        errors.invalid(where, keys, "must not contain duplicate entries")
+    for key in keys:
+        inner, place = (items.get("properties") or {}).get(key), at(path, "items", "properties", MapKey(key))
+        text = "this property is in x-kubernetes-list-map-keys, so it"
+        if inner is None:
+            errors.invalid(where, keys, "entries must all be names of item properties")
+            continue
+        if inner.get("type") in ("array", "object"):
+            errors.invalid((place, "type"), inner["type"], f"must be a scalar type {why}")
+        if key not in (items.get("required") or ()) and inner.get("default") is None:
+            errors.required((place, "default"), f"{text} must have a default or be a required property")
+        if inner.get("nullable"):
+            errors.forbidden((place, "nullable"), f"{text} cannot be nullable")
 
 
-def _alternative(schema: Schema, outer: Schema, path: Path, errors: Errors) -> None:
-    """Schemas inside allOf, anyOf, oneOf and not may neither add structure nor mention other fields."""
-    relaxed = outer.get("x-kubernetes-int-or-string")
-    for word in _STRUCTURE:
-        if schema.get(word) is not None and not (relaxed and word == "type"):
-            errors.forbidden((path, word), "must be empty to be structural")
-    for name, inner in (schema.get("properties") or {}).items():
-        known = (outer.get("properties") or {}).get(name)
-        here = ((path, "properties"), MapKey(name))
-        if known is None:
-            if not isinstance(outer.get("additionalProperties"), dict) and not outer.get(
-                "x-kubernetes-preserve-unknown-fields"
-            ):
-                errors.required(here, "because it is defined in a value validation, it must be part of the structure")
-                continue
-            known = outer["additionalProperties"] if isinstance(outer.get("additionalProperties"), dict) else {}
-        _alternative(inner, known, here, errors)
-    if schema.get("items") is not None:
-        _alternative(schema["items"], outer.get("items") or {}, (path, "items"), errors)
-    for parts, inner in alternatives(schema):
-        _alternative(inner, outer, _below(path, parts), errors)
+def _rule(rule: Schema, path: Path, errors: Errors) -> None:
+    text, message = (rule.get("rule") or "").strip(), rule.get("message") or ""
+    if not text:
+        errors.required((path, "rule"), "rule is not specified")
+    elif message and not message.strip():
+        errors.invalid((path, "message"), message, "must be non-empty if specified")
+    elif re.search(r"[\n\r]", message.strip()):
+        errors.invalid((path, "message"), message, "must not contain line breaks")
+    elif re.search(r"[\n\r]", text) and not message:
+        errors.required((path, "message"), "message must be specified if rule contains line breaks")
+    if (rule.get("messageExpression") or "").isspace():
+        errors.required((path, "messageExpression"), "messageExpression must be non-empty if specified")
+    if rule.get("reason") not in (None, *_REASONS):
+        errors.unsupported((path, "reason"), rule["reason"], _REASONS)
+    if rule.get("optionalOldSelf") is False and "oldSelf" not in text:
+        errors.invalid((path, "optionalOldSelf"), False, "may not be set if oldSelf is not used in rule")
+
+
+def _rule_paths(node: StructuralSchema, path: Path, errors: Errors) -> None:
+    for index, rule in enumerate(node.rules):
+        if _field_path(node, rule.field_path)[1] is None:
+            place = at(path, "x-kubernetes-validations", index, "fieldPath")
+            errors.invalid(place, rule.field_path, "must be a valid path")
+    below = [(("properties", MapKey(name)), inner) for name, inner in node.properties.items()]
+    for parts, child in (*below, (("additionalProperties",), node.additional), (("items",), node.items)):
+        if child is not None and child.has_rules:
+            _rule_paths(child, at(path, *parts), errors)
 
 
 # ── defaults ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -260,11 +322,10 @@ def _alternative(schema: Schema, outer: Schema, path: Path, errors: Errors) -> N
 def _defaults(schema: Schema, path: Path, errors: Errors) -> None:
     """A default must be valid for its schema."""
     for parts, inner in children(schema):
-        here = _below(path, parts)
-        if "default" in inner:
-            wrong = Errors()
-            check(parse_schema(inner), inner["default"], (), wrong)
-            for error in wrong.found:
-                text = error.message.partition(": ")[2] or error.message
-                errors.add((here, "default"), "FieldValueInvalid", f"Invalid value: {text}")
+        here = at(path, *parts)
+        if inner.get("default") is not None:
+            node = parse_schema(inner)
+            if parts[-1] != "metadata" and unknown_fields(node, inner["default"]):
+                errors.invalid((here, "default"), inner["default"], "must not have unknown fields")
+            check(node, inner["default"], (here, "default"), errors)
         _defaults(inner, here, errors)

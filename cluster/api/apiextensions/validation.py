@@ -5,130 +5,174 @@ Whether the names are free depends on other definitions and is decided later, in
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import suppress
 from typing import Any
 
 from cluster.api import formats, jsonpath
-from cluster.api.field_errors import ROOT, Errors, Path, at
+from cluster.api.field_errors import ROOT, Errors, MapKey, Path, at
+from cluster.api.field_validation import immutable
 from cluster.api.meta import Object
 
 COLUMN_TYPES = ("integer", "number", "string", "boolean", "date")
 COLUMN_FORMATS = ("int32", "int64", "float", "double", "byte", "date", "date-time", "password")
 MAX_SELECTABLE_FIELDS = 8
 PROTECTED = (".k8s.io", ".kubernetes.io")
+_SPEC = at(ROOT, "spec")
+_STORED = at(ROOT, "status", "storedVersions")
+_APPROVAL = "api-approved.kubernetes.io"
+_BESIDE_STATUS = frozenset(
+    """description type format title maximum exclusiveMaximum minimum exclusiveMinimum maxLength minLength pattern
+    maxItems minItems uniqueItems multipleOf required items properties externalDocs example
+    x-kubernetes-preserve-unknown-fields x-kubernetes-validations""".split()
+)
+"""The keywords that the root of a schema may have if the status is written separately."""
+
+
+def _kind_name(text: str) -> str | None:
+    wrong = formats.dns_1035(text.lower())
+    return wrong and f"may have mixed case, but should otherwise match: {wrong}"
 
 
 def definition(obj: Object, errors: Errors) -> None:
-    spec, path = obj["spec"], at(ROOT, "spec")
+    spec = obj["spec"]
     names, group = spec["names"], spec["group"]
-    wanted = f"{names['plural']}.{group}"
-    if obj["metadata"].get("name") not in (None, wanted):
-        errors.invalid(
-            at(ROOT, "metadata", "name"), obj["metadata"]["name"], 'must be spec.names.plural+"."+spec.group'
-        )
-    if wrong := formats.dns_subdomain(group):
-        errors.invalid(at(path, "group"), group, wrong)
-    elif "." not in group:
-        errors.invalid(at(path, "group"), group, "should be a domain with at least one dot")
+    if group and (wrong := formats.dns_subdomain(group)):
+        errors.invalid(at(_SPEC, "group"), group, wrong)
+    elif group and "." not in group:
+        errors.invalid(at(_SPEC, "group"), group, "should be a domain with at least one dot")
     _approved(obj, group, errors)
-    _names(names, at(path, "names"), errors)
+    if names["kind"] and names["kind"] == names["listKind"]:
+        errors.invalid(at(_SPEC, "names", "listKind"), names["listKind"], "kind and listKind may not be the same")
     if spec.get("preserveUnknownFields"):
-        errors.invalid(
-            at(path, "preserveUnknownFields"),
-            True,
-            "cannot set to true, set x-kubernetes-preserve-unknown-fields to true in spec.versions[*].schema instead",
-        )
-    strategy = spec["conversion"]["strategy"]
-    if strategy != "None":
-        errors.unsupported(at(path, "conversion", "strategy"), strategy, ("None",))
-    _versions(spec["versions"], at(path, "versions"), errors)
+        text = "cannot set to true, set x-kubernetes-preserve-unknown-fields to true in spec.versions[*].schema instead"
+        errors.invalid(at(_SPEC, "preserveUnknownFields"), True, text)
+    if spec["conversion"]["strategy"] == "Webhook":
+        errors.unsupported(at(_SPEC, "conversion", "strategy"), "Webhook", ("None",))
+    else:
+        webhook = spec["conversion"].get("webhook") or {}
+        for name, shown in (("clientConfig", "webhookClientConfig"), ("conversionReviewVersions",) * 2):
+            if isinstance(webhook, dict) and webhook.get(name) not in (None, []):
+                errors.forbidden(
+                    at(_SPEC, "conversion", shown), "should not be set when strategy is not set to Webhook"
+                )
+    _versions(spec.get("versions") or [], errors)
 
 
 def _approved(obj: Object, group: str, errors: Errors) -> None:
     """Groups of Kubernetes itself need an annotation (KEP-1111)."""
     if not f".{group}".endswith(PROTECTED):
         return
-    annotation = "api-approved.kubernetes.io"
-    value = (obj["metadata"].get("annotations") or {}).get(annotation, "")
-    if not value.startswith(("http://", "https://", "unapproved")):
-        where = at(ROOT, "metadata", "annotations")
-        text = "protected groups must have approval annotation"
-        errors.required(where, f'{text} "{annotation}", see https://github.com/kubernetes/enhancements/pull/1111')
+    value = (obj["metadata"].get("annotations") or {}).get(_APPROVAL, "")
+    where = at(ROOT, "metadata", "annotations", MapKey(_APPROVAL))
+    text = f'protected groups must have approval annotation "{_APPROVAL}"'
+    if not value:
+        errors.required(where, f"{text}, see https://github.com/kubernetes/enhancements/pull/1111")
+    elif not value.startswith("unapproved") and not value.partition("://")[2]:
+        errors.invalid(where, value, f'{text} with either a URL or a reason starting with "unapproved"')
 
 
-def _names(names: Object, path: Path, errors: Errors) -> None:
-    for field in ("plural", "singular"):
-        if (value := names.get(field)) and (wrong := formats.dns_1035(value)):
-            errors.invalid(at(path, field), value, wrong)
-    for field in ("shortNames", "categories"):
-        for index, value in enumerate(names.get(field) or ()):
-            if wrong := formats.dns_1035(value):
-                errors.invalid(at(path, field, index), value, wrong)
-    for field in ("kind", "listKind"):
-        if (value := names.get(field)) and (wrong := formats.dns_1035(value.lower())):
-            errors.invalid(at(path, field), value, f"may have mixed case, but should otherwise match: {wrong}")
-    if names.get("kind") and names.get("kind") == names.get("listKind"):
-        errors.invalid(at(path, "listKind"), names["listKind"], "kind and listKind may not be the same")
+def _distinct(versions: list[Object], field: str) -> Iterator[tuple[Path, Any, list[Object]]]:
+    """Yields the path, the value and the versions of each use of a field. Where all versions agree in it, Kubernetes
+    reports its errors once, directly below spec."""
+    values = [version.get(field) for version in versions]
+    if values and values[0] is not None and all(value == values[0] for value in values):
+        yield at(_SPEC, "validation" if field == "schema" else field), values[0], versions
+    else:
+        for index, version in enumerate(versions):
+            if field in version:
+                yield at(_SPEC, "versions", index, field), version[field], [version]
 
 
-def _versions(versions: list[Object], path: Path, errors: Errors) -> None:
+def _versions(versions: list[Object], errors: Errors) -> None:
+    path, names = at(_SPEC, "versions"), [version["name"] for version in versions]
     if sum(bool(version["storage"]) for version in versions) != 1:
-        names = [version["name"] for version in versions]
         errors.invalid(path, names, "must have exactly one version marked as storage version")
-    if len({version["name"] for version in versions}) != len(versions):
-        errors.invalid(path, [version["name"] for version in versions], "must contain unique version names")
+    if len(set(names)) != len(names):
+        errors.invalid(path, names, "must contain unique version names")
+    if names and names[0] and (wrong := formats.dns_1035(names[0])):
+        errors.invalid(at(_SPEC, "version"), names[0], wrong)
     for index, version in enumerate(versions):
-        _version(version, at(path, index), errors)
+        if _schema_of(version) is None:
+            errors.required(at(path, index, "schema", "openAPIV3Schema"), "schemas are required")
+        if "deprecationWarning" in version and (wrong := _deprecation(version)):
+            errors.invalid(at(path, index, "deprecationWarning"), version["deprecationWarning"], wrong)
+    for place, holder, users in _distinct(versions, "schema"):
+        if holder.get("openAPIV3Schema") is not None:
+            _schema(holder["openAPIV3Schema"], at(place, "openAPIV3Schema"), users, errors)
+    for place, subresources, _ in _distinct(versions, "subresources"):
+        if "scale" in subresources:
+            _scale(subresources["scale"], at(place, "scale"), errors)
+    for place, columns, _ in _distinct(versions, "additionalPrinterColumns"):
+        for index, column in enumerate(columns):
+            _column(column, at(place, index), errors)
+    for place, fields, users in _distinct(versions, "selectableFields"):
+        for version in users:
+            _selectable(fields, _schema_of(version), place, errors)
 
 
-def _version(version: Object, path: Path, errors: Errors) -> None:
+def _definition_create(obj: Object, errors: Errors) -> None:
+    if obj["metadata"].get("name") not in (None, f"{obj['spec']['names']['plural']}.{obj['spec']['group']}"):
+        errors.invalid(
+            at(ROOT, "metadata", "name"), obj["metadata"]["name"], 'must be spec.names.plural+"."+spec.group'
+        )
+    stored = [version["name"] for version in obj["spec"].get("versions") or () if version["storage"]]
+    if len(stored) != 1:
+        errors.invalid(_STORED, stored, "must have exactly one stored version")
+
+
+def _schema_of(version: Object) -> Any:
+    return (version.get("schema") or {}).get("openAPIV3Schema")
+
+
+def _deprecation(version: Object) -> str | None:
+    text = version["deprecationWarning"]
+    if not version.get("deprecated"):
+        return "can only be set for deprecated versions"
+    return None if 0 < len(text.encode()) <= 256 and text.isprintable() else "must be 1 to 256 printable characters"
+
+
+def _schema(schema: Any, path: Path, versions: list[Object], errors: Errors) -> None:
     from cluster.api.apiextensions.schema_validation import check_schema  # slow to import, and rarely needed
 
-    if wrong := formats.dns_1035(version["name"]):
-        errors.invalid(at(path, "name"), version["name"], wrong)
-    if version.get("deprecationWarning") and not version.get("deprecated"):
-        errors.invalid(
-            at(path, "deprecationWarning"), version["deprecationWarning"], "can only be set for deprecated versions"
-        )
-    schema = (version.get("schema") or {}).get("openAPIV3Schema")
-    where = at(path, "schema", "openAPIV3Schema")
-    if schema is None:
-        errors.required(where, "schemas are required")
-    else:
-        check_schema(schema, where, errors)
-    scale = (version.get("subresources") or {}).get("scale")
-    if scale is not None:
-        _scale(scale, at(path, "subresources", "scale"), errors)
-    for place, column in enumerate(version.get("additionalPrinterColumns") or ()):
-        _column(column, at(path, "additionalPrinterColumns", place), errors)
-    _selectable(version.get("selectableFields") or [], schema, at(path, "selectableFields"), errors)
+    check_schema(schema, path, errors)
+    if isinstance(schema, dict) and any("status" in (version.get("subresources") or {}) for version in versions):
+        where = "at the root of the schema if the status subresource is enabled"
+        if schema.get("type") not in (None, "", "object"):
+            errors.invalid(at(path, "type"), schema["type"], f'only "object" is allowed as the type {where}')
+        elif others := [word for word in schema if word not in _BESIDE_STATUS]:
+            errors.invalid(path, others, f"these keywords are not allowed {where}")
 
 
 def _scale(scale: Object, path: Path, errors: Errors) -> None:
-    for field, top in (("specReplicasPath", ".spec."), ("statusReplicasPath", ".status.")):
-        _simple(scale[field], at(path, field), errors)
-        if not scale[field].startswith(top):
-            errors.invalid(at(path, field), scale[field], f"should be a json path under {top.rstrip('.')}")
-    selector = scale.get("labelSelectorPath")
-    if selector:
-        _simple(selector, at(path, "labelSelectorPath"), errors)
-        if not selector.startswith((".status.", ".spec.")):
-            errors.invalid(
-                at(path, "labelSelectorPath"), selector, "should be a json path under either .spec or .status"
-            )
-
-
-def _simple(path: str, where: Path, errors: Errors) -> None:
-    """Only field names, each after a dot."""
-    if not path.startswith(".") or "[" in path:
-        errors.invalid(where, path, "should be a simple json path starting with .")
+    for field, tops in (
+        ("specReplicasPath", (".spec.",)),
+        ("statusReplicasPath", (".status.",)),
+        ("labelSelectorPath", (".spec.", ".status.")),
+    ):
+        text = scale.get(field)
+        if not text and field != "labelSelectorPath":
+            errors.required(at(path, field))
+        elif text and not text.startswith(tops):
+            errors.invalid(at(path, field), text, f"should be a json path under {' or '.join(t[:-1] for t in tops)}")
+        elif text:
+            _readable(text, at(path, field), errors)
 
 
 def _column(column: Object, path: Path, errors: Errors) -> None:
-    if column["type"] not in COLUMN_TYPES:
-        errors.invalid(at(path, "type"), column["type"], f"must be one of {','.join(sorted(COLUMN_TYPES))}")
-    if column.get("format") and column["format"] not in COLUMN_FORMATS:
-        errors.invalid(at(path, "format"), column["format"], f"must be one of {','.join(sorted(COLUMN_FORMATS))}")
-    _readable(column["jsonPath"], at(path, "jsonPath"), errors)
+    if not column.get("name"):
+        errors.required(at(path, "name"))
+    if not column.get("type"):
+        errors.required(at(path, "type"), f"must be one of {','.join(sorted(COLUMN_TYPES))}")
+    for field, words in (("type", COLUMN_TYPES), ("format", COLUMN_FORMATS)):
+        if column.get(field) and column[field] not in words:
+            errors.invalid(at(path, field), column[field], f"must be one of {','.join(sorted(words))}")
+    if not column.get("jsonPath"):
+        errors.required(at(path, "JSONPath"))
+    elif not column["jsonPath"].startswith("."):
+        errors.invalid(at(path, "JSONPath"), column["jsonPath"], "must be a simple json path starting with .")
+    else:
+        _readable(column["jsonPath"], at(path, "JSONPath"), errors)
 
 
 def _readable(path: str, where: Path, errors: Errors) -> None:
@@ -139,44 +183,46 @@ def _readable(path: str, where: Path, errors: Errors) -> None:
 
 
 def _selectable(fields: list[Object], schema: Any, path: Path, errors: Errors) -> None:
-    if len(fields) > MAX_SELECTABLE_FIELDS:
-        errors.add(
-            path, "FieldValueTooMany", f"Too many: {len(fields)}: must have at most {MAX_SELECTABLE_FIELDS} items"
-        )
+    from cluster.api.apiextensions.schema_validation import _field_path
+    from cluster.api.apiextensions.structural_schema import parse_schema
+
+    root = None
+    with suppress(ValueError, LookupError, TypeError, AttributeError, RecursionError):  # reported with the schema
+        root = parse_schema(schema)
+    if root is None:
+        if schema is None:
+            errors.invalid(path, "", "may only be set beside a schema")
+        return
     seen: set[str] = set()
     for index, field in enumerate(fields):
-        where = at(path, index, "jsonPath")
-        name = field["jsonPath"]
+        where, name = at(path, index, "jsonPath"), field.get("jsonPath")
+        if not name:
+            errors.required(where)
+            continue
+        parts, found = _field_path(root, name)
+        if found is None or "[" in name:
+            errors.invalid(where, name, "is an invalid path: does not refer to a valid field")
+            continue
+        if parts[0] == "metadata":
+            errors.invalid(where, name, "must not point to fields in metadata")
+        if found.type not in ("string", "integer", "boolean"):
+            errors.invalid(where, name, "must point to a field of type string, boolean or integer")
         if name in seen:
             errors.duplicate(where, name)
         seen.add(name)
-        found = schema
-        for part in name.strip(".").split("."):
-            properties = found.get("properties") if isinstance(found, dict) else None
-            found = properties.get(part) if isinstance(properties, dict) else None
-        if not isinstance(found, dict):
-            errors.invalid(where, name, "is an invalid path: does not refer to a valid field")
-        elif found.get("type") not in ("string", "integer", "boolean"):
-            errors.invalid(where, name, "must point to a field of type string, boolean or integer")
-        elif name.startswith(".metadata."):
-            errors.invalid(where, name, "must not point to fields in metadata")
+    if len(seen) > MAX_SELECTABLE_FIELDS:
+        errors.too_many(path, len(seen), MAX_SELECTABLE_FIELDS)
 
 
 def definition_update(new: Object, old: Object, errors: Errors) -> None:
     """Group, scope and names are fixed once objects can exist, and versions stay while objects are stored in them."""
-    path = at(ROOT, "spec")
-    if established(old):
-        for field in ("group", "scope"):
-            if new["spec"][field] != old["spec"][field]:
-                errors.invalid(at(path, field), new["spec"][field], "field is immutable")
-        for field in ("plural", "kind"):
-            if new["spec"]["names"][field] != old["spec"]["names"][field]:
-                errors.invalid(at(path, "names", field), new["spec"]["names"][field], "field is immutable")
-    known = [version["name"] for version in new["spec"]["versions"]]
+    fixed = ("spec.group", "spec.names.plural", *(("spec.scope", "spec.names.kind") if established(old) else ()))
+    immutable(*fixed)(new, old, errors)
+    known = [version["name"] for version in new["spec"].get("versions") or ()]
     for index, name in enumerate((old.get("status") or {}).get("storedVersions") or ()):
         if name not in known:
             errors.invalid(
-                at(ROOT, "status", "storedVersions", index),
+                at(_STORED, index),
                 name,
                 f"missing from spec.versions; {name} was previously a storage version, and must remain in spec.versions"
                 f" until a storage migration ensures no data remains persisted in {name} and removes {name} from "

@@ -10,15 +10,20 @@ import ipaddress
 import json
 import math
 import re
+from collections import Counter
 from collections.abc import Callable
 from datetime import date, datetime
 from fractions import Fraction
 from typing import Any
 from urllib.parse import urlsplit
 
+from cluster.api import formats
 from cluster.api.apiextensions.structural_schema import StructuralSchema
-from cluster.api.field_errors import Errors, MapKey, Path, format_path
+from cluster.api.field_errors import ROOT, UNKNOWN_FIELD, Errors, Path, format_path
+from cluster.api.schema import REGISTRY
 
+_NO_FIELD: Path = (ROOT, "<nil>")
+"""The path that Kubernetes reports for an error of the whole object."""
 _TYPES: dict[str, tuple[type, ...]] = {
     "string": (str,),
     "integer": (int,),
@@ -38,19 +43,38 @@ def type_name(value: Any) -> str:
     return next(name for name, types in _TYPES.items() if isinstance(value, types))
 
 
-def check(node: StructuralSchema, value: Any, path: Path, errors: Errors) -> None:
-    """Report everything that is wrong with a value, at any depth."""
+def check(node: StructuralSchema, value: Any, path: Path, errors: Errors, old: Any = None) -> None:
+    """Reports everything that is wrong with a value, at any depth. A value that is the same as `old` passes, so that
+    an object stays writable when its schema becomes stricter (Kubernetes: ratcheting)."""
     if value is None and node.nullable:
         return
+    before = len(errors.found)
     if not _typed(node, value):
-        right = "integer or string" if node.int_or_string else node.type
-        _wrong_type(path, type_name(value), right, errors)
-        return
+        _wrong_type(path, type_name(value), "integer,string" if node.int_or_string else node.type, errors)
     _values(node, value, path, errors)
     if isinstance(value, dict):
-        _object(node, value, path, errors)
+        _object(node, value, path, errors, old if isinstance(old, dict) else {})
     elif isinstance(value, list):
-        _list(node, value, path, errors)
+        _list(node, value, path, errors, old)
+    if old is not None and len(errors.found) > before and _text(value) == _text(old):
+        del errors.found[before:]
+
+
+def _text(value: Any) -> str:
+    """Returns a value in a form for comparing, in which true is not 1."""
+    return json.dumps(value, sort_keys=True, default=str)
+
+
+def _old_items(node: StructuralSchema, items: list[Any], old: Any) -> list[Any]:
+    """Returns the old value of each item. Only items with keys have one."""
+    if node.list_type != "map" or not isinstance(old, list):
+        return [None] * len(items)
+    known = {_text(_identity(node, item)): item for item in old}
+    return [known.get(_text(_identity(node, item))) for item in items]
+
+
+def _identity(node: StructuralSchema, item: Any) -> Any:
+    return {key: item.get(key) for key in node.keys} if node.list_type == "map" and isinstance(item, dict) else item
 
 
 def _typed(node: StructuralSchema, value: Any) -> bool:
@@ -70,39 +94,46 @@ def _wrong_type(path: Path, given: str, right: str, errors: Errors) -> None:
     errors.add(path, "FieldValueTypeInvalid", text)
 
 
-def _object(node: StructuralSchema, value: dict[str, Any], path: Path, errors: Errors) -> None:
+def _object(node: StructuralSchema, value: dict[str, Any], path: Path, errors: Errors, old: dict[str, Any]) -> None:
     for name in node.required:
         if name not in value:
             errors.required((path, name))
     if node.embedded:
-        for name in ("apiVersion", "kind"):
-            if not value.get(name):
-                errors.required((path, name), "must not be empty")
+        _embedded(value, path, errors)
     for name, item in value.items():
-        inner = node.properties.get(name)
+        inner = node.properties.get(name, node.additional)
         if inner is not None:
-            check(inner, item, (path, name), errors)
-        elif node.additional is not None:
-            check(node.additional, item, (path, MapKey(name)), errors)
+            check(inner, item, (path, name), errors, old.get(name))
 
 
-def _list(node: StructuralSchema, value: list[Any], path: Path, errors: Errors) -> None:
+def _embedded(value: dict[str, Any], path: Path, errors: Errors) -> None:
+    """Checks the fields that every object has, in an object inside another."""
+    for name in ("apiVersion", "kind"):
+        text = value.get(name)
+        if text is None:
+            errors.required((path, name), "must not be empty")
+        elif not text or not isinstance(text, str):
+            errors.invalid((path, name), text, "must be a string that is not empty")
+        elif formats.dns_1035(text.lower()) if name == "kind" else text.count("/") > 1:
+            errors.invalid((path, name), text, f"must be a valid {name}")
+    if value.get("metadata") is not None:
+        found = Errors()
+        REGISTRY.struct("ObjectMeta").check(value["metadata"], (path, "metadata"), found)
+        errors.found += [error for error in found.found if error.reason != UNKNOWN_FIELD]
+
+
+def _list(node: StructuralSchema, value: list[Any], path: Path, errors: Errors, old: Any) -> None:
     if node.items is not None:
-        for index, item in enumerate(value):
-            check(node.items, item, (path, index), errors)
+        for index, (item, before) in enumerate(zip(value, _old_items(node, value, old), strict=True)):
+            check(node.items, item, (path, index), errors, before)
     if node.list_type not in ("set", "map"):
         return
-    seen: set[str] = set()
+    seen: Counter[str] = Counter()
     for index, item in enumerate(value):
-        shown = item
-        if node.list_type == "map":
-            if not isinstance(item, dict):
-                continue
-            shown = {key: item.get(key) for key in node.keys}
-        mark = json.dumps(shown, sort_keys=True)
-        if mark in seen:
-            errors.duplicate((path, index), shown)
-        seen.add(mark)
+        mark = _text(_identity(node, item))
+        seen[mark] += 1
+        if seen[mark] == 2:
+            errors.duplicate((path, index), _identity(node, item))
 
 
 # ── keywords ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -133,13 +164,13 @@ def _string(node: StructuralSchema, value: str, path: Path, errors: Errors) -> N
     judged = node.value_validation
     if "maxLength" in judged and len(value) > judged["maxLength"]:
         errors.too_long(path, f"may not be more than {judged['maxLength']} bytes")
-    if "minLength" in judged and len(value) < judged["minLength"]:
+    elif "minLength" in judged and len(value) < judged["minLength"]:
         _in_body(path, value, f"should be at least {judged['minLength']} chars long", errors)
-    if node.pattern is not None and node.pattern.search(value) is None:
+    elif node.pattern is not None and node.pattern.search(value) is None:
         _in_body(path, value, f"should match '{node.pattern.pattern}'", errors)
     right = FORMATS.get(judged.get("format", ""))
     if right is not None and not right(value):
-        _in_body(path, value, f'must be of type {judged["format"]}: "{value}"', errors)
+        _wrong_type(path, value[:256], judged["format"], errors)
 
 
 def _number(node: StructuralSchema, value: float, path: Path, errors: Errors) -> None:
@@ -177,21 +208,26 @@ def _size(node: StructuralSchema, value: list[Any] | dict[str, Any], path: Path,
 
 
 def _combined(node: StructuralSchema, value: Any, path: Path, errors: Errors) -> None:
-    name = format_path(path)
+    def refuse(text: str) -> None:
+        errors.invalid(_NO_FIELD, "", f'"{format_path(path)}" {text}')
+
+    def passing(schemas: tuple[StructuralSchema, ...]) -> int:
+        """Returns how many of the schemas the value meets. If none, the errors of the first explain why."""
+        count = sum(valid(each, value) for each in schemas)
+        if not count:
+            check(schemas[0], value, path, errors)
+        return count
+
     for each in node.all_of:
-        before = len(errors.found)
-        check(each, value, path, errors)
-        if len(errors.found) > before:
-            errors.invalid(path, "", f'"{name}" must validate all the schemas (allOf)')
-    if node.any_of and not any(valid(each, value) for each in node.any_of):
-        errors.invalid(path, "", f'"{name}" must validate at least one schema (anyOf)')
-    if node.one_of:
-        count = sum(valid(each, value) for each in node.one_of)
-        if count != 1:
-            found = f"{count} valid alternatives" if count else "none valid"
-            errors.invalid(path, "", f'"{name}" must validate one and only one schema (oneOf). Found {found}')
+        if not passing((each,)):
+            refuse("must validate all the schemas (allOf)")
+    if node.any_of and not passing(node.any_of):
+        refuse("must validate at least one schema (anyOf)")
+    if node.one_of and (count := passing(node.one_of)) != 1:
+        found = f"{count} valid alternatives" if count else "none valid"
+        refuse(f"must validate one and only one schema (oneOf). Found {found}")
     if node.not_ is not None and valid(node.not_, value):
-        errors.invalid(path, "", f'"{name}" must not validate the schema (not)')
+        refuse("must not validate the schema (not)")
 
 
 def valid(node: StructuralSchema, value: Any) -> bool:
@@ -231,6 +267,21 @@ def _matches(pattern: str) -> Callable[[str], bool]:
     return lambda text: compiled.fullmatch(text) is not None
 
 
+def _isbn(length: int, text: str) -> bool:
+    text = re.sub(r"[\s-]", "", text)
+    if not re.fullmatch(r"[0-9]{9}[0-9X]" if length == 10 else r"[0-9]{13}", text):
+        return False
+    weights, modulus = (range(1, 11), 11) if length == 10 else ([1, 3] * 7, 10)
+    return not sum(weight * "0123456789X".index(digit) for weight, digit in zip(weights, text, strict=False)) % modulus
+
+
+def _card_number(text: str) -> bool:
+    """Checks the length and Luhn's digit."""
+    digits = [int(digit) for digit in re.findall(r"[0-9]", text)][::-1]
+    return 13 <= len(digits) <= 16 and not sum(sum(divmod(d * (1 + at % 2), 10)) for at, d in enumerate(digits)) % 10
+
+
+_UUID_END = r"[0-9a-f]{3}-?[0-9a-f]{12}"
 FORMATS: dict[str, Callable[[str], bool]] = {
     "date-time": _reads(_date_time),
     "date": _reads(date.fromisoformat),
@@ -247,6 +298,22 @@ FORMATS: dict[str, Callable[[str], bool]] = {
     "ipv6": _reads(ipaddress.IPv6Address),
     "cidr": _reads(lambda text: ipaddress.ip_network(text, strict=False)),
     "mac": _matches(r"([0-9A-Fa-f]{2}[:-]){5}[0-9A-Fa-f]{2}"),
+    "datetime": _reads(_date_time),
+    "k8s-short-name": lambda text: not formats.dns_label(text),
+    "k8s-long-name": lambda text: not formats.dns_subdomain(text),
+    "bsonobjectid": _matches(r"[0-9a-fA-F]{24}"),
+    "hexcolor": _matches(r"#?([0-9a-fA-F]{3}){1,2}"),
+    "rgbcolor": _matches(r"rgb\((\s*(25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)\s*(,|\)$)){3}(?<=\))"),
+    "ssn": _matches(r"\d{3}[- ]\d\d[- ]\d{4}"),
+    "isbn": lambda text: _isbn(10, text) or _isbn(13, text),
+    "isbn10": lambda text: _isbn(10, text),
+    "isbn13": lambda text: _isbn(13, text),
+    "creditcard": _card_number,
+    "password": lambda text: True,
+    **{
+        f"uuid{version}": _matches(rf"(?i)[0-9a-f]{{8}}-?[0-9a-f]{{4}}-?{version}[0-9a-f]{{3}}-?{variant}{_UUID_END}")
+        for version, variant in ((3, "[0-9a-f]"), (4, "[89ab]"), (5, "[89ab]"))
+    },
     "uuid": _matches(r"(?i)[0-9a-f]{8}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{12}"),
 }
 """Formats of strings. Other formats are not checked (Kubernetes: supportedVersionedFormats)."""

@@ -7,7 +7,7 @@ from cluster.api.apiregistration import printers, schema, strategy, validation
 from cluster.api.kind import Kind
 from cluster.api.schema import REGISTRY
 
-REGISTRY.declare(schema.FIELDS)
+REGISTRY.declare(schema.FIELDS, rules={"APIServiceStatus": validation._status})
 KINDS = (
     Kind("APIService", "apiregistration.k8s.io", "v1", "apiservices", "apiservice", namespaced=False, status=True,
          generation=False, categories=("api-extensions",), validate_name=formats.path_segment,

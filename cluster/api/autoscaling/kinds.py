@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from cluster.api.autoscaling import defaults, printers, schema, validation
+from cluster.api.core.validation import _container_resource
 from cluster.api.kind import Kind
 from cluster.api.schema import REGISTRY
 from cluster.api.strategy import init_status
 
-REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS)
+REGISTRY.declare(
+    schema.FIELDS, defaults.DEFAULTS, formats={"container-metric": _container_resource}, rules=validation._RULES
+)
 KINDS = (
     Kind("HorizontalPodAutoscaler", "autoscaling", "v2", "horizontalpodautoscalers", "horizontalpodautoscaler",
          ("hpa",), status=True, generation=False, validate=validation.autoscaler, prepare=init_status,

@@ -5,20 +5,20 @@ HorizontalPodAutoscaler          Adapts the number of pods of a workload to its 
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta
-  spec!                          HorizontalPodAutoscalerSpec
+  spec!                          HorizontalPodAutoscalerSpec = {}
   status                         HorizontalPodAutoscalerStatus
 HorizontalPodAutoscalerSpec
-  scaleTargetRef!                CrossVersionObjectReference  The workload to scale.
-  minReplicas                    int = 1               The smallest number of pods. May be 0 if there is a metric of
+  scaleTargetRef!                CrossVersionObjectReference = {}  The workload to scale.
+  minReplicas                    int32(0..) = 1        The smallest number of pods. May be 0 if there is a metric of
                                                        type Object or External.
-  maxReplicas!                   int                   The largest number of pods.
+  maxReplicas!0                  int32(1..)            The largest number of pods.
   metrics                        [MetricSpec]          What the load is measured by. The metric that needs the most pods
                                                        decides. Defaults to 80 % of the requested cpu.
   behavior                       HorizontalPodAutoscalerBehavior  How fast the number of pods may change.
 CrossVersionObjectReference
-  kind!                          string                The kind of the object.
-  name!                          string                The name of the object.
-  apiVersion                     string                The API version of the object.
+  kind!                          path-segment          The kind of the object.
+  name!                          path-segment          The name of the object.
+  apiVersion                     ruled                 The API version of the object.
 MetricSpec
   type!                          ContainerResource|External|Object|Pods|Resource  Which of the other fields is set.
   resource                       ResourceMetricSource  The cpu or memory of all containers of a pod.
@@ -27,37 +27,36 @@ MetricSpec
   object                         ObjectMetricSource    A metric of another object, such as the requests of an Ingress.
   external                       ExternalMetricSource  A metric from outside the cluster, such as the length of a queue.
 ResourceMetricSource
-  name!                          string                Either cpu or memory.
-  target!                        MetricTarget          The value to aim at.
+  name!                          text                  Either cpu or memory.
+  target!                        MetricTarget = {}     The value to aim at.
 ContainerResourceMetricSource
-  name!                          string                Either cpu or memory.
-  container!                     string                The name of the container.
-  target!                        MetricTarget          The value to aim at.
+  name!                          container-metric      Either cpu or memory.
+  container!                     dns-label             The name of the container.
+  target!                        MetricTarget = {}     The value to aim at.
 PodsMetricSource
-  metric!                        MetricIdentifier      The metric.
-  target!                        MetricTarget          The value to aim at.
+  metric!                        MetricIdentifier = {}  The metric.
+  target!                        MetricTarget = {}     The value to aim at.
 ObjectMetricSource
-  describedObject!               CrossVersionObjectReference  The object with the metric.
-  metric!                        MetricIdentifier      The metric.
-  target!                        MetricTarget          The value to aim at.
+  describedObject!               CrossVersionObjectReference = {}  The object with the metric.
+  metric!                        MetricIdentifier = {}  The metric.
+  target!                        MetricTarget = {}     The value to aim at.
 ExternalMetricSource
-  metric!                        MetricIdentifier      The metric.
-  target!                        MetricTarget          The value to aim at.
+  metric!                        MetricIdentifier = {}  The metric.
+  target!                        MetricTarget = {}     The value to aim at.
 MetricIdentifier
-  name!                          string                The name of the metric.
-  selector                       LabelSelector         Labels of the metric.
+  name!                          path-segment          The name of the metric.
+  selector                       LabelSelector unchecked  Labels of the metric.
 MetricTarget
-  type!                          AverageValue|Utilization|Value
-                                                       Which of the other fields is set: Utilization, Value or
+  type!                          ruled                 Which of the other fields is set: Utilization, Value or
                                                        AverageValue.
   value                          quantity              The value of the metric.
   averageValue                   quantity              The value of the metric divided by the number of pods.
-  averageUtilization             int                   The average use in percent of what the pods request.
+  averageUtilization             int32(1..)            The average use in percent of what the pods request.
 HorizontalPodAutoscalerBehavior
   scaleUp                        HPAScalingRules       Limits for adding pods.
   scaleDown                      HPAScalingRules       Limits for removing pods.
 HPAScalingRules
-  stabilizationWindowSeconds     int                   Consider the results of so many seconds and take the one that
+  stabilizationWindowSeconds     int32(0..3600)        Consider the results of so many seconds and take the one that
                                                        changes least.
   selectPolicy                   Disabled|Max|Min      Which policy decides: the one that allows the largest change
                                                        (Max) or the smallest (Min). Disabled allows none.
@@ -65,16 +64,17 @@ HPAScalingRules
   tolerance                      quantity              How far the usage may be from the target before the number of
                                                        pods changes. Defaults to 0.1, which is 10 %.
 HPAScalingPolicy
-  type!                          Percent|Pods          Whether `value` is a number of pods or a percentage of them.
-  value!                         int                   The largest change allowed within the period.
-  periodSeconds!                 int                   The length of the period.
+  type!0                         Percent|Pods          Whether `value` is a number of pods or a percentage of them.
+  value!0                        int32(1..)            The largest change allowed within the period.
+  periodSeconds!0                int32(1..1800)        The length of the period.
 HorizontalPodAutoscalerStatus
-  observedGeneration             int                   The metadata.generation that this status is about.
+  observedGeneration             int64                 The metadata.generation that this status is about.
   lastScaleTime                  time                  When the number of pods was last changed.
-  currentReplicas                int(0..)              The number of pods.
-  desiredReplicas                int(0..) = 0          The number of pods that was last calculated.
-  currentMetrics                 [MetricStatus]        The last measurements.
-  conditions                     [Condition] by type   Whether the workload can be scaled, and whether a limit was
+  currentReplicas                int32(0..)            The number of pods.
+  desiredReplicas                int32(0..) = 0        The number of pods that was last calculated.
+  currentMetrics                 [MetricStatus] unchecked  The last measurements.
+  conditions                     [Condition] by type repeats
+                                                       Whether the workload can be scaled, and whether a limit was
                                                        reached.
 MetricStatus
   type!                          ContainerResource|External|Object|Pods|Resource  Which of the other fields is set.
@@ -84,11 +84,11 @@ MetricStatus
   object                         ObjectMetricStatus    A metric of another object.
   external                       ExternalMetricStatus  A metric from outside the cluster.
 ResourceMetricStatus
-  name!                          string                Either cpu or memory.
+  name!                          text                  Either cpu or memory.
   current!                       MetricValueStatus     The last measurement.
 ContainerResourceMetricStatus
-  name!                          string                Either cpu or memory.
-  container!                     string                The name of the container.
+  name!                          text                  Either cpu or memory.
+  container!                     text                  The name of the container.
   current!                       MetricValueStatus     The last measurement.
 PodsMetricStatus
   metric!                        MetricIdentifier      The metric.
@@ -103,7 +103,7 @@ ExternalMetricStatus
 MetricValueStatus
   value                          quantity              The value of the metric.
   averageValue                   quantity              The value of the metric divided by the number of pods.
-  averageUtilization             int                   The average use in percent of what the pods request.
+  averageUtilization             int32                 The average use in percent of what the pods request.
 
 HorizontalPodAutoscalerV1        Adapts the number of pods of a workload to its use of cpu.
   apiVersion                     string
@@ -112,17 +112,17 @@ HorizontalPodAutoscalerV1        Adapts the number of pods of a workload to its 
   spec!                          HorizontalPodAutoscalerSpecV1
   status                         HorizontalPodAutoscalerStatusV1
 HorizontalPodAutoscalerSpecV1
-  scaleTargetRef!                CrossVersionObjectReference  The workload to scale.
-  minReplicas                    int = 1               The smallest number of pods.
-  maxReplicas!                   int                   The largest number of pods.
-  targetCPUUtilizationPercentage  int(1..)             The average use of cpu to aim at, in percent of what the pods
+  scaleTargetRef!                CrossVersionObjectReference atomic  The workload to scale.
+  minReplicas                    int32 = 1             The smallest number of pods.
+  maxReplicas!                   int32                 The largest number of pods.
+  targetCPUUtilizationPercentage  int32(1..)           The average use of cpu to aim at, in percent of what the pods
                                                        request.
 HorizontalPodAutoscalerStatusV1
-  observedGeneration             int                   The metadata.generation that this status is about.
+  observedGeneration             int64                 The metadata.generation that this status is about.
   lastScaleTime                  time                  When the number of pods was last changed.
-  currentReplicas                int(0..)              The number of pods.
-  desiredReplicas                int(0..) = 0          The number of pods that was last calculated.
-  currentCPUUtilizationPercentage  int                 The average use of cpu, in percent of what the pods request.
+  currentReplicas                int32(0..)            The number of pods.
+  desiredReplicas                int32(0..) = 0        The number of pods that was last calculated.
+  currentCPUUtilizationPercentage  int32               The average use of cpu, in percent of what the pods request.
 
 Scale                            The size of a workload, for `kubectl scale` and autoscalers.
   apiVersion                     string
@@ -131,8 +131,8 @@ Scale                            The size of a workload, for `kubectl scale` and
   spec                           ScaleSpec
   status                         ScaleStatus
 ScaleSpec
-  replicas                       int(0..)              The number of pods wanted.
+  replicas                       int32(0..)            The number of pods wanted.
 ScaleStatus
-  replicas                       int(0..)              The number of pods.
-  selector                       string                Finds the pods, as text.
+  replicas                       int32(0..)            The number of pods.
+  selector                       text                  Finds the pods, as text.
 """

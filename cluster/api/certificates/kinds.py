@@ -8,7 +8,7 @@ from cluster.api.field_validation import immutable
 from cluster.api.kind import Kind
 from cluster.api.schema import REGISTRY
 
-REGISTRY.declare(schema.FIELDS)
+REGISTRY.declare(schema.FIELDS, formats={"signer-name": validation._signer})
 KINDS = (
     Kind("CertificateSigningRequest", "certificates.k8s.io", "v1", "certificatesigningrequests",
          "certificatesigningrequest", ("csr",), namespaced=False, status=True, generation=False,

@@ -6,8 +6,8 @@ import base64
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from cluster.api import formats
-from cluster.api.field_errors import ROOT, Errors, Path, at
+from cluster.api import _addresses, formats
+from cluster.api.field_errors import ROOT, Errors, at
 from cluster.api.meta import Object, name_of
 
 Map = Mapping[str, Any]
@@ -26,22 +26,18 @@ USAGES = ("signing", "digital signature", "content commitment", "key enciphermen
 
 def request(obj: Object, errors: Errors) -> None:
     spec = obj["spec"]
-    if wrong := _unreadable(spec["request"]):
-        errors.invalid(at(_SPEC, "request"), spec["request"], wrong)
+    if wrong := _unreadable(spec.get("request", "")):
+        errors.invalid(at(_SPEC, "request"), spec.get("request", ""), wrong)
     usages = spec.get("usages") or ()
-    if not usages:
-        errors.required(at(_SPEC, "usages"))
     for index, usage in enumerate(usages):
         if usage not in USAGES:
             errors.unsupported(at(_SPEC, "usages", index), usage, USAGES)
-        elif usage in usages[:index]:
+        if usage in usages[:index]:
             errors.duplicate(at(_SPEC, "usages", index), usage)
     if spec.get("signerName") == LEGACY_SIGNER:
         errors.invalid(
             at(_SPEC, "signerName"), LEGACY_SIGNER, "the legacy signerName is not allowed via this API version"
         )
-    else:
-        _signer(spec.get("signerName") or "", at(_SPEC, "signerName"), errors)
     seconds = spec.get("expirationSeconds")
     if seconds is not None and seconds < MIN_EXPIRATION_SECONDS:
         text = f"may not specify a duration less than {MIN_EXPIRATION_SECONDS} seconds (10 minutes)"
@@ -66,39 +62,39 @@ def _unreadable(text: str) -> str | None:
     return None
 
 
-def _signer(name: str, path: Path, errors: Errors) -> None:
-    """DOMAIN/NAME, such as example.com/my-signer."""
-    if not name:
-        errors.required(path)
-        return
+def _signer(name: str) -> str | None:
+    """Returns what is wrong with a name such as example.com/my-signer."""
     domain, slash, rest = name.partition("/")
-    if not slash or "/" in rest:
-        text = "must be a fully qualified domain and path of the form 'example.com/signer-name'"
-        errors.invalid(path, name, text)
-        return
-    if "." not in domain:
-        errors.invalid(path, domain, "should be a domain with at least two segments separated by dots")
-    for label in domain.split("."):
-        if wrong := formats.dns_label(label):
-            errors.invalid(path, domain, f"validating label {label!r}: {wrong}")
-    for label in rest.split("."):
-        if wrong := formats.dns_label(label):
-            errors.invalid(path, rest, f"validating label {label!r}: {wrong}")
+    if not slash or "/" in rest or domain.endswith(".") or len(name) > 571:
+        return "must be a fully qualified domain and path of the form 'example.com/signer-name'"
+    return _addresses.domain_name(domain) or next(filter(None, map(formats.dns_subdomain, rest.split("."))), None)
 
 
 def conditions(found: Sequence[Map], errors: Errors) -> None:
     """Approved, Denied and Failed can only be True (Kubernetes: validateConditions)."""
-    types = [condition["type"] for condition in found]
+    types = set()
     for index, condition in enumerate(found):
-        place = at(_CONDITIONS, index)
-        if condition["type"] in (APPROVED, DENIED, FAILED) and condition["status"] != "True":
-            errors.unsupported(at(place, "status"), condition["status"], ["True"])
-    if APPROVED in types and DENIED in types:
-        errors.invalid(
-            at(_CONDITIONS, types.index(DENIED), "type"),
-            DENIED,
-            f"{APPROVED} and {DENIED} conditions are mutually exclusive",
-        )
+        type, status = condition["type"], condition["status"]
+        allowed = ["True"] if type in (APPROVED, DENIED, FAILED) else ["False", "True", "Unknown"]
+        if status and status not in allowed:
+            errors.unsupported(at(_CONDITIONS, index, "status"), status, allowed)
+        types.add(type)
+        if type in (APPROVED, DENIED) and types >= {APPROVED, DENIED}:
+            text = f"{APPROVED} and {DENIED} conditions are mutually exclusive"
+            errors.invalid(at(_CONDITIONS, index, "type"), type, text)
+
+
+def _unreadable_certificates(text: str) -> str | None:
+    from cryptography import x509  # slow to import, and rarely needed
+
+    pem = base64.b64decode(text)
+    if pem.count(b"-----BEGIN ") != pem.count(b"-----BEGIN CERTIFICATE-----"):
+        return "only CERTIFICATE PEM blocks are allowed"
+    try:
+        x509.load_pem_x509_certificates(pem)
+    except (ValueError, x509.InvalidVersion):
+        return "must contain at least one PEM block with a certificate"
+    return None
 
 
 def request_update(new: Object, old: Object, errors: Errors) -> None:
@@ -117,6 +113,9 @@ def request_status_update(new: Object, old: Object, errors: Errors) -> None:
             errors.forbidden(_CONDITIONS, f'updates may not remove a condition of type "{type}"')
     if was.get("certificate") and status.get("certificate") != was["certificate"]:
         errors.forbidden(at(ROOT, "status", "certificate"), "updates may not change a certificate that was issued")
+    elif status.get("certificate") and not was.get("certificate"):
+        if wrong := _unreadable_certificates(status["certificate"]):
+            errors.invalid(at(ROOT, "status", "certificate"), "<certificate data>", wrong)
 
 
 def trust_bundle(obj: Object, errors: Errors) -> None:

@@ -9,29 +9,45 @@ import base64
 
 from cluster.api.core._pod_defaults import labels_from_template as labels_from_template
 from cluster.api.core._pod_defaults import pull_policy as pull_policy
-from cluster.api.meta import Object, deep_copy, dict_or_empty
+from cluster.api.core._service_validation import has_any_family, is_external
+from cluster.api.meta import Object, deep_copy, dict_or_empty, list_or_empty
+
+
+def _service(service: Object) -> None:
+    if dict_or_empty(service.get("spec")).get("type") == "LoadBalancer":
+        balancer = dict_or_empty(dict_or_empty(service.get("status")).get("loadBalancer"))
+        for entry in list_or_empty(balancer.get("ingress")):
+            if dict_or_empty(entry).get("ip"):
+                entry.setdefault("ipMode", "VIP")
 
 
 def _service_spec(spec: Object) -> None:
     type = spec.get("type")
-    if spec.get("sessionAffinity") == "ClientIP":
+    if spec.get("sessionAffinity") == "None":
+        spec.pop("sessionAffinityConfig", None)
+    elif spec.get("sessionAffinity") == "ClientIP":
         client = dict_or_empty(dict_or_empty(spec.setdefault("sessionAffinityConfig", {})).setdefault("clientIP", {}))
         client.setdefault("timeoutSeconds", 10800)
-    if type in ("NodePort", "LoadBalancer") or spec.get("externalIPs"):
+    if is_external(spec):
         spec.setdefault("externalTrafficPolicy", "Cluster")
     if type == "LoadBalancer":
         spec.setdefault("allocateLoadBalancerNodePorts", True)
-    if type != "ExternalName":
-        spec.setdefault("internalTrafficPolicy", "Cluster")
-        spec.setdefault("ipFamilies", ["IPv4"])
-        spec.setdefault("ipFamilyPolicy", "SingleStack")
-        if spec.get("clusterIP"):
-            spec.setdefault("clusterIPs", [spec["clusterIP"]])
+    if spec.get("clusterIP"):
+        spec.setdefault("clusterIPs", [spec["clusterIP"]])
+    if type == "ExternalName":
+        if spec.get("internalTrafficPolicy") in ("Cluster", "Local"):
+            del spec["internalTrafficPolicy"]
+        return
+    spec.setdefault("internalTrafficPolicy", "Cluster")
+    policy = spec.setdefault("ipFamilyPolicy", "RequireDualStack" if has_any_family(spec) else "SingleStack")
+    families = spec.setdefault("ipFamilies", ["IPv6" if ":" in str(spec.get("clusterIP")) else "IPv4"])
+    if has_any_family(spec) and policy != "SingleStack" and families in (["IPv4"], ["IPv6"]):
+        families.append("IPv6" if families == ["IPv4"] else "IPv4")
 
 
 def _service_port(port: Object) -> None:
-    if "port" in port and port.get("targetPort") in (None, 0, ""):
-        port["targetPort"] = port["port"]
+    if port.get("targetPort") in (None, 0, ""):
+        port["targetPort"] = port.get("port", 0)
     if port.get("nodePort") == 0:
         del port["nodePort"]
 
@@ -41,7 +57,7 @@ def _namespace(namespace: Object) -> None:
     if isinstance(metadata.get("name"), str):
         labels = metadata.setdefault("labels", {})
         if isinstance(labels, dict):
-            labels.setdefault("kubernetes.io/metadata.name", metadata["name"])
+            labels["kubernetes.io/metadata.name"] = metadata["name"]
 
 
 def _secret(secret: Object) -> None:
@@ -55,7 +71,26 @@ def _secret(secret: Object) -> None:
                 data[key] = base64.b64encode(text.encode()).decode()
 
 
+def _service_account(account: Object) -> None:
+    """A reference to a Secret keeps only its name."""
+    for reference in list_or_empty(account.get("secrets")):
+        for field in ("apiVersion", "kind", "namespace", "uid", "resourceVersion", "fieldPath"):
+            if isinstance(dict_or_empty(reference).get(field), str):
+                del reference[field]
+
+
+def _node_spec(spec: Object) -> None:
+    """podCIDR is the first of podCIDRs, and decides where the two differ. configSource is no longer stored."""
+    spec.pop("configSource", None)
+    first, ranges = spec.get("podCIDR"), spec.get("podCIDRs", [])
+    if first and isinstance(ranges, list) and ranges[:1] != [first]:
+        spec["podCIDRs"] = [first]
+    elif ranges and isinstance(ranges, list):
+        spec["podCIDR"] = ranges[0]
+
+
 def _node_status(status: Object) -> None:
+    status.pop("config", None)
     if "capacity" in status:
         status.setdefault("allocatable", deep_copy(status["capacity"]))
 
@@ -77,6 +112,9 @@ def _limit_range_item(item: Object) -> None:
 
 
 DEFAULTS = {
+    "Service": _service,
+    "ServiceAccount": _service_account,
+    "NodeSpec": _node_spec,
     "ServiceSpec": _service_spec,
     "ServicePort": _service_port,
     "Namespace": _namespace,

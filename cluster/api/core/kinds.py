@@ -13,6 +13,7 @@ from cluster.api.core import (
     validation,
 )
 from cluster.api.core import volume_validation as volumes
+from cluster.api.core._service_validation import service_status_update
 from cluster.api.kind import Kind
 from cluster.api.schema import REGISTRY
 from cluster.api.strategy import init_status
@@ -29,15 +30,16 @@ _POD_FIELDS = (
     *("status." + n for n in ("phase", "podIP", "nominatedNodeName")),
 )
 
-REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS)
+REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS, formats=validation._FORMATS, rules=validation._RULES)
 _pod_tables.declare(REGISTRY)
 KINDS = (
     Kind("Namespace", "", "v1", "namespaces", "namespace", ("ns",), namespaced=False, status=True, generation=False,
-         fields=("status.phase",), validate_name=formats.dns_label, validate_update=validation.namespace_update,
+         fields=("status.phase",), validate_name=formats.dns_label, validate=validation._namespace,
+         validate_update=validation.namespace_update,
          validate_status_update=validation.namespace_status_update, printer=printers.NAMESPACE),
     Kind("Node", "", "v1", "nodes", "node", ("no",), namespaced=False, status=True, generation=False,
          fields=("spec.unschedulable",), validate=validation.node, validate_update=validation.node_update,
-         printer=printers.NODE),
+         validate_status_update=validation._node_status_update, printer=printers.NODE),
     Kind("Pod", "", "v1", "pods", "pod", ("po",), status=True, fields=_POD_FIELDS, validate=pod_validation.pod,
          validate_create=pod_validation._pod_create, validate_update=pod_validation.pod_update,
          validate_status_update=pod_validation._pod_status_update, prepare=strategy._prepare_pod,
@@ -49,7 +51,8 @@ KINDS = (
          categories=("all",), printer=printers.REPLICATION_CONTROLLER),
     Kind("Service", "", "v1", "services", "service", ("svc",), status=True, generation=False,
          fields=("spec.clusterIP", "spec.type"), validate_name=formats.dns_label, validate=validation.service,
-         validate_update=validation.service_update, categories=("all",), printer=printers.SERVICE),
+         validate_update=validation.service_update, validate_status_update=service_status_update,
+         categories=("all",), printer=printers.SERVICE),
     Kind("Endpoints", "", "v1", "endpoints", "endpoints", ("ep",), generation=False, validate=validation.endpoints,
          printer=printers.ENDPOINTS),
     Kind("ConfigMap", "", "v1", "configmaps", "configmap", ("cm",), generation=False, validate=validation.config_map,
@@ -65,7 +68,7 @@ KINDS = (
          generation=False, validate_update=volumes.claim_update,
          prepare=strategy.prepare_claim, printer=printers.CLAIM),
     Kind("Event", "", "v1", "events", "event", ("ev",), generation=False, fields=_EVENT_FIELDS,
-         validate=validation.event, printer=printers.EVENT),
+         validate_name=formats.path_segment, validate=validation.event, printer=printers.EVENT),
     Kind("LimitRange", "", "v1", "limitranges", "limitrange", ("limits",), generation=False,
          validate=validation.limit_range, printer=printers.LIMIT_RANGE),
     Kind("ResourceQuota", "", "v1", "resourcequotas", "resourcequota", ("quota",), status=True, generation=False,

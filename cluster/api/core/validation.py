@@ -8,17 +8,20 @@ from __future__ import annotations
 
 import base64
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
-from cluster.api import formats
+from cluster.api import _addresses, formats
+from cluster.api.core._service_validation import port_names
+from cluster.api.core._service_validation import service as service
+from cluster.api.core._service_validation import service_update as service_update
 from cluster.api.core._template_validation import pod_template as pod_template
 from cluster.api.core._template_validation import replication_controller as replication_controller
 from cluster.api.field_errors import ROOT, Errors, MapKey, Path, at
-from cluster.api.field_validation import IMMUTABLE, check_immutable
+from cluster.api.field_validation import check_immutable
 from cluster.api.meta import Object, annotations_of, deleting, namespace_of
 from cluster.api.quantity import parse
-from cluster.api.scalars import base64_size, utf8_size
+from cluster.api.scalars import Format, base64_size, utf8_size
 
 Map = Mapping[str, Any]
 _SPEC = at(ROOT, "spec")
@@ -27,6 +30,15 @@ DATA_LIMIT = 1024 * 1024
 
 
 # ── namespaces, nodes and events ─────────────────────────────────────────────
+
+
+def _namespace(obj: Object, errors: Errors) -> None:
+    for name in _finalizers(obj):
+        wrong = formats.qualified_name(name)
+        if not wrong and "/" not in name and name not in ("kubernetes", "orphan", "foregroundDeletion"):
+            wrong = "name is neither a standard finalizer name nor is it fully qualified"
+        if wrong:
+            errors.invalid(at(_SPEC, "finalizers"), name, wrong)
 
 
 def namespace_update(new: Object, old: Object, errors: Errors) -> None:
@@ -44,7 +56,7 @@ def namespace_status_update(new: Object, old: Object, errors: Errors) -> None:
     if phase not in (None, wanted):
         state = "is" if deleting(old) else "is not"
         errors.invalid(
-            at(ROOT, "status", "phase"), phase, f"must be {wanted} while the namespace {state} being deleted"
+            at(ROOT, "status", "Phase"), phase, f"must be {wanted} while the namespace {state} being deleted"
         )
 
 
@@ -53,29 +65,58 @@ def _finalizers(obj: Object) -> list[str]:
 
 
 def node(obj: Object, errors: Errors) -> None:
-    seen: dict[tuple[str, str], None] = {}
-    for index, taint in enumerate((obj.get("spec") or {}).get("taints") or ()):
-        place = at(ROOT, "spec", "taints", index)
-        if taint.get("value") and (wrong := formats.label_value(taint["value"])):
-            errors.invalid(at(place, "value"), taint["value"], wrong)
-        mark = (taint["key"], taint["effect"])
+    spec, seen = obj.get("spec") or {}, set()
+    for index, taint in enumerate(spec.get("taints") or ()):
+        mark = f"{taint['key']}:{taint['effect']}"
         if mark in seen:
-            errors.duplicate(place, f"{taint['key']}:{taint['effect']}: taints must be unique by key and effect pair")
-        seen[mark] = None
+            errors.duplicate(at(ROOT, "metadata", "taints", index), mark)
+        seen.add(mark)
+    swap = (((obj.get("status") or {}).get("nodeInfo") or {}).get("swap") or {}).get("capacity", 1)
+    if swap <= 0:
+        errors.invalid(at(ROOT, "nodeInfo", "swap", "capacity"), swap, "must be greater than zero")
+    if wrong := _addresses.one_for_each_family(spec.get("podCIDRs", [])):
+        errors.invalid(at(_SPEC, "podCIDRs"), spec["podCIDRs"], wrong)
+
+
+def _node_status(status: Object, path: Path, errors: Errors) -> None:
+    for field in ("capacity", "allocatable"):
+        for name, value in status.get(field, {}).items():
+            _amount(name, value, ((path, field), name), errors)
 
 
 def node_update(new: Object, old: Object, errors: Errors) -> None:
     spec, was = new.get("spec") or {}, old.get("spec") or {}
-    for name in ("podCIDR", "podCIDRs", "providerID"):
+    for name, shown in (("podCIDR", "podCIDRs"), ("podCIDRs", "podCIDRs"), ("providerID", "providerID")):
         if was.get(name) and spec.get(name) != was.get(name):
-            errors.forbidden(at(ROOT, "spec", name), "node updates may not change it once it is set")
+            errors.forbidden(at(_SPEC, shown), "node updates may not change it once it is set")
+    if spec.get("externalID") != was.get("externalID"):
+        errors.forbidden(at(_SPEC, "externalID"), "may not be updated")
+
+
+def _node_status_update(new: Object, old: Object, errors: Errors) -> None:
+    addresses = (new.get("status") or {}).get("addresses") or []
+    for index, address in enumerate(addresses if addresses != (old.get("status") or {}).get("addresses") else ()):
+        if address in addresses[:index]:
+            errors.duplicate(at(ROOT, "status", "addresses", index), address)
 
 
 def event(obj: Object, errors: Errors) -> None:
-    about = obj["involvedObject"].get("namespace") or ""
-    own = namespace_of(obj)
-    if about and own and about != own:
-        errors.invalid(at(ROOT, "involvedObject", "namespace"), about, "does not match event.namespace")
+    """An event with `eventTime` is of the newer form, whose fields are checked."""
+    about, own = (obj.get("involvedObject") or {}).get("namespace"), namespace_of(obj)
+    if obj.get("eventTime"):
+        fits = about or own in ("", "default", "kube-system")
+        for name in ("reportingComponent", "reportingInstance", "action", "reason"):
+            if not obj.get(name):
+                errors.required(at(ROOT, name))
+        if wrong := formats.qualified_name(obj.get("reportingComponent", "")):
+            errors.invalid(at(ROOT, "reportingComponent"), obj.get("reportingComponent", ""), wrong)
+        for name, most in (("reportingInstance", 128), ("action", 128), ("reason", 128), ("message", 1024)):
+            if utf8_size(obj.get(name, "")) > most:
+                errors.invalid(at(ROOT, name), "", f"can have at most {most} characters")
+    else:
+        fits = own in ("", about or "default")
+    if not fits:
+        errors.invalid(at(ROOT, "involvedObject", "namespace"), about or "", "does not match event.namespace")
 
 
 # ── config maps and secrets ──────────────────────────────────────────────────
@@ -83,18 +124,12 @@ def event(obj: Object, errors: Errors) -> None:
 
 def config_map(obj: Object, errors: Errors) -> None:
     data, binary = obj.get("data") or {}, obj.get("binaryData") or {}
-    size = 0
-    for name, entries, size_of in (("data", data, utf8_size), ("binaryData", binary, base64_size)):
-        for key, value in entries.items():
-            place = (at(ROOT, name), MapKey(key))
-            if wrong := formats.config_key(key):
-                errors.invalid(place, key, wrong)
-            size += size_of(value)
+    size = sum(map(utf8_size, data.values())) + sum(map(base64_size, binary.values()))
     for key in binary:
         if key in data:
             errors.invalid((at(ROOT, "data"), MapKey(key)), key, "duplicate of key present in binaryData")
     if size > DATA_LIMIT:
-        errors.too_long(ROOT, f"may not be more than {DATA_LIMIT} bytes")
+        errors.too_long((ROOT, MapKey("")), f"may not be more than {DATA_LIMIT} bytes")
 
 
 def config_map_update(new: Object, old: Object, errors: Errors) -> None:
@@ -102,12 +137,7 @@ def config_map_update(new: Object, old: Object, errors: Errors) -> None:
 
 
 def secret(obj: Object, errors: Errors) -> None:
-    size = 0
-    for key, value in (obj.get("data") or {}).items():
-        if wrong := formats.config_key(key):
-            errors.invalid((at(ROOT, "data"), MapKey(key)), key, wrong)
-        size += base64_size(value)
-    if size > DATA_LIMIT:
+    if sum(map(base64_size, (obj.get("data") or {}).values())) > DATA_LIMIT:
         errors.too_long(at(ROOT, "data"), f"may not be more than {DATA_LIMIT} bytes")
     _secret_type(obj, errors)
 
@@ -119,7 +149,7 @@ def _secret_type(obj: Object, errors: Errors) -> None:
         return
     for key in keys:
         place = (at(ROOT, "data"), MapKey(key))
-        if key not in data:
+        if key not in data or (key == "ssh-privatekey" and not data[key]):
             errors.required(place)
         elif key.startswith(".docker") and not _is_json_object(data[key]):
             errors.invalid(place, "<secret contents redacted>", "must be a JSON object")
@@ -160,74 +190,7 @@ def _frozen(new: Object, old: Object, names: tuple[str, ...], errors: Errors) ->
             errors.forbidden(at(ROOT, name), "field is immutable when `immutable` is set")
 
 
-# ── services and endpoints ───────────────────────────────────────────────────
-
-
-def service(obj: Object, errors: Errors) -> None:
-    spec = obj["spec"]
-    type, address = spec.get("type", "ClusterIP"), spec.get("clusterIP") or ""
-    headless = address == "None"
-    if not spec.get("ports") and not headless and type != "ExternalName":
-        errors.required(at(_SPEC, "ports"))
-    if type == "ExternalName":
-        if address:
-            errors.forbidden(at(_SPEC, "clusterIP"), "may not be set when `type` is 'ExternalName'")
-        if not spec.get("externalName"):
-            errors.required(at(_SPEC, "externalName"))
-    elif address and not headless and (wrong := formats.ip(address)):
-        errors.invalid(at(_SPEC, "clusterIP"), address, wrong)
-    if headless and type in ("NodePort", "LoadBalancer"):
-        errors.invalid(at(_SPEC, "clusterIP"), address, f"may not be set to 'None' for {type} services")
-    clusters = spec.get("clusterIPs")
-    if clusters and clusters[0] != address:
-        errors.invalid(at(_SPEC, "clusterIPs"), clusters, "first value must match `clusterIP`")
-    _service_ports(spec, type, errors)
-    if spec.get("sessionAffinityConfig") and spec.get("sessionAffinity", "None") == "None":
-        errors.forbidden(at(_SPEC, "sessionAffinityConfig"), "must not be set when session affinity is None")
-    if spec.get("externalTrafficPolicy") and type not in ("NodePort", "LoadBalancer") and not spec.get("externalIPs"):
-        errors.invalid(
-            at(_SPEC, "externalTrafficPolicy"),
-            spec["externalTrafficPolicy"],
-            "may only be set for externally-accessible services",
-        )
-
-
-def _service_ports(spec: Map, type: str, errors: Errors) -> None:
-    ports = spec.get("ports") or ()
-    _port_names(ports, at(_SPEC, "ports"), errors, needed=len(ports) > 1)
-    taken: dict[tuple[int, str], None] = {}
-    for index, port in enumerate(ports):
-        number = port.get("nodePort")
-        if not number:
-            continue
-        place = at(_SPEC, "ports", index, "nodePort")
-        if type == "ClusterIP":
-            errors.forbidden(place, "may not be used when `type` is 'ClusterIP'")
-        mark = (number, port.get("protocol", "TCP"))
-        if mark in taken:
-            errors.duplicate(place, number)
-        taken[mark] = None
-
-
-def _port_names(ports: Sequence[Map], path: Path, errors: Errors, needed: bool) -> None:
-    names: dict[str, None] = {}
-    for index, port in enumerate(ports):
-        name = port.get("name") or ""
-        if not name:
-            if needed:
-                errors.required(at(path, index, "name"))
-        elif name in names:
-            errors.duplicate(at(path, index, "name"), name)
-        names[name] = None
-
-
-def service_update(new: Object, old: Object, errors: Errors) -> None:
-    """The cluster IP stays the same as long as the Service's type has one."""
-    spec, was = new["spec"], old["spec"]
-    if "ExternalName" in (spec.get("type"), was.get("type")):
-        return
-    if was.get("clusterIP") and spec.get("clusterIP") != was["clusterIP"]:
-        errors.invalid(at(_SPEC, "clusterIP"), spec.get("clusterIP", ""), IMMUTABLE)
+# ── endpoints ────────────────────────────────────────────────────────────────
 
 
 def endpoints(obj: Object, errors: Errors) -> None:
@@ -235,11 +198,7 @@ def endpoints(obj: Object, errors: Errors) -> None:
         place = at(ROOT, "subsets", index)
         if not subset.get("addresses") and not subset.get("notReadyAddresses"):
             errors.required(place, "must specify `addresses` or `notReadyAddresses`")
-        ports = subset.get("ports") or ()
-        _port_names(ports, at(place, "ports"), errors, needed=len(ports) > 1)
-        for number, port in enumerate(ports):
-            if not port.get("port"):
-                errors.required(at(place, "ports", number, "port"))
+        port_names(subset.get("ports") or [], at(place, "ports"), errors, unique=False)
 
 
 # ── limit ranges and quotas ──────────────────────────────────────────────────
@@ -250,50 +209,102 @@ COMPUTE = ("cpu", "memory", "ephemeral-storage", "requests.cpu", "requests.memor
 COUNTS = ("pods", "services", "replicationcontrollers", "resourcequotas", "secrets", "configmaps",
           "persistentvolumeclaims", "services.nodeports", "services.loadbalancers")  # fmt: skip
 STANDARD = (*COMPUTE, *COUNTS, "requests.storage")
-SCOPES = ("Terminating", "NotTerminating", "BestEffort", "NotBestEffort", "PriorityClass", "CrossNamespacePodAffinity")
+SCOPES = ("Terminating", "NotTerminating", "BestEffort", "NotBestEffort", "PriorityClass", "CrossNamespacePodAffinity",
+          "VolumeAttributesClass")  # fmt: skip
 _OPPOSITES = (("Terminating", "NotTerminating"), ("BestEffort", "NotBestEffort"))
-_PAIRS = (  # (the smaller, as it is called; the larger, as it is called)
-    ("min", "min value", "max", "max value"),
-    ("min", "min value", "defaultRequest", "default request value"),
-    ("defaultRequest", "default request value", "max", "max value"),
-    ("min", "min value", "default", "default value"),
-    ("default", "default value", "max", "max value"),
-    ("defaultRequest", "default request value", "default", "default limit value"),
+_PAIRS = (  # the smaller, the larger, and the one that is reported
+    ("min", "max", "min"),
+    ("min", "defaultRequest", "defaultRequest"),
+    ("defaultRequest", "max", "defaultRequest"),
+    ("defaultRequest", "default", "defaultRequest"),
+    ("min", "default", "default"),
+    ("default", "max", "default"),
 )
+_CALLED = {"min": "min", "max": "max", "default": "default limit", "defaultRequest": "default request"}
+_OF_SCOPE = {
+    "BestEffort": ("pods",),
+    "VolumeAttributesClass": ("persistentvolumeclaims", "requests.storage"),
+}
+_OF_PODS = ("pods", *(name for name in COMPUTE if "storage" not in name))
+
+
+def _is_native(name: str) -> bool:
+    return "/" not in name or "kubernetes.io/" in name
+
+
+def _is_extended(name: str) -> bool:
+    return not (_is_native(name) or name.startswith("requests.") or formats.qualified_name(f"requests.{name}"))
+
+
+def _is_standard(name: str) -> bool:
+    return name in STANDARD or name.startswith(("hugepages-", "requests.hugepages-"))
+
+
+def _container_resource(name: str) -> str | None:
+    if "/" not in name and name not in COMPUTE[:3] and not name.startswith("hugepages-"):
+        return "must be a standard resource for containers"
+    if not _is_native(name) and not _is_extended(name):
+        return "doesn't follow extended resource name standard"
+    return formats.qualified_name(name)
+
+
+def _any_resource(name: str) -> str | None:
+    known = "/" in name or name == "storage" or _is_standard(name)
+    return formats.qualified_name(name) or (None if known else "must be a standard resource type or fully qualified")
+
+
+def _amount(name: str, value: str, path: Path, errors: Errors) -> None:
+    amount = parse(value)
+    if amount.numerator < 0:
+        errors.invalid(path, value, "must be greater than or equal to 0")
+    elif amount.denominator != 1 and (name in COUNTS or _is_extended(name)):
+        errors.invalid(path, value, "must be an integer")
+
+
+def _limit_type(text: str) -> str | None:
+    known = "/" in text or text in LIMIT_TYPES
+    return formats.qualified_name(text) or (None if known else "must be a standard limit type or fully qualified")
 
 
 def limit_range(obj: Object, errors: Errors) -> None:
-    seen: dict[str, None] = {}
+    seen = set()
     for index, item in enumerate((obj.get("spec") or {}).get("limits") or ()):
         place, type = at(_SPEC, "limits", index), item["type"]
-        if type not in LIMIT_TYPES and ("/" not in type or formats.qualified_name(type)):
-            errors.invalid(at(place, "type"), type, "must be a standard limit type or fully qualified")
         if type in seen:
             errors.duplicate(at(place, "type"), type)
-        seen[type] = None
-        if type == "Pod":
-            for name in ("default", "defaultRequest"):
-                if item.get(name):
-                    errors.forbidden(at(place, name), "may not be specified when `type` is 'Pod'")
-        elif type == "PersistentVolumeClaim" and not any("storage" in (item.get(n) or {}) for n in ("min", "max")):
+        seen.add(type)
+        for field in ("default", "defaultRequest") if type == "Pod" else ():
+            if field in item:
+                errors.forbidden(at(place, field), "may not be specified when `type` is 'Pod'")
+                item = {name: value for name, value in item.items() if name != field}
+        if type == "PersistentVolumeClaim" and not any("storage" in item.get(field, ()) for field in ("min", "max")):
             text = "either minimum or maximum storage value is required, but neither was provided"
             errors.required(at(place, "limits"), text)
+        for field in (*_CALLED, "maxLimitRequestRatio"):
+            for name in item.get(field, ()):
+                if wrong := (_container_resource if type in ("Pod", "Container") else _any_resource)(name):
+                    errors.invalid(at(place, field, MapKey(name)), name, wrong)
         _limits(item, place, errors)
 
 
 def _limits(item: Map, path: Path, errors: Errors) -> None:
-    for small, small_text, large, large_text in _PAIRS:
+    for small, large, reported in _PAIRS:
         ours, theirs = item.get(small) or {}, item.get(large) or {}
         for name, value in ours.items():
             if name in theirs and parse(value) > parse(theirs[name]):
-                text = f"{small_text} {value} is greater than {large_text} {theirs[name]}"
-                errors.invalid((at(path, small), MapKey(name)), value, text)
+                text = f"{_CALLED[small]} value {value} is greater than {_CALLED[large]} value {theirs[name]}"
+                errors.invalid(at(path, reported, MapKey(name)), item[reported][name], text)
+    for name, value in item.get("defaultRequest", {}).items():
+        limit = item.get("default", {}).get(name, value)
+        if (not _is_native(name) or name.startswith("hugepages-")) and parse(limit) != parse(value):
+            text = f"default value {limit} must equal to defaultRequest value {value} in {name}"
+            errors.invalid(at(path, "defaultRequest", MapKey(name)), value, text)
     most, least = item.get("max") or {}, item.get("min") or {}
     for name, value in (item.get("maxLimitRequestRatio") or {}).items():
         place, ratio = (at(path, "maxLimitRequestRatio"), MapKey(name)), parse(value)
         if ratio < 1:
             errors.invalid(place, value, f"ratio {value} is less than 1")
-        elif name in most and name in least and parse(least[name]) > 0:
+        elif name in most and name in least and parse(least[name]) != 0:
             widest = parse(most[name]) / parse(least[name])
             if ratio > widest:
                 errors.invalid(place, value, f"ratio {value} is greater than max/min = {float(widest):f}")
@@ -301,32 +312,31 @@ def _limits(item: Map, path: Path, errors: Errors) -> None:
 
 def quota(obj: Object, errors: Errors) -> None:
     spec = obj.get("spec") or {}
-    for name, value in (spec.get("hard") or {}).items():
-        place = (at(_SPEC, "hard"), MapKey(name))
-        if wrong := formats.qualified_name(name):
-            errors.invalid(place, name, wrong)
-        elif "/" not in name and name not in STANDARD and not name.startswith("hugepages-"):
-            errors.invalid(place, name, "must be a standard resource for quota")
-        amount = parse(value)
-        if amount < 0:
-            errors.invalid(place, value, "must be greater than or equal to 0")
-        elif (name in COUNTS or name.startswith("count/")) and amount != int(amount):
-            errors.invalid(place, value, "must be an integer")
-    scopes = spec.get("scopes") or ()
-    _scopes(list(scopes), spec.get("hard") or {}, at(_SPEC, "scopes"), errors)
-    found = (spec.get("scopeSelector") or {}).get("matchExpressions") or ()
-    for index, each in enumerate(found):
-        _expression(each, at(_SPEC, "scopeSelector", "matchExpressions", index), errors)
+    hard = spec.get("hard") or {}
+    _quota_amounts({"hard": hard}, _SPEC, errors)
+    _scopes(spec.get("scopes") or [], hard, at(_SPEC, "scopes"), at(_SPEC, "scopes"), errors)
+    found, path = (spec.get("scopeSelector") or {}).get("matchExpressions") or (), at(_SPEC, "scopeSelector")
+    path = at(path, "matchExpressions")
+    _scopes([each["scopeName"] for each in found], hard, path, at(path, "scopeName"), errors)
+    for each in found:
+        _expression(each, path, errors)
 
 
-def _scopes(scopes: list[str], hard: Map, path: Path, errors: Errors) -> None:
+def _quota_amounts(holder: Map, path: Path, errors: Errors) -> None:
+    for field, amounts in holder.items():
+        for name, value in amounts.items():
+            place = at(path, field, MapKey(name))
+            if "/" not in name and not _is_standard(name) and not formats.qualified_name(name):
+                errors.invalid(place, name, "must be a standard resource for quota")
+            _amount(name, value, place, errors)
+
+
+def _scopes(scopes: list[str], hard: Map, path: Path, name_path: Path, errors: Errors) -> None:
     for scope in scopes:
         if scope not in SCOPES:
-            errors.invalid(path, scopes, "unsupported scope")
-        for name in hard:
-            if scope == "BestEffort" and name != "pods" or name != "pods" and name not in COMPUTE:
-                errors.invalid(path, scopes, "unsupported scope applied to resource")
-                break
+            errors.invalid(name_path, scopes, "unsupported scope")
+        elif any(_is_standard(name) and name not in _OF_SCOPE.get(scope, _OF_PODS) for name in hard):
+            errors.invalid(path, scopes, "unsupported scope applied to resource")
     for pair in _OPPOSITES:
         if set(pair) <= set(scopes):
             errors.invalid(path, scopes, "conflicting scopes")
@@ -334,22 +344,27 @@ def _scopes(scopes: list[str], hard: Map, path: Path, errors: Errors) -> None:
 
 def _expression(found: Map, path: Path, errors: Errors) -> None:
     scope, operator, values = found["scopeName"], found["operator"], found.get("values")
-    if scope not in SCOPES:
-        errors.invalid(at(path, "scopeName"), scope, "unsupported scope")
-    elif scope != "PriorityClass" and operator != "Exists":
-        text = "must be 'Exists' when scope is any of ResourceQuotaScopeTerminating, ResourceQuotaScopeNotTerminating, "
-        text += "ResourceQuotaScopeBestEffort, ResourceQuotaScopeNotBestEffort or "
-        errors.invalid(at(path, "operator"), operator, text + "ResourceQuotaScopeCrossNamespacePodAffinity")
+    if scope in SCOPES and not scope.endswith("Class") and operator != "Exists":
+        errors.invalid(at(path, "operator"), operator, f"must be 'Exists' when scope is {scope}")
     if operator in ("In", "NotIn"):
         if not values:
             text = "must be at least one value when `operator` is 'In' or 'NotIn' for scope selector"
             errors.required(at(path, "values"), text)
+    elif operator not in ("Exists", "DoesNotExist"):
+        errors.invalid(at(path, "operator"), operator, "not a valid selector operator")
     elif values:
         text = "must be no value when `operator` is 'Exists' or 'DoesNotExist' for scope selector"
         errors.invalid(at(path, "values"), values, text)
 
 
 def quota_update(new: Object, old: Object, errors: Errors) -> None:
-    spec, was = new.get("spec") or {}, old.get("spec") or {}
-    check_immutable(sorted(spec.get("scopes") or ()), sorted(was.get("scopes") or ()), at(_SPEC, "scopes"), errors)
-    check_immutable(spec.get("scopeSelector"), was.get("scopeSelector"), at(_SPEC, "scopeSelector"), errors)
+    scopes, had = (sorted(set((each.get("spec") or {}).get("scopes") or ())) for each in (new, old))
+    check_immutable(scopes, had, at(_SPEC, "scopes"), errors)
+
+
+_FORMATS: Mapping[str, Format] = {
+    "endpoint-ip": _addresses.endpoint_ip,
+    "host-name": _addresses.host_name,
+    "limit-type": _limit_type,
+}
+_RULES = {"NodeStatus": _node_status, "ResourceQuotaStatus": _quota_amounts}

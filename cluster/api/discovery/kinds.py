@@ -6,7 +6,7 @@ from cluster.api.discovery import printers, schema, validation
 from cluster.api.kind import Kind
 from cluster.api.schema import REGISTRY
 
-REGISTRY.declare(schema.FIELDS)
+REGISTRY.declare(schema.FIELDS, {"Endpoint": validation._without_topology})
 KINDS = (
     Kind("EndpointSlice", "discovery.k8s.io", "v1", "endpointslices", "endpointslice",
          validate=validation.endpoint_slice, validate_update=validation.endpoint_slice_update,

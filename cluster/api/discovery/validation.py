@@ -5,9 +5,9 @@ Unlike Kubernetes, loopback addresses are valid endpoints: every machine of this
 
 from __future__ import annotations
 
-from cluster.api import formats
+from cluster.api import _addresses, formats
 from cluster.api.field_errors import ROOT, Errors, at
-from cluster.api.field_validation import check_immutable
+from cluster.api.field_validation import _unique_names, check_immutable
 from cluster.api.meta import Object
 
 MAX_ENDPOINTS = 1000
@@ -15,27 +15,30 @@ MAX_ADDRESSES = 100
 
 
 def endpoint_slice(obj: Object, errors: Errors) -> None:
-    found = obj.get("endpoints") or ()
-    if len(found) > MAX_ENDPOINTS:
-        errors.add(
-            at(ROOT, "endpoints"),
-            "FieldValueTooMany",
-            f"Too many: {len(found)}: must have at most {MAX_ENDPOINTS} items",
-        )
-    for index, endpoint in enumerate(found):
-        place = at(ROOT, "endpoints", index, "addresses")
-        if len(endpoint["addresses"]) > MAX_ADDRESSES:
-            errors.add(place, "FieldValueTooMany", f"Too many: must have at most {MAX_ADDRESSES} items")
-        form = formats.dns_subdomain if obj["addressType"] == "FQDN" else formats.ip
+    type = obj["addressType"]
+    for index, endpoint in enumerate(obj.get("endpoints") or ()):
         for number, address in enumerate(endpoint["addresses"]):
-            if wrong := form(address):
-                errors.invalid(at(place, number), address, wrong)
-    names: dict[str, None] = {}
-    for index, port in enumerate(obj.get("ports") or ()):
-        name = port.get("name") or ""
-        if name in names:
-            errors.duplicate(at(ROOT, "ports", index, "name"), name)
-        names[name] = None
+            if type == "FQDN" and not address:
+                errors.required(at(ROOT, "endpoints", index, "addresses", number))
+            elif type in ("IPv4", "IPv6") and _addresses.family_of(address) != type and not formats.ip(address):
+                errors.invalid(at(ROOT, "endpoints", index, "addresses"), address, f"must be an {type} address")
+            elif wrong := _wrong_address(address, type):
+                errors.invalid(at(ROOT, "endpoints", index, "addresses", number), address, wrong)
+        for name, hints in endpoint.get("hints", {}).items():
+            _unique_names(hints, at(ROOT, "endpoints", index, "hints", name), errors)
+    _unique_names(obj.get("ports") or (), at(ROOT, "ports"), errors)
+
+
+def _wrong_address(address: str, type: str) -> str | None:
+    if type == "FQDN":
+        return _addresses.domain_name(address)
+    return _addresses.endpoint_ip(address) if type in ("IPv4", "IPv6") else None
+
+
+def _without_topology(endpoint: Object) -> None:
+    """The field cannot be written in this version."""
+    if isinstance(endpoint.get("deprecatedTopology"), dict):
+        del endpoint["deprecatedTopology"]
 
 
 def endpoint_slice_update(new: Object, old: Object, errors: Errors) -> None:

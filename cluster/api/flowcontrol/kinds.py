@@ -8,7 +8,9 @@ from cluster.api.schema import REGISTRY
 
 GROUP = "flowcontrol.apiserver.k8s.io"
 
-REGISTRY.declare(schema.FIELDS)
+REGISTRY.declare(
+    schema.FIELDS, rules=dict.fromkeys(("FlowSchemaStatus", "PriorityLevelConfigurationStatus"), validation._status)
+)
 KINDS = (
     Kind("FlowSchema", GROUP, "v1", "flowschemas", "flowschema", namespaced=False, status=True,
          validate=validation.flow_schema, printer=printers.FLOW_SCHEMA),

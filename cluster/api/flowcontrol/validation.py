@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping
 from typing import Any
 
+from cluster.api import formats
 from cluster.api.field_errors import ROOT, Errors, Path, at
 from cluster.api.meta import Object, name_of
 
@@ -12,6 +14,7 @@ Map = Mapping[str, Any]
 
 _SPEC = at(ROOT, "spec")
 MAX_QUEUES = 10_000_000
+_VERBS = ("get", "list", "watch", "create", "update", "patch", "delete", "deletecollection", "proxy")
 _OF_KIND = {"User": "user", "Group": "group", "ServiceAccount": "serviceAccount"}
 
 
@@ -32,38 +35,70 @@ def _rule(rule: Map, path: Path, errors: Errors) -> None:
     if not rule.get("subjects"):
         errors.required(at(path, "subjects"), "subjects must contain at least one value")
     for index, subject in enumerate(rule.get("subjects") or ()):
-        place = at(path, "subjects", index)
-        for kind, name in _OF_KIND.items():
-            if subject["kind"] == kind and subject.get(name) is None:
-                errors.required(at(place, name), f"{name} is required when subject kind is '{kind}'")
-            elif subject["kind"] != kind and subject.get(name) is not None:
-                errors.forbidden(at(place, name), f"{name} is forbidden when subject kind is not '{kind}'")
+        _subject(subject, at(path, "subjects", index), errors)
     if not rule.get("resourceRules") and not rule.get("nonResourceRules"):
         errors.required(path, "at least one of resourceRules and nonResourceRules has to be non-empty")
     for index, found in enumerate(rule.get("resourceRules") or ()):
         place = at(path, "resourceRules", index)
         for name in ("verbs", "apiGroups", "resources"):
-            _words(found.get(name) or (), at(place, name), errors)
-        if not found.get("namespaces") and not found.get("clusterScope"):
-            text = "resource rules that are not cluster scoped must supply at least one namespace"
-            errors.required(at(place, "namespaces"), text)
+            _words(found, name, place, errors)
+        if found.get("namespaces") or not found.get("clusterScope"):
+            _words(found, "namespaces", place, errors)
     for index, found in enumerate(rule.get("nonResourceRules") or ()):
         for name in ("verbs", "nonResourceURLs"):
-            _words(found.get(name) or (), at(path, "nonResourceRules", index, name), errors)
+            _words(found, name, at(path, "nonResourceRules", index), errors)
 
 
-def _words(words: Any, path: Path, errors: Errors) -> None:
+def _subject(subject: Map, path: Path, errors: Errors) -> None:
+    own = _OF_KIND.get(subject["kind"])
+    if own is None:
+        return
+    for kind, name in _OF_KIND.items():
+        if name != own and name in subject:
+            errors.forbidden(at(path, name), f"{name} is forbidden when subject kind is not '{kind}'")
+    if own not in subject:
+        errors.required(at(path, own), f"{own} is required when subject kind is '{subject['kind']}'")
+        return
+    for field in ("name", "namespace") if own == "serviceAccount" else ("name",):
+        text, form = subject[own].get(field), formats.dns_subdomain if field == "name" else formats.dns_label
+        if not text:
+            errors.required(at(path, own, field))
+        elif own == "serviceAccount" and (field, text) != ("name", "*") and (wrong := form(text)):
+            errors.invalid(at(path, own, field), text, wrong)
+
+
+def _words(rule: Map, name: str, path: Path, errors: Errors) -> None:
+    words, path = rule.get(name), at(path, name)
     if not words:
         errors.required(path)
-    elif "*" in words and len(words) > 1:
-        errors.invalid(path, list(words), "if '*' is present, must not specify other values")
+    elif "*" in words:
+        if len(words) > 1:
+            errors.invalid(path, words, "if '*' is present, must not specify other values")
+    elif name == "verbs" and not set(words) <= set(_VERBS):
+        errors.unsupported(path, words, _VERBS)
+    elif name in ("namespaces", "nonResourceURLs"):
+        for index, word in enumerate(words):
+            if wrong := formats.dns_label(word) if name == "namespaces" else _url_path(word):
+                errors.invalid(at(path, index), word, wrong)
+
+
+def _url_path(text: str) -> str | None:
+    if not text.startswith("/") or " " in text or "//" in text:
+        return "must start with a slash, and contain neither a blank nor a double slash"
+    return "wildcard can only do suffix matching" if "*" in text.removesuffix("/*") else None
+
+
+def _status(status: Map, path: Path, errors: Errors) -> None:
+    for index, condition in enumerate(status.get("conditions") or ()):
+        if not condition.get("type"):
+            errors.required(at(path, "conditions", index, "type"))
 
 
 def priority_level(obj: Object, errors: Errors) -> None:
     spec = obj.get("spec") or {}
     type, limited, exempt = spec.get("type"), spec.get("limited"), spec.get("exempt")
-    if name_of(obj) == "exempt" and type != "Exempt":
-        errors.invalid(at(_SPEC, "type"), type, "type must be 'Exempt' if name is 'exempt'")
+    if (name_of(obj) == "exempt") != (type == "Exempt"):
+        errors.invalid(at(_SPEC, "type"), type, "type must be 'Exempt' if and only if name is 'exempt'")
     if type == "Exempt" and limited is not None:
         errors.forbidden(at(_SPEC, "limited"), "must be nil if the type is not Limited")
     if type == "Limited" and exempt is not None:
@@ -76,8 +111,8 @@ def priority_level(obj: Object, errors: Errors) -> None:
 
 def _limit_response(response: Map, path: Path, errors: Errors) -> None:
     queuing, place = response.get("queuing"), at(path, "queuing")
-    if response["type"] == "Reject":
-        if queuing is not None:
+    if response["type"] != "Queue":
+        if queuing is not None and response["type"] == "Reject":
             errors.forbidden(place, "must be nil if limited.limitResponse.type is not Limited")
         return
     if queuing is None:
@@ -93,3 +128,5 @@ def _limit_response(response: Map, path: Path, errors: Errors) -> None:
         errors.invalid(at(place, "handSize"), hand, "must be positive")
     elif hand > queues:
         errors.invalid(at(place, "handSize"), hand, f"should not be greater than queues ({queues})")
+    elif (bits := math.ceil(math.log2(queues) * hand)) > 60:
+        errors.invalid(at(place, "handSize"), hand, f"required entropy bits of a hand is {bits}, and may be at most 60")

@@ -6,63 +6,70 @@ Ingress                          Routes HTTP requests from outside the cluster t
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta
-  spec!                          IngressSpec
+  spec!                          IngressSpec = {}
   status                         IngressStatus
 IngressSpec
-  ingressClassName               dns-subdomain         The IngressClass, which selects the ingress controller.
+  ingressClassName*              dns-subdomain         The IngressClass, which selects the ingress controller.
   defaultBackend                 IngressBackend        Gets the requests that match no rule.
   tls                            [IngressTLS]          Hosts that are served by HTTPS, with their certificates.
   rules                          [IngressRule]         Which requests go to which backend.
 IngressTLS
-  hosts                          [string] set          The hosts of the certificate.
+  hosts                          [wildcard-host]       The hosts of the certificate.
   secretName                     dns-subdomain         The Secret with the certificate (tls.crt) and its key (tls.key).
 IngressRule
-  host                           string                The host of the request; *.example.com matches one more label,
+  host                           ingress-host          The host of the request; *.example.com matches one more label,
                                                        and every host matches if it is missing.
   http                           HTTPIngressRuleValue  The paths.
 HTTPIngressRuleValue
   paths!                         [HTTPIngressPath]     The longest path that matches applies.
 HTTPIngressPath
-  path                           string                The path of the request, beginning with /.
-  pathType!                      Exact|ImplementationSpecific|Prefix
+  path                           ruled                 The path of the request, beginning with /.
+  pathType!*                     Exact|ImplementationSpecific|Prefix
                                                        Exact compares the whole path, Prefix compares it element by
                                                        element from the start. ImplementationSpecific is up to the
                                                        ingress controller.
-  backend!                       IngressBackend        Gets the matching requests.
+  backend!                       IngressBackend = {}   Gets the matching requests.
 IngressBackend
   service                        IngressServiceBackend  A Service.
-  resource                       TypedLocalObjectReference  Another object, if the ingress controller supports it.
+  resource                       TypedLocalObjectReference unchecked
+                                                       Another object, if the ingress controller supports it.
 IngressServiceBackend
   name!                          dns-label             The name of the Service, in the same namespace.
   port                           ServiceBackendPort    The port of the Service.
-ServiceBackendPort
-  name                           port-name             The name of the port. Cannot be combined with `number`.
-  number?                        port                  The number of the port.
+ServiceBackendPort atomic
+  name                           ruled                 The name of the port. Cannot be combined with `number`.
+  number?                        int32                 The number of the port.
 IngressStatus
-  loadBalancer                   LoadBalancerStatus    The addresses at which the Ingress is reachable.
+  loadBalancer                   IngressLoadBalancerStatus  The addresses at which the Ingress is reachable.
+IngressLoadBalancerStatus
+  ingress                        [IngressLoadBalancerIngress]  The addresses at which the load balancer is reachable.
+IngressLoadBalancerIngress
+  ip                             ip                    An IP address.
+  hostname                       host-name             A DNS name.
+  ports                          [PortStatus]          The state of each port.
 
 IngressClass                     Selects the ingress controller for Ingresses.
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta
-  spec                           IngressClassSpec
+  spec!                          IngressClassSpec = {}
 IngressClassSpec
-  controller                     string                The name of the ingress controller, such as
+  controller!                    ruled                 The name of the ingress controller, such as
                                                        example.com/ingress-controller. Cannot be changed.
   parameters                     IngressClassParametersReference  An object with settings for the ingress controller.
 IngressClassParametersReference
-  apiGroup                       string                The API group of the object; empty for the core group.
-  kind!                          string                The kind of the object.
-  name!                          string                The name of the object.
+  apiGroup                       ruled                 The API group of the object; empty for the core group.
+  kind                           ruled                 The kind of the object.
+  name                           ruled                 The name of the object.
   scope                          Cluster|Namespace = Cluster
                                                        Whether the object is in a namespace or belongs to the cluster.
-  namespace                      string                The namespace of the object, for the scope Namespace.
+  namespace                      ruled                 The namespace of the object, for the scope Namespace.
 
 NetworkPolicy                    The connections that pods may accept and open.
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta
-  spec                           NetworkPolicySpec
+  spec                           NetworkPolicySpec = {}
 NetworkPolicySpec
   podSelector                    LabelSelector = {}    The pods that the policy is about; {} selects all pods of the
                                                        namespace.
@@ -78,38 +85,38 @@ NetworkPolicyEgressRule
   to                             [NetworkPolicyPeer]   The destinations; all if it is empty.
 NetworkPolicyPort
   protocol                       SCTP|TCP|UDP = TCP    The transport protocol.
-  port                           int-or-string         The number or the name of the port; all ports if it is missing.
-  endPort                        port                  The last port of a range that begins at `port`.
+  port                           port-or-name          The number or the name of the port; all ports if it is missing.
+  endPort                        int32                 The last port of a range that begins at `port`.
 NetworkPolicyPeer
   podSelector                    LabelSelector         Pods, of this namespace or of those that namespaceSelector
                                                        selects.
   namespaceSelector              LabelSelector         Namespaces; {} selects all.
   ipBlock                        IPBlock               A range of addresses. Cannot be combined with the selectors.
 IPBlock
-  cidr!                          string                The range, such as 192.168.1.0/24.
-  except                         [string]              Ranges inside it that are excluded.
+  cidr!                          cidr                  The range, such as 192.168.1.0/24.
+  except                         [ruled]               Ranges inside it that are excluded.
 
 ServiceCIDR                      A range of addresses for Services. This cluster allocates from `kubernetes` only.
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta
-  spec!                          ServiceCIDRSpec
+  spec!                          ServiceCIDRSpec = {}
   status                         ServiceCIDRStatus
 ServiceCIDRSpec
-  cidrs!                         [cidr]                At most one range for each IP family.
+  cidrs!                         [canonical-cidr]      At most one range for each IP family.
 ServiceCIDRStatus
-  conditions                     [Condition] by type   Whether addresses are allocated from it.
+  conditions                     [Condition] by type repeats  Whether addresses are allocated from it.
 
 IPAddress                        An address that is in use. Its name is the address.
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta
-  spec!                          IPAddressSpec
+  spec!                          IPAddressSpec = {}
 IPAddressSpec
-  parentRef!                     ParentReference       The object that has the address.
+  parentRef!*                    ParentReference       The object that has the address.
 ParentReference
-  group                          string                The API group of the object.
-  resource!                      string                Such as services.
-  namespace                      string                The namespace of the object.
-  name!                          string                The name of the object.
+  group                          dns-subdomain         The API group of the object.
+  resource!                      path-segment          Such as services.
+  namespace                      path-segment          The namespace of the object.
+  name!                          path-segment          The name of the object.
 """

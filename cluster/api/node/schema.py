@@ -5,13 +5,13 @@ RuntimeClass                     A container runtime that pods can select.
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta
-  handler!                       dns-label             The name of the runtime in the configuration of the nodes. Cannot
+  handler!0                      dns-label             The name of the runtime in the configuration of the nodes. Cannot
                                                        be changed.
   overhead                       Overhead              Resources that a pod needs in addition to its containers.
   scheduling                     Scheduling            The nodes that have this runtime.
 Overhead
-  podFixed                       resources             The resources for each pod.
+  podFixed                       resources at ../limits  The resources for each pod.
 Scheduling
-  nodeSelector                   labels                Labels of the nodes.
-  tolerations                    [Toleration]          Tolerations to add to the pods.
+  nodeSelector                   labels atomic         Labels of the nodes.
+  tolerations                    [Toleration] at tolerations  Tolerations to add to the pods.
 """

@@ -18,14 +18,14 @@ PodDisruptionBudgetSpec
                                                        AlwaysAllow permits the eviction of pods that are not ready at
                                                        any time, IfHealthyBudget only while enough others are.
 PodDisruptionBudgetStatus
-  observedGeneration             int                   The metadata.generation that this status is about.
-  disruptionsAllowed             int = 0               The number of pods that can be evicted now.
-  currentHealthy                 int = 0               The number of pods that are ready.
-  desiredHealthy                 int = 0               The number of pods that must be ready.
-  expectedPods                   int = 0               The number of pods that the budget counts.
+  observedGeneration             int64                 The metadata.generation that this status is about.
+  disruptionsAllowed             int32(0..) = 0        The number of pods that can be evicted now.
+  currentHealthy                 int32(0..) = 0        The number of pods that are ready.
+  desiredHealthy                 int32(0..) = 0        The number of pods that must be ready.
+  expectedPods                   int32(0..) = 0        The number of pods that the budget counts.
   disruptedPods                  {time}                Pods that were evicted but are not deleted yet, with the time of
                                                        the eviction.
-  conditions                     [Condition] by type   Whether a disruption is allowed.
+  conditions                     [MetaCondition] by type  Whether a disruption is allowed.
 
 Eviction                         Deletes a pod if its PodDisruptionBudget allows it.
   apiVersion                     string

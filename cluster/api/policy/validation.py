@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from cluster.api.field_errors import ROOT, Errors, at
-from cluster.api.field_validation import at_most_100_percent, label_selector
+from cluster.api.field_validation import at_most_100_percent
 from cluster.api.meta import Object
 
 _SPEC = at(ROOT, "spec")
@@ -18,4 +18,3 @@ def disruption_budget(obj: Object, errors: Errors) -> None:
         at_most_100_percent(least, at(_SPEC, "minAvailable"), errors)
     if most is not None:
         at_most_100_percent(most, at(_SPEC, "maxUnavailable"), errors)
-    label_selector(spec.get("selector"), at(_SPEC, "selector"), errors)

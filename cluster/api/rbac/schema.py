@@ -19,32 +19,32 @@ AggregationRule
   clusterRoleSelectors           [LabelSelector]       Labels of the ClusterRoles to collect. One matching selector is
                                                        enough.
 PolicyRule
-  verbs                          [string]              Such as get, list, watch, create, update, patch or delete; *
+  verbs                          [text]                Such as get, list, watch, create, update, patch or delete; *
                                                        allows all.
-  apiGroups                      [string]              API groups of the resources; "" is the core group, * allows all.
-  resources                      [string]              Such as pods, or pods/log for a subresource; * allows all.
-  resourceNames                  [string]              Restricts the rule to objects with these names.
-  nonResourceURLs                [string]              Paths such as /healthz or /metrics/*. Only in a ClusterRole.
+  apiGroups                      [text]                API groups of the resources; "" is the core group, * allows all.
+  resources                      [text]                Such as pods, or pods/log for a subresource; * allows all.
+  resourceNames                  [text]                Restricts the rule to objects with these names.
+  nonResourceURLs                [text]                Paths such as /healthz or /metrics/*. Only in a ClusterRole.
 
 RoleBinding                      Grants the permissions of a role in one namespace.
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta
   subjects                       [Subject]             The users, groups and service accounts that get the permissions.
-  roleRef!                       RoleRef               A Role of this namespace or a ClusterRole. Cannot be changed.
+  roleRef!                       RoleRef = {}          A Role of this namespace or a ClusterRole. Cannot be changed.
 ClusterRoleBinding               Grants the permissions of a ClusterRole in the whole cluster.
   apiVersion                     string
   kind                           string
   metadata                       ObjectMeta
   subjects                       [Subject]             The users, groups and service accounts that get the permissions.
-  roleRef!                       RoleRef               The ClusterRole. Cannot be changed.
-Subject
-  kind!                          string                User, Group or ServiceAccount.
-  name                           string                The name of the user, group or service account.
-  namespace                      string                The namespace of the service account.
-  apiGroup                       string                Set by the server.
-RoleRef
-  apiGroup                       string                Set by the server.
-  kind                           string                Role or ClusterRole.
-  name                           string                The name of the role.
+  roleRef!                       RoleRef = {}          The ClusterRole. Cannot be changed.
+Subject atomic
+  kind!0                         Group|ServiceAccount|User  User, Group or ServiceAccount.
+  name!                          ruled                 The name of the user, group or service account.
+  namespace                      ruled                 The namespace of the service account.
+  apiGroup                       ruled                 Set by the server.
+RoleRef atomic
+  apiGroup                       ruled                 Set by the server.
+  kind                           ruled                 Role or ClusterRole.
+  name!                          path-segment          The name of the role.
 """

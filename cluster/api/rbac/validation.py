@@ -7,9 +7,9 @@ from typing import Any
 
 from cluster.api import formats
 from cluster.api.field_errors import ROOT, Errors, Path, at
-from cluster.api.field_validation import label_selector
 from cluster.api.meta import Object
 from cluster.api.rbac.defaults import GROUP
+from cluster.api.schema import REGISTRY
 
 Map = Mapping[str, Any]
 
@@ -30,7 +30,10 @@ def cluster_role(obj: Object, errors: Errors) -> None:
     if not selectors:
         errors.required(place, "at least one clusterRoleSelector required if aggregationRule is non-nil")
     for index, selector in enumerate(selectors):
-        label_selector(selector, at(place, index), errors)
+        found = Errors()
+        REGISTRY.struct("LabelSelector").check(selector, ROOT, found)
+        if found.found:
+            errors.invalid(at(place, index), selector, "invalid label selector.")
 
 
 def _policy_rule(rule: Map, path: Path, errors: Errors, namespaced: bool) -> None:
@@ -63,19 +66,12 @@ def _binding(obj: Object, errors: Errors, kinds: tuple[str, ...], namespaced: bo
         errors.unsupported(at(place, "apiGroup"), ref.get("apiGroup", ""), [GROUP])
     if ref.get("kind") not in kinds:
         errors.unsupported(at(place, "kind"), ref.get("kind", ""), kinds)
-    name = ref.get("name") or ""
-    if not name:
-        errors.required(at(place, "name"))
-    elif wrong := formats.path_segment(name):
-        errors.invalid(at(place, "name"), name, wrong)
     for index, subject in enumerate(obj.get("subjects") or ()):
         _subject(subject, at(ROOT, "subjects", index), errors, namespaced)
 
 
 def _subject(subject: Map, path: Path, errors: Errors, namespaced: bool) -> None:
     kind, name, group = subject["kind"], subject.get("name") or "", subject.get("apiGroup") or ""
-    if not name:
-        errors.required(at(path, "name"))
     match kind:
         case "ServiceAccount":
             if name and (wrong := formats.dns_subdomain(name)):
@@ -87,8 +83,6 @@ def _subject(subject: Map, path: Path, errors: Errors, namespaced: bool) -> None
         case "User" | "Group":
             if group != GROUP:
                 errors.unsupported(at(path, "apiGroup"), group, [GROUP])
-        case _:
-            errors.unsupported(at(path, "kind"), kind, ["ServiceAccount", "User", "Group"])
 
 
 def binding_update(new: Object, old: Object, errors: Errors) -> None:

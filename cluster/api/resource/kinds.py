@@ -10,11 +10,12 @@ from cluster.api.schema import REGISTRY
 _GROUP = "resource.k8s.io"
 _OF_SLICE = ("spec.driver", "spec.nodeName", "spec.pool.name")
 
-REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS)
+REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS, formats=validation._FORMATS, rules=validation._RULES)
 KINDS = (
     Kind("DeviceClass", _GROUP, "v1", "deviceclasses", "deviceclass", namespaced=False),
     Kind("ResourceClaim", _GROUP, "v1", "resourceclaims", "resourceclaim", status=True, generation=False,
-         validate=validation.claim, validate_update=immutable("spec"), printer=printers.CLAIM),
+         validate=validation.claim, validate_update=immutable("spec"),
+         validate_status_update=validation._claim_status_update, printer=printers.CLAIM),
     Kind("ResourceClaimTemplate", _GROUP, "v1", "resourceclaimtemplates", "resourceclaimtemplate", generation=False,
          validate=validation.claim_template, validate_update=immutable("spec")),
     Kind("ResourceSlice", _GROUP, "v1", "resourceslices", "resourceslice", namespaced=False, fields=_OF_SLICE,

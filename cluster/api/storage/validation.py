@@ -3,33 +3,64 @@
 from __future__ import annotations
 
 from cluster.api import formats
-from cluster.api.core.volume_validation import driver_name, sources
-from cluster.api.field_errors import ROOT, Errors, at
-from cluster.api.field_validation import check_immutable
+from cluster.api.core.volume_validation import driver_name, volume_spec
+from cluster.api.field_errors import ROOT, Errors, Path, at
+from cluster.api.field_validation import _unique_items, _unique_names, check_immutable
 from cluster.api.meta import Object
+from cluster.api.schema import REGISTRY
 
 _SPEC = at(ROOT, "spec")
+_INLINE = {"persistentVolumeReclaimPolicy": "Retain", "volumeMode": "Filesystem"}
 MAX_PARAMETERS, MAX_PARAMETERS_BYTES = 512, 256 * 1024
 """Parameters of a StorageClass: their number, and the characters of all keys and values."""
 
 
 def storage_class(obj: Object, errors: Errors) -> None:
     provisioner = obj["provisioner"]
-    if wrong := formats.qualified_name(provisioner.lower()):
+    if provisioner and (wrong := formats.qualified_name(provisioner.lower())):
         errors.invalid(at(ROOT, "provisioner"), provisioner, wrong)
-    parameters, path = obj.get("parameters") or {}, at(ROOT, "parameters")
+    _parameters(obj.get("parameters") or {}, errors)
+    seen = []
+    for index, term in enumerate(obj.get("allowedTopologies") or ()):
+        expressions, path = term.get("matchLabelExpressions") or (), at(ROOT, "allowedTopologies", index)
+        path = at(path, "matchLabelExpressions")
+        _unique_names(expressions, path, errors, "key")
+        for number, each in enumerate(expressions):
+            _unique_items(each["values"], at(path, number, "values"), errors)
+        meaning = {each["key"]: set(each["values"]) for each in expressions}
+        if meaning in seen or not meaning:
+            errors.duplicate(path, "")
+        seen.append(meaning)
+
+
+def _parameters(parameters: Object, errors: Errors) -> None:
+    path = at(ROOT, "parameters")
     if len(parameters) > MAX_PARAMETERS:
-        errors.too_long(path, f"Provisioner Parameters may not have more than {MAX_PARAMETERS} entries")
+        errors.too_long(path, f"may not have more than {MAX_PARAMETERS} entries")
     if "" in parameters:
         errors.invalid(path, 0, "field can not be empty.")
     if sum(len(key) + len(value) for key, value in parameters.items()) > MAX_PARAMETERS_BYTES:
         errors.too_long(path, f"may not be more than {MAX_PARAMETERS_BYTES} bytes")
 
 
-def storage_class_update(new: Object, old: Object, errors: Errors) -> None:
-    for name in ("parameters", "provisioner", "reclaimPolicy"):
+def _attributes_class(obj: Object, errors: Errors) -> None:
+    if obj["driverName"] and (wrong := formats.qualified_name(obj["driverName"].lower())):
+        errors.invalid(at(ROOT, "driverName"), obj["driverName"], wrong)
+    _parameters(obj["parameters"], errors)
+
+
+def _attributes_class_update(new: Object, old: Object, errors: Errors) -> None:
+    _refuse_changes(new, old, ("driverName", "parameters"), errors)
+
+
+def _refuse_changes(new: Object, old: Object, names: tuple[str, ...], errors: Errors) -> None:
+    for name in names:
         if (new.get(name) or None) != (old.get(name) or None):
             errors.forbidden(at(ROOT, name), f"updates to {name} are forbidden.")
+
+
+def storage_class_update(new: Object, old: Object, errors: Errors) -> None:
+    _refuse_changes(new, old, ("parameters", "provisioner", "reclaimPolicy"), errors)
     check_immutable(new.get("volumeBindingMode"), old.get("volumeBindingMode"), at(ROOT, "volumeBindingMode"), errors)
 
 
@@ -44,8 +75,31 @@ def attachment(obj: Object, errors: Errors) -> None:
         errors.required(path, "must specify exactly one of inlineVolumeSpec and persistentVolumeName")
     elif inline is None and not name:
         errors.required(at(path, "persistentVolumeName"), "must specify non empty persistentVolumeName")
-    elif inline is not None and set(sources(inline)) != {"csi"}:
-        errors.required(at(path, "inlineVolumeSpec"), "inlineVolumeSpec only supports csi volumes")
+    elif inline is not None:
+        _inline_volume(inline, at(path, "inlineVolumeSpec"), errors)
+
+
+def _source_defaults(source: Object) -> None:
+    """The defaults of a PersistentVolume say what an inline volume always is, so Kubernetes does not store them."""
+    spec = source.get("inlineVolumeSpec")
+    for name, only in _INLINE.items() if isinstance(spec, dict) else ():
+        if spec and spec.get(name) == only:
+            del spec[name]
+
+
+def _inline_volume(spec: Object, path: Path, errors: Errors) -> None:
+    """It is checked as the spec of a PersistentVolume, but has neither a claim nor a capacity."""
+    whole = {**spec, "capacity": {"storage": "1"}}
+    REGISTRY.struct("PersistentVolumeSpec").check(whole, path, errors)
+    volume_spec(whole, path, errors)
+    for name in ("claimRef", "capacity", "nodeAffinity", "storageClassName"):
+        if spec.get(name) or (name in spec and name in ("claimRef", "nodeAffinity")):
+            errors.forbidden(at(path, name), "may not be specified in the context of inline volumes")
+    for name, only in _INLINE.items():
+        if spec.get(name, only) != only:
+            errors.forbidden(at(path, name), f"may only be {only} in the context of inline volumes")
+    if "csi" not in spec:
+        errors.required(at(path, "csi"), "has to be specified in the context of inline volumes")
 
 
 def attachment_update(new: Object, old: Object, errors: Errors) -> None:
@@ -53,30 +107,32 @@ def attachment_update(new: Object, old: Object, errors: Errors) -> None:
 
 
 def driver(obj: Object, errors: Errors) -> None:
-    driver_name(obj["metadata"].get("name") or "", at(ROOT, "metadata", "name"), errors)
-    audiences: list[str] = []
-    for index, request in enumerate(obj["spec"].get("tokenRequests") or ()):
-        audience = request.get("audience") or ""
-        if audience in audiences:
-            errors.duplicate(at(_SPEC, "tokenRequests", index, "audience"), audience)
-        audiences.append(audience)
+    _unique_names(obj["spec"].get("tokenRequests") or (), at(_SPEC, "tokenRequests"), errors, "audience")
 
 
 def driver_update(new: Object, old: Object, errors: Errors) -> None:
-    for name in ("attachRequired", "volumeLifecycleModes"):
-        check_immutable(new["spec"].get(name), old["spec"].get(name), at(_SPEC, name), errors)
+    for name, shown in (("attachRequired", "attachedRequired"), ("volumeLifecycleModes", "volumeLifecycleModes")):
+        check_immutable(new["spec"].get(name), old["spec"].get(name), at(_SPEC, shown), errors)
 
 
 def csi_node(obj: Object, errors: Errors) -> None:
     for index, each in enumerate(obj["spec"].get("drivers") or ()):
         driver_name(each["name"], at(_SPEC, "drivers", index, "name"), errors)
-        if len(each["nodeID"]) > 192:
-            errors.too_long(at(_SPEC, "drivers", index, "nodeID"), "may not be more than 192 bytes")
+        path, keys = at(_SPEC, "drivers", index), each.get("topologyKeys") or []
+        if len(each["nodeID"]) > 256:
+            errors.invalid(at(path, "nodeID"), each["nodeID"], "must be 256 characters or less")
+        for number, key in enumerate(keys):
+            if not key:
+                errors.required(path, "a topology key may not be empty")
+            if key in keys[:number]:
+                errors.duplicate(path, key)
+            if wrong := formats.qualified_name(key):
+                errors.invalid(path, key, wrong)
 
 
 def csi_node_update(new: Object, old: Object, errors: Errors) -> None:
-    """Drivers can be added and removed, but not changed."""
-    known = {each["name"]: each for each in old["spec"].get("drivers") or ()}
-    for index, each in enumerate(new["spec"].get("drivers") or ()):
-        if each["name"] in known and each != known[each["name"]]:
-            errors.invalid(at(_SPEC, "drivers", index), each, "field is immutable")
+    """Drivers can be added and removed. Of those that stay, only `allocatable` can change."""
+    known = {each["name"]: {**each, "allocatable": None} for each in old["spec"].get("drivers") or ()}
+    for each in new["spec"].get("drivers") or ():
+        if each["name"] in known and {**each, "allocatable": None} != known[each["name"]]:
+            errors.invalid(at(_SPEC, "drivers"), each, "field is immutable")

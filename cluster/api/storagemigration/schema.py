@@ -13,6 +13,6 @@ GroupResource
   group                          dns-subdomain         The API group; empty for the core group.
   resource!                      dns-label             Such as secrets.
 StorageVersionMigrationStatus
-  conditions                     [Condition] by type   Whether it runs, has succeeded or has failed.
-  resourceVersion                string                Objects written after this version are left alone.
+  conditions                     [MetaCondition] by type  Whether it runs, has succeeded or has failed.
+  resourceVersion                text                  Objects written after this version are left alone.
 """

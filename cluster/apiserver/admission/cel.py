@@ -1,9 +1,7 @@
-"""CEL expressions: compiled once, evaluated within a limit on their steps, with plain values in and out.
+"""CEL expressions: parsed once, checked when they are written, and evaluated within a limit on their steps.
 
-The language is cel-python's; Kubernetes' libraries of strings, lists, regular expressions, sets and quantities are in
-`celfunctions.py`. Not supported: optional types (`.?`), url, ip, cidr, authorizer.
-
-cel-python is imported with the first expression, so that a cluster without expressions starts faster.
+The language is in `_cel/`, and the functions that Kubernetes adds to it are in `celfunctions.py`. Both are imported
+with the first expression, so that a cluster without expressions starts faster.
 """
 
 from __future__ import annotations
@@ -14,12 +12,14 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    import lark
+    from cluster.apiserver.admission._cel.checker import Checked
+    from cluster.apiserver.admission._cel.signatures import Type
+    from cluster.apiserver.admission._cel.syntax import CompileError, Node
 
-STEPS = 10_000
-"""Of all the expressions of one policy on one request: half a second of a processor at the most."""
+STEPS = 200_000
+"""The steps of all expressions of one policy on one request, which take about half a second of a processor."""
 MAX_LENGTH = 16_384
-"""Letters of an expression."""
+"""The most characters of an expression."""
 
 
 class CelError(Exception):
@@ -34,132 +34,76 @@ class BudgetExceeded(Exception):
 class CostBudget:
     left: int = STEPS
 
-    def step(self) -> None:
-        self.left -= 1
+    def step(self, count: int = 1) -> None:
+        self.left -= count
         if self.left < 0:
             raise BudgetExceeded
 
 
 def to_cel_value(plain: Any) -> Any:
-    """A plain value as expressions take it; convert an object once for all of them."""
-    from celpy.adapter import json_to_cel
-
-    return None if plain is None else json_to_cel(plain)
+    """Returns a value of JSON as expressions take it, which is unchanged."""
+    return plain
 
 
 class CelProgram:
-    """One expression. `names`: the variables in it, which the caller has to provide."""
+    """One parsed expression."""
 
     def __init__(self, text: str) -> None:
+        from cluster.apiserver.admission._cel.syntax import CompileError, parse
+        from cluster.apiserver.admission.celfunctions import NAMESPACES
+
+        if type(text) is not str or not text.strip():
+            raise CelError("compilation failed: expression is required")
+        if len(text) > MAX_LENGTH:
+            raise CelError(f"compilation failed: the expression has more than {MAX_LENGTH} letters")
         self.text = text
-        self._tree = _parsed(text)
+        try:
+            self._tree = parse(text, frozenset(NAMESPACES))
+        except CompileError as error:
+            raise self._refusal(error) from None
 
     def evaluate(self, values: Mapping[str, Any], budget: CostBudget) -> Any:
-        """The plain value. `values`: made by `to_cel_value`. CelError or BudgetExceeded."""
-        from celpy.evaluation import Activation, CELEvalError
+        """Returns the value as JSON has it; raises CelError or BudgetExceeded."""
+        from cluster.apiserver.admission._cel.values import plain
 
-        from cluster.apiserver.admission.celfunctions import FUNCTIONS, NAMESPACES
+        return plain(self._value(values, budget))
 
-        activation = Activation(vars={**NAMESPACES, **values}, functions=FUNCTIONS)
+    def _value(self, values: Mapping[str, Any], budget: CostBudget) -> Any:
+        """Returns the value as other expressions take it."""
+        from cluster.apiserver.admission._cel.evaluator import Evaluator
+        from cluster.apiserver.admission._cel.values import Failure
+
         try:
-            return _plain(_evaluator()(self._tree, activation, budget).evaluate())
-        except CELEvalError as error:
-            raise CelError(_words(error)) from None
-        except (RecursionError, ValueError, TypeError, KeyError, AttributeError, IndexError, ArithmeticError) as error:
-            raise CelError(f"{type(error).__name__}: {str(error)[:200]}") from None
+            return Evaluator(budget.step).value(self._tree, values)
+        except Failure as error:
+            raise CelError(str(error)[:300]) from None
+        except RecursionError:
+            raise CelError("the value is nested too deeply") from None
+
+    def _check(self, variables: Mapping[str, Type], structs: Mapping[str, Type] | None = None) -> Checked:
+        """Returns the type and the estimated cost; raises CelError."""
+        from cluster.apiserver.admission._cel.checker import Checker
+        from cluster.apiserver.admission._cel.syntax import CompileError
+
+        try:
+            return Checker(structs or {}).check(self._tree, variables)
+        except CompileError as error:
+            raise self._refusal(error) from None
+
+    def _uses(self, variable: str) -> bool:
+        def within(node: Node) -> bool:
+            return node.value == variable if node.form == "name" else any(map(within, node.args))
+
+        return variable in self.text and within(self._tree)
+
+    def _refusal(self, error: CompileError) -> CelError:
+        *earlier, start = self.text[: error.at].split("\n")
+        line = self.text.split("\n")[len(earlier)]
+        marked = f"\n | {line}\n | {'.' * len(start)}^" if len(line) <= 500 else ""
+        return CelError(f"compilation failed: ERROR: <input>:{len(earlier) + 1}:{len(start) + 1}: {error}{marked}")
 
 
 @lru_cache(maxsize=1024)
 def compile_program(text: str) -> CelProgram:
-    """CelError for what cannot be read."""
+    """Parses an expression; raises CelError."""
     return CelProgram(text)
-
-
-@lru_cache(maxsize=1)
-def _environment() -> Any:
-    import celpy
-
-    return celpy.Environment()
-
-
-def _parsed(text: str) -> lark.Tree[Any]:
-    from celpy.celparser import CELParseError
-
-    if type(text) is not str or not text.strip():
-        raise CelError("compilation failed: expression is required")
-    if len(text) > MAX_LENGTH:
-        raise CelError(f"compilation failed: the expression has more than {MAX_LENGTH} letters")
-    try:
-        tree: lark.Tree[Any] = _environment().compile(text)
-    except CELParseError as error:
-        where = f"{error.line}:{error.column}" if error.line else "1:1"
-        raise CelError(f"compilation failed: ERROR: <input>:{where}: Syntax error") from None
-    except (RecursionError, ValueError) as error:
-        raise CelError(f"compilation failed: {type(error).__name__}") from None
-    return tree
-
-
-@lru_cache(maxsize=1)
-def _evaluator() -> Any:
-    """cel-python's evaluator, which counts its steps."""
-    from celpy import celtypes
-    from celpy.evaluation import CELEvalError, Evaluator
-
-    class Counting(Evaluator):
-        def __init__(self, ast: Any, activation: Any, budget: CostBudget) -> None:
-            super().__init__(ast, activation)
-            self.budget = budget
-
-        def sub_evaluator(self, ast: Any) -> Any:
-            self.budget.step()
-            return Counting(ast, self.activation, self.budget)
-
-        def visit_children(self, tree: Any) -> Any:
-            self.budget.step()
-            return super().visit_children(tree)
-
-        def member_object(self, tree: Any) -> Any:
-            """Object.spec{...} and JSONPatch{...} are maps."""
-            type, *fields = tree.children
-            if next(type.scan_values(bool), "") not in ("Object", "JSONPatch"):
-                return super().member_object(tree)
-            parts = fields[0].children if fields else []
-            found = celtypes.MapType()
-            for name, expression in zip(parts[::2], parts[1::2], strict=True):
-                value: Any = self.visit(expression)
-                if isinstance(value, CELEvalError):
-                    return value
-                found[celtypes.StringType(name.value)] = value
-            return found
-
-    return Counting
-
-
-def _plain(value: Any) -> Any:
-    from celpy import celtypes
-
-    match value:
-        case None | bool():
-            return value
-        case Exception():  # cel-python leaves an error in the list or map in which it arose
-            raise value
-        case celtypes.BoolType():
-            return bool(value)
-        case celtypes.MapType():
-            return {str(key): _plain(item) for key, item in value.items()}
-        case celtypes.ListType() | list():
-            return [_plain(item) for item in value]
-        case int():
-            return int(value)
-        case float():
-            return float(value)
-        case str():
-            return str(value)
-    return str(value)
-
-
-def _words(error: Any) -> str:
-    text = str(error.args[0]) if error.args else "no value"
-    if text.startswith("no such member in mapping: "):
-        return "no such key: " + text.removeprefix("no such member in mapping: ").strip("'")
-    return text.partition(" (in activation")[0][:300]

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 
 from cluster.apiserver.admission import (
+    _adminaccess,
+    _runtimeclass,
     addon_hints,
     defaultclasses,
     limitranger,
@@ -27,11 +29,14 @@ PLUGINS: tuple[Plugin, ...] = (
     podsecurity.PLUGIN,
     podsecurity.NAMESPACES,
     priority.PLUGIN,
+    priority._SYSTEM_CLASSES,
     tolerationseconds.PLUGIN,
     defaultclasses.STORAGE,
     storageobjects.RESIZE,
     storageobjects.PROTECTION,
+    _runtimeclass.PLUGIN,
     defaultclasses.INGRESS,
+    _adminaccess.PLUGIN,
     addon_hints.BALANCER,
     addon_hints.INGRESS,
 )

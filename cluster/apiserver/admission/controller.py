@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
 from typing import Any
 
 from cluster.api.defaults import default
@@ -20,7 +21,7 @@ from cluster.apiserver.admission.mutating_policies import BoundPolicy
 from cluster.apiserver.admission.quota_accessor import QuotaAccessor
 from cluster.apiserver.admission.review import APISERVER_USER, CREATE, Object, Plugin, Review, Sources
 from cluster.apiserver.admission.webhooks import MUTATING, VALIDATING, Webhook, WebhookEndpoint
-from cluster.apiserver.auth.attributes import UserInfo
+from cluster.apiserver.auth.attributes import Attributes, UserInfo
 from cluster.apiserver.auth.bus_users import user_of_host
 from cluster.apiserver.call import Call
 from cluster.apiserver.storage.objects import ObjectStorage
@@ -62,6 +63,10 @@ class AdmissionController:
     def add_plugins(self, plugins: Iterable[Plugin]) -> None:
         """Plugins that need the authorizers, too."""
         self._chain = self._chain.with_plugins(plugins)
+
+    def _authorize_with(self, is_allowed: Callable[[UserInfo, Attributes], bool]) -> None:
+        """Sets the function behind the variable `authorizer` of expressions."""
+        self._chain.sources = replace(self._chain.sources, is_allowed=is_allowed)
 
     def review(
         self, kind: Kind, what: tuple[str, str], call: Call, obj: Object | None, old: Object | None = None

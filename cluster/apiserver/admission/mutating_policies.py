@@ -11,11 +11,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster.api import field_sets, patch, strict_fields
-from cluster.api.field_errors import ROOT, Errors, FieldError, at
+from cluster.api.field_errors import Errors, FieldError
 from cluster.api.meta import name_of
 from cluster.api.schema import REGISTRY
 from cluster.apiserver.admission import policies
-from cluster.apiserver.admission.cel import BudgetExceeded, CelError, CostBudget, compile_program, to_cel_value
+from cluster.apiserver.admission.cel import BudgetExceeded, CelError, CostBudget, compile_program
 from cluster.apiserver.admission.review import Object, Review, Sources
 from cluster.apiserver.admission.rules import CelVariables, match_conditions_hold
 from cluster.apiserver.admission.webhooks import replace_object
@@ -47,8 +47,8 @@ def mutate(bound: BoundPolicy, review: Review, sources: Sources) -> None:
     """Changes review.obj. Invalid for a failure, unless the policy ignores it."""
     spec, facts = bound.policy["spec"], CelVariables(review, sources)
     with _failure_policy(bound, review):
-        for parameters in policies.parameters_of(spec, bound.binding["spec"], facts):
-            budget, params = CostBudget(), to_cel_value(parameters)
+        for params in policies.parameters_of(spec, bound.binding["spec"], facts):
+            budget = CostBudget()
             for mutation in spec["mutations"] if match_conditions_hold(spec, facts, budget, params=params) else ():
                 values = {**facts.values(), "params": params}
                 values["variables"] = policies.variables_of(spec, values, budget)
@@ -58,13 +58,11 @@ def mutate(bound: BoundPolicy, review: Review, sources: Sources) -> None:
 
 
 def syntax_errors(policy: Object) -> list[FieldError]:
-    """Of the mutations of a policy that is valid otherwise."""
+    """Returns the errors of the expressions of a policy that is valid otherwise."""
+    from cluster.apiserver.admission._expressions import CHECKS  # slow to import, and rarely needed
+
     errors = Errors()
-    for index, mutation in enumerate(policy["spec"]["mutations"]):
-        try:
-            compile_program(_expression(mutation))
-        except CelError as error:
-            errors.invalid(at(ROOT, "spec", "mutations", index), _expression(mutation), str(error))
+    CHECKS[POLICY](policy, errors)
     return errors.found
 
 

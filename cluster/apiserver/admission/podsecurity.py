@@ -43,6 +43,9 @@ def policy_of(namespace: Object | None, mode: str) -> LevelVersion:
     """An unknown level counts as restricted, an unknown version as latest (Kubernetes: PolicyToEvaluate)."""
     labels = labels_of(namespace or {})
     level = labels.get(PREFIX + mode)
+    if level is None and mode == "warn" and labels.get(PREFIX + "enforce") in LEVELS:
+        level, enforced = policy_of(namespace, "enforce")  # so that a Deployment warns of pods that will be refused
+        labels = {f"{PREFIX}warn-version": enforced, **labels}
     if level is None:
         return LevelVersion()
     version = labels.get(f"{PREFIX}{mode}-version", "latest")
@@ -69,7 +72,7 @@ def check(review: Review, sources: Sources) -> None:
         return
     is_pod = review.kind.kind == "Pod"
     pod = review.current
-    if review.operation == UPDATE and (not is_pod or not _affects_policy(pod, review.old or {})):
+    if review.operation == UPDATE and is_pod and not _affects_policy(pod, review.old or {}):
         return
     for step in () if is_pod else _TEMPLATES[review.kind.kind]:
         inner = pod.get(step)

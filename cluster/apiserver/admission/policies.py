@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
 from cluster.api.kinds import key_for
 from cluster.api.meta import labels_of, name_of
 from cluster.api.selectors import from_label_selector
-from cluster.apiserver.admission.cel import BudgetExceeded, CelError, CostBudget, compile_program, to_cel_value
+from cluster.apiserver.admission.cel import BudgetExceeded, CelError, CostBudget, compile_program
 from cluster.apiserver.admission.review import Object, Review, Sources, maps
 from cluster.apiserver.admission.rules import CelVariables, match_conditions_hold, matches
 from cluster.errors import REASONS, StatusError
@@ -74,7 +75,7 @@ def _failures(policy: Object, binding: Object, facts: CelVariables) -> Iterator[
     try:
         for params in parameters_of(spec, bound, facts):
             budget = CostBudget()
-            values = {"params": to_cel_value(params)}
+            values = {"params": params}
             if match_conditions_hold(spec, facts, budget, **values):
                 yield from _validations(spec, (names, action), facts, budget, values)
     except CelError as error:
@@ -147,15 +148,11 @@ def _validations(
 
 def variables_of(spec: Object, values: dict[str, Any], budget: CostBudget) -> Any:
     """Each may use those before it. One that cannot be evaluated is missing: only expressions that use it fail."""
-    from celpy import celtypes
-
-    found = celtypes.MapType()
+    found: dict[str, Any] = {}
     for each in maps(spec.get("variables")):
-        try:
-            value = compile_program(each.get("expression", "")).evaluate({**values, "variables": found}, budget)
-        except CelError:
-            continue
-        found[celtypes.StringType(each.get("name", ""))] = to_cel_value(value)
+        with suppress(CelError):
+            program = compile_program(each.get("expression", ""))
+            found[each.get("name", "")] = program._value({**values, "variables": dict(found)}, budget)
     return found
 
 

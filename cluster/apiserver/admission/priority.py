@@ -5,12 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from cluster.api.meta import name_of
-from cluster.apiserver.admission.review import CREATE, UPDATE, Object, Plugin, Review, Sources
+from cluster.api.scheduling.validation import _SYSTEM_VALUES
+from cluster.apiserver.admission.review import CREATE, DELETE, UPDATE, Object, Plugin, Review, Sources
 
-SYSTEM_PRIORITIES: Mapping[str, int] = {
-    "system-cluster-critical": 2_000_000_000,
-    "system-node-critical": 2_000_001_000,
-}
+SYSTEM_PRIORITIES: Mapping[str, int] = _SYSTEM_VALUES
 
 
 def compute(review: Review, sources: Sources) -> None:
@@ -78,6 +76,12 @@ def one_default(review: Review, sources: Sources) -> None:
             )
 
 
+def _keep_system_classes(review: Review, sources: Sources) -> None:
+    if review.name in SYSTEM_PRIORITIES:
+        raise review.forbidden("this is a system priority class and cannot be deleted")
+
+
+_SYSTEM_CLASSES = Plugin("SystemPriorityClasses", {DELETE: ("PriorityClass",)}, validate=_keep_system_classes)
 PLUGIN = Plugin(
     "Priority",
     {CREATE: ("Pod", "PriorityClass"), UPDATE: ("Pod", "PriorityClass")},

@@ -8,7 +8,7 @@ from typing import Any
 
 from cluster.api.kinds import Kind
 from cluster.apiserver import errors
-from cluster.apiserver.auth.attributes import UserInfo
+from cluster.apiserver.auth.attributes import Attributes, UserInfo
 from cluster.errors import StatusError
 
 Object = dict[str, Any]
@@ -69,6 +69,8 @@ class Sources:
     find: Callable[[str, str], Object | None]
     all: Callable[[str], Iterable[Object]]
     in_namespace: Callable[[str, str], Sequence[Object]]
+    is_allowed: Callable[[UserInfo, Attributes], bool] = lambda user, attributes: True
+    """Asks the authorizers. An apiserver without RBAC allows everything."""
 
 
 Step = Callable[[Review, Sources], None]

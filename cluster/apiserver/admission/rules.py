@@ -10,7 +10,7 @@ from typing import Any
 
 from cluster.api.meta import labels_of
 from cluster.api.selectors import from_label_selector
-from cluster.apiserver.admission.cel import BudgetExceeded, CelError, CostBudget, compile_program, to_cel_value
+from cluster.apiserver.admission.cel import BudgetExceeded, CelError, CostBudget, compile_program
 from cluster.apiserver.admission.review import Object, Review, Sources, maps
 
 EXEMPT = (
@@ -21,7 +21,7 @@ EXEMPT = (
 
 
 class CelVariables:
-    """The variables of a request's expressions, each converted once."""
+    """The variables of a request's expressions, each made once."""
 
     def __init__(self, review: Review, sources: Sources) -> None:
         self.review = review
@@ -29,16 +29,26 @@ class CelVariables:
         self._made: dict[str, Any] = {}
 
     def values(self) -> dict[str, Any]:
-        """object, oldObject, request and namespaceObject."""
+        """Returns object, oldObject, request, namespaceObject and authorizer."""
+        review = self.review
         if not self._made:
-            review = self.review
             self._made = {
-                "oldObject": to_cel_value(review.old),
-                "request": to_cel_value(admission_request(review)),
-                "namespaceObject": to_cel_value(self.namespace()),
+                "oldObject": review.old,
+                "request": admission_request(review),
+                "namespaceObject": self.namespace(),
+                "authorizer": self._authorizer(),
             }
         # The object changes on its way through the plugins and webhooks.
-        return {**self._made, "object": to_cel_value(self.review.obj)}
+        return {**self._made, "object": review.obj}
+
+    def _authorizer(self) -> Any:
+        from cluster.apiserver.admission._cel.values import Opaque
+
+        review = self.review
+        asking = {"allows": self.sources.is_allowed, "user": review.user}
+        target = {"group": review.kind.group, "resource": review.kind.plural, "subresource": review.subresource}
+        own = Opaque("ResourceCheck", {**asking, **target, "namespace": review.namespace, "name": review.name})
+        return Opaque("Authorizer", {**asking, "fields": {"requestResource": own}})
 
     def namespace(self) -> Object | None:
         if self.review.kind.key == "Namespace":

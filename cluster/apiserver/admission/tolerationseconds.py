@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster.apiserver.admission.review import CREATE, Plugin, Review, Sources
+from cluster.apiserver.admission.review import CREATE, UPDATE, Plugin, Review, Sources
 
 NOT_READY, UNREACHABLE = "node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"
 
@@ -20,4 +20,4 @@ def add(review: Review, sources: Sources) -> None:
         review.with_spec(tolerations=[*tolerations, *added])
 
 
-PLUGIN = Plugin("DefaultTolerationSeconds", {CREATE: ("Pod",)}, mutate=add)
+PLUGIN = Plugin("DefaultTolerationSeconds", {CREATE: ("Pod",), UPDATE: ("Pod",)}, mutate=add)

@@ -8,26 +8,41 @@ from __future__ import annotations
 from typing import Any
 
 from cluster.api import jsonpath
-from cluster.api.apiextensions.schema_validation import children
-from cluster.api.apiextensions.structural_schema import Rule, StructuralSchema
-from cluster.api.apiextensions.value_validation import type_name
+from cluster.api.apiextensions.schema_validation import _field_path, check_schema, children
+from cluster.api.apiextensions.structural_schema import Rule, StructuralSchema, parse_schema
+from cluster.api.apiextensions.validation import _distinct
+from cluster.api.apiextensions.value_validation import _NO_FIELD, _old_items, type_name
 from cluster.api.field_errors import ROOT, Errors, MapKey, Path, at
 from cluster.api.meta import Object
-from cluster.apiserver.admission.cel import BudgetExceeded, CelError, CostBudget, compile_program, to_cel_value
+from cluster.apiserver.admission.cel import STEPS, BudgetExceeded, CelError, CostBudget, compile_program
+
+_OBJECT_STEPS = 3 * STEPS
+"""The steps of all rules on one object. A Gateway with its 64 listeners compares each with each, twice."""
 
 
 def check(node: StructuralSchema, value: Any, old: Any, errors: Errors) -> None:
-    """Check a whole object; `old` None when it is new."""
-    _check(node, value, old, ROOT, errors, CostBudget())
+    """Checks a whole object; `old` is None when it is new."""
+    _check_value(node, value, old, ROOT, errors)
+
+
+def _check_value(node: StructuralSchema, value: Any, old: Any, path: Path, errors: Errors) -> None:
+    from cluster.apiserver.apiextensions._cel_types import typed  # slow to import, and rarely needed
+
+    try:
+        _check(node, typed(node, value), typed(node, old), path, errors, CostBudget(_OBJECT_STEPS))
+    except BudgetExceeded:
+        text = "validation failed due to running out of cost budget, no further validation rules will be run"
+        errors.invalid(path or _NO_FIELD, "object", text)
 
 
 def _check(node: StructuralSchema, value: Any, old: Any, path: Path, errors: Errors, budget: CostBudget) -> None:
+    """A value that has not changed need not meet rules that came later, except those that compare it with `oldSelf`."""
     if not node.has_rules or value is None:
         return
+    unchanged = value == old
     for rule in node.rules:
-        if rule.transition and old is None and not rule.optional_old:
-            continue
-        _evaluate(rule, value, old, path, errors, budget)
+        if (old is not None or rule.optional_old) if _is_transition(rule) else not unchanged:
+            _evaluate(node, rule, (value, old), path, errors, budget)
     if isinstance(value, dict):
         was = old if isinstance(old, dict) else {}
         for name, item in value.items():
@@ -36,63 +51,74 @@ def _check(node: StructuralSchema, value: Any, old: Any, path: Path, errors: Err
                 _check(inner, item, was.get(name), (path, name), errors, budget)
             elif node.additional is not None:
                 _check(node.additional, item, was.get(name), (path, MapKey(name)), errors, budget)
-    elif isinstance(value, list) and node.items is not None:
-        for index, item in enumerate(value):
-            _check(node.items, item, _old_item(node, item, old), (path, index), errors, budget)
+    elif isinstance(value, list) and node.items is not None and (node.list_type == "map" or not unchanged):
+        for index, (item, before) in enumerate(zip(value, _old_items(node, value, old), strict=True)):
+            _check(node.items, item, before, (path, index), errors, budget)
 
 
-def _old_item(node: StructuralSchema, item: Any, old: Any) -> Any:
-    """The same item in the old list, for lists whose items have keys."""
-    if node.list_type != "map" or not isinstance(old, list) or not isinstance(item, dict):
-        return None
-    keys = [item.get(key) for key in node.keys]
-    return next((each for each in old if [each.get(key) for key in node.keys] == keys), None)
+def _is_transition(rule: Rule) -> bool:
+    try:
+        return rule.transition and compile_program(rule.rule)._uses("oldSelf")
+    except CelError:
+        return False
 
 
-def _evaluate(rule: Rule, value: Any, old: Any, path: Path, errors: Errors, budget: CostBudget) -> None:
-    values = {"self": to_cel_value(value)}
-    if old is not None or rule.optional_old:
-        values["oldSelf"] = to_cel_value(old)
-    where = at(path, *rule.field_path.strip(".").split(".")) if rule.field_path else path
+def _evaluate(
+    node: StructuralSchema, rule: Rule, change: tuple[Any, Any], path: Path, errors: Errors, budget: CostBudget
+) -> None:
+    from cluster.apiserver.admission._cel.values import Optional, plain
+
+    value, old = change
+    values = {"self": value, "oldSelf": Optional(old is not None, old) if rule.optional_old else old}
     try:
         if compile_program(rule.rule).evaluate(values, budget) is True:
             return
-        text = rule.message or f"failed rule: {rule.rule}"
-        if rule.message_expression:
-            message = compile_program(rule.message_expression).evaluate(values, budget)
-            text = message if isinstance(message, str) and message.strip() else text
     except CelError as error:
-        text = f"rule evaluation error: {error}: evaluating rule: {rule.rule}"
-    except BudgetExceeded:
-        text = "validation failed due to running out of cost budget, no further validation rules will be run"
+        errors.invalid(path or _NO_FIELD, node.type, f"{error} evaluating rule: {rule.message or rule.rule}".strip())
+        return
+    text = _message(rule, values, budget)
     messages = {
         "FieldValueForbidden": f"Forbidden: {text}",
         "FieldValueRequired": f"Required value: {text}",
-        "FieldValueDuplicate": f"Duplicate value: {jsonpath.format_value(type_name(value))}",
+        "FieldValueDuplicate": f'Duplicate value: "{node.type}"',
     }
-    shown = type_name(value) if isinstance(value, dict | list) else jsonpath.format_value(value)
-    errors.add(where, rule.reason, messages.get(rule.reason, f'Invalid value: "{shown}": {text}'))
+    shown = type_name(value) if isinstance(value, dict | list) else jsonpath.format_value(plain(value))
+    where = at(path, *_field_path(node, rule.field_path)[0])
+    errors.add(where or _NO_FIELD, rule.reason, messages.get(rule.reason, f'Invalid value: "{shown}": {text}'))
+
+
+def _message(rule: Rule, values: dict[str, Any], budget: CostBudget) -> str:
+    """Returns the text of messageExpression; where that has none, the message, or else the rule."""
+    try:
+        text = compile_program(rule.message_expression).evaluate(values, budget) if rule.message_expression else None
+    except CelError:
+        text = None
+    if isinstance(text, str) and text.strip() and "\n" not in text.strip():
+        return text.strip()
+    return rule.message.strip() or f"failed rule: {rule.rule.strip()}"
 
 
 # ── definitions ─────────────────────────────────────────────────────────────────────────────────────────────
 
 
 def check_definition(definition: Object, errors: Errors) -> None:
-    """Compile every rule in the schemas of a definition that is valid otherwise."""
-    for index, version in enumerate(definition["spec"]["versions"]):
-        path = at(ROOT, "spec", "versions", index, "schema", "openAPIV3Schema")
-        _check_compiles(version["schema"]["openAPIV3Schema"], path, errors)
+    """Compiles the rules of each schema that is valid otherwise, and holds its defaults against them."""
+    for path, holder, _ in _distinct(definition["spec"]["versions"], "schema"):
+        schema, place, found = holder.get("openAPIV3Schema"), at(path, "openAPIV3Schema"), Errors()
+        if "x-kubernetes-validations" not in repr(schema):
+            continue
+        from cluster.apiserver.apiextensions._cel_types import RuleCompiler  # slow to import, and rarely needed
+
+        check_schema(schema, place, found)
+        if not found.found:
+            RuleCompiler(found).check_schema(parse_schema(schema), place)
+            if not found.found:
+                _check_defaults(schema, place, found)
+            errors.found += found.found
 
 
-def _check_compiles(schema: Object, path: Path, errors: Errors) -> None:
-    for index, rule in enumerate(schema.get("x-kubernetes-validations") or ()):
-        for field in ("rule", "messageExpression"):
-            if not rule.get(field):
-                continue
-            try:
-                compile_program(rule[field])
-            except CelError as error:
-                where = at(path, "x-kubernetes-validations", index, field)
-                errors.invalid(where, rule[field], f"compilation failed: {error}")
+def _check_defaults(schema: Object, path: Path, errors: Errors) -> None:
     for parts, inner in children(schema):
-        _check_compiles(inner, at(path, *parts), errors)
+        if inner.get("default") is not None:
+            _check_value(parse_schema(inner), inner["default"], None, at(path, *parts, "default"), errors)
+        _check_defaults(inner, at(path, *parts), errors)

@@ -8,7 +8,8 @@ from __future__ import annotations
 from typing import Any
 
 from cluster.api import jsonpath, validate
-from cluster.api.custom_model import CustomResourceSchema
+from cluster.api.apiextensions.value_validation import _NO_FIELD
+from cluster.api.custom_model import CustomResourceSchema, ScalePaths
 from cluster.api.field_errors import ROOT, UNKNOWN_FIELD, Errors, FieldError
 from cluster.api.kind import Kind
 from cluster.api.meta import Object, name_of
@@ -17,10 +18,13 @@ from cluster.apiserver import errors as apiserver_errors
 from cluster.apiserver.apiextensions import cel_rules
 from cluster.errors import StatusError
 
+_BLOCKING = tuple(f"FieldValue{word}" for word in ("NotSupported", "Required", "TooLong", "TooMany", "TypeInvalid"))
+"""After these errors a value may not have the type or the size on which its rules rely."""
+
 
 def default_and_validate(kind: Kind, model: CustomResourceSchema, obj: Object, old: Object | None) -> Object:
     """The fields that the schema has, with defaults; or Invalid with all errors. CEL rules are evaluated only on an
-    object that is valid otherwise."""
+    object that has the right shape."""
     full = model.apply_defaults(model.prune({**obj, "apiVersion": kind.api_version, "kind": kind.kind}))
     full["metadata"] = _metadata(obj["metadata"])
     errors = Errors()
@@ -28,9 +32,14 @@ def default_and_validate(kind: Kind, model: CustomResourceSchema, obj: Object, o
     errors.found = [error for error in errors.found if error.reason != UNKNOWN_FIELD]
     if not errors.found:
         validate.validate_metadata(full, old, kind, errors)
-    model.validate(full, errors)
-    if not errors.found and model.node.has_rules:
-        cel_rules.check(model.node, full, old, errors)
+    before = old and {**model.apply_defaults(old), "apiVersion": kind.api_version}
+    model.validate(full, errors, before)
+    if model.scale is not None:
+        _check_scale(model.scale, full, before or {}, errors)
+    if model.node.has_rules and any(error.reason in _BLOCKING for error in errors.found):
+        errors.invalid(_NO_FIELD, None, "some validation rules were not checked because the object was invalid")
+    elif model.node.has_rules:
+        cel_rules.check(model.node, full, before, errors)
     if errors.found:
         raise apiserver_errors.invalid(kind, name_of(obj), errors.found)
     return full
@@ -56,6 +65,13 @@ def terminating_error(kind: Kind) -> StatusError | None:
 
 
 # ── scale ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _check_scale(paths: ScalePaths, obj: Object, old: Object, errors: Errors) -> None:
+    for path in (paths.spec, paths.status):
+        for count in jsonpath.find(path, obj):
+            if (type(count) is not int or not 0 <= count < 2**31) and [count] != jsonpath.find(path, old):
+                errors.invalid((ROOT, path), count, "should be a non-negative integer of 32 bits")
 
 
 def replicas_of(obj: Object, path: str) -> int:

@@ -123,11 +123,15 @@ def _ports(service: Object, spec: Object, taken: Collection[str], ranges: Servic
         return [{k: v for k, v in port.items() if k != "nodePort"} for port in spec["ports"]]
     low, high = ranges.node_ports
     used = {port["nodePort"] for port in spec["ports"] if port.get("nodePort")}
+    shared = {port["port"]: port["nodePort"] for port in reversed(spec["ports"]) if port.get("nodePort")}
     result = []
     for at, port in enumerate(spec["ports"]):
         number = port.get("nodePort")
-        if not number:
-            number = _free_port(service, used, taken, ranges, rng)
+        if not number and spec.get("allocateLoadBalancerNodePorts") is False:
+            result.append(port)
+            continue
+        if not number:  # the protocols of one port share a node port
+            number = shared[port["port"]] = shared.get(port["port"]) or _free_port(service, used, taken, ranges, rng)
             used.add(number)
         elif not low <= number <= high:
             text = (

@@ -11,6 +11,7 @@ from random import Random
 from typing import Any
 
 from cluster.api import meta as m
+from cluster.api.apiextensions.defaults import _store_version
 from cluster.api.defaults import default
 from cluster.api.field_errors import ROOT, UNDECODABLE, FieldError, _ShapeErrors
 from cluster.api.kinds import Kind
@@ -20,8 +21,8 @@ from cluster.api.views import pod_phase, qos_class
 from cluster.api.wire._empty_values import aligned
 from cluster.api.wire.zero_values import without_zero_values
 from cluster.apiserver import errors as apiserver_errors
-from cluster.apiserver.admission import mutating_policies
 from cluster.apiserver.apiextensions import strategy
+from cluster.apiserver.registry import _late_validation, _service_update
 from cluster.errors import StatusError, UsageError
 
 Object = dict[str, Any]
@@ -45,7 +46,6 @@ CREATED_BY_UPDATE = frozenset(
 """A PUT of these creates a missing object (Kubernetes: AllowCreateOnUpdate)."""
 _SEEN_IN_STATUS = ("containers", "initContainers", "resources", "schedulingGates")
 """Fields of a pod's spec that its first status depends on."""
-_ADDRESSES = ("clusterIP", "clusterIPs")
 _SERVERS_OWN = ("creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "generation", "uid")
 _NOT_STORED = ("resourceVersion", "selfLink")
 
@@ -86,6 +86,8 @@ def prepare_create(kind: Kind, given: Object, now: float, rng: Random) -> Object
         raise apiserver_errors.bad_request("resourceVersion should not be set on objects to be created")
     for name in (*_NOT_STORED, "managedFields"):
         meta.pop(name, None)
+    if kind.key == "LimitRange" and not meta.get("name") and not meta.get("generateName"):
+        meta["name"] = m.new_uid(rng)
     if not meta.get("name"):
         if not meta.get("generateName"):
             error = FieldError(
@@ -109,8 +111,9 @@ def prepare_create(kind: Kind, given: Object, now: float, rng: Random) -> Object
         obj["status"] = _new_pod_status(obj)
     elif kind.kind == "Namespace":
         obj["status"] = {"phase": "Active"}
-        spec = obj.get("spec")
-        obj["spec"] = {**(spec if type(spec) is dict else {}), "finalizers": ["kubernetes"]}
+        spec = m.dict_or_empty(obj.get("spec"))
+        given_finalizers = m.list_or_empty(spec.get("finalizers"))
+        obj["spec"] = {**spec, "finalizers": given_finalizers + ["kubernetes"] * ("kubernetes" not in given_finalizers)}
     return obj
 
 
@@ -170,10 +173,8 @@ def default_and_validate(kind: Kind, obj: Object, old: Object | None = None, *, 
     errors = validate(full, old, subresource=subresource)
     if errors and old is not None and (before := _renewed(old, full)) != old:
         errors = validate(full, before, subresource=subresource)
-    if kind.kind == "CustomResourceDefinition" and not errors and not subresource:
-        errors = strategy.cel_rule_errors(full)
-    if kind.kind == mutating_policies.POLICY and not errors:
-        errors = mutating_policies.syntax_errors(full)
+    if not subresource and (kind.form is not None or kind.key in _late_validation.KINDS):
+        errors = _late_validation.with_errors(kind, full, old and _renewed(old, full), errors)
     if errors:
         raise apiserver_errors.invalid(kind, m.name_of(obj), errors)
     if old is not None and kind.complete_update is not None:
@@ -203,9 +204,13 @@ def prepare_update(kind: Kind, old: Object, given: Object) -> PreparedWrite:
     if kind.kind == "Namespace" and isinstance(new.get("spec") or {}, dict):
         new["spec"] = {**(new.get("spec") or {}), "finalizers": (old.get("spec") or {}).get("finalizers", [])}
     if kind.kind == "Service":
-        new = _keep_allocated(new, old)
+        new = _service_update.complete_update(new, old)
+    elif kind.kind == "CertificateSigningRequest":  # what was requested, and by which user, stays
+        new["spec"] = old["spec"]
+    elif kind.kind == "CustomResourceDefinition":
+        _store_version(new)
     new = default_and_validate(kind, new, old)
-    if kind.generation and _changes_generation(kind, old, new):
+    if (kind.generation or kind.key == "CSIDriver") and _changes_generation(kind, old, new):
         new["metadata"]["generation"] = m.generation_of(old) + 1
     return finish_update(old, new)
 
@@ -291,54 +296,6 @@ def _generation_fields(kind: Kind, obj: Object) -> Object:
     """The fields whose changes increase generation."""
     left_out = ("metadata",) if kind.custom and not kind.status else ("metadata", "status")
     return {k: v for k, v in obj.items() if k not in left_out and k != "apiVersion"}
-
-
-def _keep_allocated(new: Object, old: Object) -> Object:
-    """A Service that does not name its address or node ports keeps those that it has (Kubernetes:
-    patchAllocatedValues)."""
-    spec, had = new.get("spec"), old.get("spec") or {}
-    if type(spec) is not dict:
-        return new
-    if spec.get("type", "ClusterIP") == "ExternalName":
-        own = {name: value for name, value in spec.items() if name not in _ADDRESSES or value != had.get(name)}
-        return {**new, "spec": own}
-    spec = _drop_type_dependent(dict(spec), had)
-    if had.get("type") != "ExternalName" and not spec.get("clusterIP") and had.get("clusterIP"):
-        spec["clusterIP"] = had["clusterIP"]
-        spec["clusterIPs"] = had.get("clusterIPs", [had["clusterIP"]])
-    if spec.get("type") in ("NodePort", "LoadBalancer") and type(spec.get("ports")) is list:
-        known = {(p.get("protocol", "TCP"), p["port"]): p["nodePort"] for p in had.get("ports", ()) if "nodePort" in p}
-        spec["ports"] = [_with_node_port(port, known) for port in spec["ports"]]
-        if had.get("healthCheckNodePort") and not spec.get("healthCheckNodePort"):
-            spec["healthCheckNodePort"] = had["healthCheckNodePort"]
-    return {**new, "spec": spec}
-
-
-def _drop_type_dependent(spec: Object, had: Object) -> Object:
-    """Drop unchanged fields of the old type that the new type cannot have (Kubernetes: dropTypeDependentFields)."""
-    if (spec.get("type") or "ClusterIP") != "ClusterIP" or had.get("type") not in ("NodePort", "LoadBalancer"):
-        return spec
-    held = {port["nodePort"] for port in had.get("ports", ()) if "nodePort" in port}
-    for name in ("externalTrafficPolicy", "allocateLoadBalancerNodePorts", "healthCheckNodePort"):
-        if name in spec and spec[name] == had.get(name):
-            del spec[name]
-    if type(spec.get("ports")) is list:
-        spec["ports"] = [_without_node_port(port, held) for port in spec["ports"]]
-    return spec
-
-
-def _without_node_port(port: Any, held: set[int]) -> Any:
-    if type(port) is not dict or type(port.get("nodePort")) is not int or port["nodePort"] not in held:
-        return port
-    return {name: value for name, value in port.items() if name != "nodePort"}
-
-
-def _with_node_port(port: Any, known: dict[tuple[str, int], int]) -> Any:
-    if type(port) is not dict or port.get("nodePort"):
-        return port
-    number = port.get("port")
-    found = known.get((str(port.get("protocol") or "TCP"), number)) if type(number) is int else None
-    return {**port, "nodePort": found} if found else port
 
 
 # ── delete ───────────────────────────────────────────────────────────────────────────────────────────────────

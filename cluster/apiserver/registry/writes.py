@@ -265,6 +265,8 @@ class WriteVerbs:
             if call.args.flag("dryRun"):
                 if await self._storage.get(kind, key, call.time_left()) is not None:
                     raise errors.already_exists(kind, name_of(obj))
+                if held := [claim for claim in outcome.claims if claim in taken]:
+                    raise service_allocator.already_allocated(outcome.obj, held)
                 return outcome.obj
             call.wrote = True
             write = ObjectWrite(
@@ -308,6 +310,7 @@ class WriteVerbs:
             try:
                 if current is None:
                     raise errors.not_found(kind, key.rpartition("/")[2])
+                call._replaced = current.obj
                 changed = await self._offload.run(call.size + current.size if validates else 0, change, current.obj)
                 outcome, charges = await self._admit(kind, operation, call, changed, current.obj)
                 outcome = self._allocator.allocate(kind, outcome, current.obj, taken)

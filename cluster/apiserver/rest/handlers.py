@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.addresses import _host_at
 from cluster.api.kinds import KINDS, Kind
-from cluster.api.warnings import DEPRECATED_KINDS, warnings_about
+from cluster.api.warnings import _ORPHANED_PODS, DEPRECATED_KINDS, warnings_about
 from cluster.api.wire._empty_values import without_empty
 from cluster.apiserver import errors
 from cluster.apiserver.arguments import Arguments
@@ -241,7 +241,9 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             raise _as_decoding_error(info.kind, error, call.args.any("patch")) from None
         self.audit.set_response_object(answer)
         if call.verb.startswith(("create", "update", "patch")):
-            call.warn(warnings_about(info.kind.key, answer, info.subresource))
+            call.warn(warnings_about(info.kind.key, answer, info.subresource, call._replaced))
+        elif call.verb == "delete" and info.kind.key == "Job" and call.args.flag("orphansByDefault"):
+            call.warn([_ORPHANED_PODS])
         now = self._server.host.clock.now()
         return await self._server.offload.run(call.size, self._object_response, info.kind, call, answer, now)
 

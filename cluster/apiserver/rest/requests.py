@@ -262,6 +262,7 @@ def _delete_args(query: Query, body: Any, kind: str = "") -> Object:
         # Kubernetes ignores the query beside a body, and would delete the object.
         "dryRun": bool(options.get("dryRun")) or "dryRun" in query,
         "mayAnswerAccepted": orphan is False,
+        "orphansByDefault": orphan is None and not options.get("propagationPolicy") and kind in ORPHANING_KINDS,
     }
 
 

@@ -6,13 +6,15 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from cluster.api.kind import Kind
+from cluster.api.validate import invalid_error
 from cluster.apiserver.auth.attributes import Attributes, Authorizer, UserInfo
 from cluster.apiserver.auth.authenticator import Authenticator
 from cluster.apiserver.auth.authorization import authorizer_reasons
 from cluster.apiserver.auth.tokens import InvalidToken
 from cluster.apiserver.errors import bad_request
+from cluster.apiserver.rest import _review_specs
 from cluster.apiserver.rest.request_info import ReviewInfo
-from cluster.errors import StatusError
 
 
 def user_info(user: UserInfo) -> dict[str, Any]:
@@ -37,10 +39,10 @@ def answer_access_review(info: ReviewInfo, body: Any, user: UserInfo, authorizer
     for name, expected in (("kind", kind.kind), ("apiVersion", kind.api_version)):
         if obj.get(name, expected) != expected:
             raise bad_request(f"the object's {name} is {obj[name]!s:.64}; this path is for {expected}")
-    spec = obj.get("spec") or {}
-    if type(spec) is not dict:
-        raise bad_request("spec must be an object")
-    meta: Object = {"creationTimestamp": None}
+    spec, wrong = _review_specs.decode(kind.kind, obj, info.namespace)
+    if wrong:
+        raise invalid_error(Kind(kind.kind, kind.group, kind.version, kind.plural, kind.singular), "", wrong)
+    meta: Object = {}
     if info.namespace:
         meta["namespace"] = info.namespace
     head = {"kind": kind.kind, "apiVersion": kind.api_version, "metadata": meta}
@@ -48,8 +50,8 @@ def answer_access_review(info: ReviewInfo, body: Any, user: UserInfo, authorizer
         return {**head, "status": {"userInfo": user_info(user)}}
     if kind.kind == "SelfSubjectRulesReview":
         return {**head, "spec": spec, "status": _rules(user, str(spec.get("namespace") or ""), authorizers)}
-    subject = user if kind.kind == "SelfSubjectAccessReview" else _review_subject(info, spec)
-    attributes = _review_attributes(info, spec)
+    named = UserInfo(spec.get("user", ""), tuple(spec.get("groups", ())), spec.get("uid", ""))
+    subject, attributes = user if kind.kind == "SelfSubjectAccessReview" else named, _review_attributes(spec)
     status: Object = {"allowed": any(authorizer.allows(subject, attributes) for authorizer in authorizers)}
     if reason := authorizer_reasons(subject, attributes, authorizers):
         status["reason"] = reason
@@ -68,37 +70,11 @@ def _rules(user: UserInfo, namespace: str, authorizers: Sequence[Authorizer]) ->
     return {"resourceRules": resources, "nonResourceRules": paths, "incomplete": False}
 
 
-def _review_subject(info: ReviewInfo, spec: Mapping[str, Any]) -> UserInfo:
-    user, groups = spec.get("user") or "", spec.get("groups") or []
-    if type(user) is not str or type(groups) is not list or any(type(group) is not str for group in groups):
-        raise bad_request("spec.user must be a string and spec.groups a list of strings")
-    if not user and not groups:
-        raise _invalid_review(info, "spec.user", "at least one of user or group must be specified")
-    return UserInfo(user, tuple(groups), str(spec.get("uid") or ""))
-
-
-def _review_attributes(info: ReviewInfo, spec: Mapping[str, Any]) -> Attributes:
-    resource, path = spec.get("resourceAttributes"), spec.get("nonResourceAttributes")
-    if (resource is None) == (path is None):
-        text = "exactly one of nonResourceAttributes or resourceAttributes must be specified"
-        raise _invalid_review(info, "spec.resourceAttributes", text)
-    attributes = resource if resource is not None else path
-    if type(attributes) is not dict or any(type(value) is not str for value in attributes.values()):
-        raise bad_request("the values of resourceAttributes and nonResourceAttributes must be strings")
-    if path is not None:
-        return Attributes(str(path.get("verb", "")), path=str(path.get("path", "")))
-    if info.namespace and attributes.get("namespace") != info.namespace:
-        raise _invalid_review(
-            info, "spec.resourceAttributes.namespace", f"must match metadata.namespace: {info.namespace}"
-        )
-    return Attributes(**{name: str(attributes.get(name, "")) for name in _ATTRIBUTES})
-
-
-def _invalid_review(info: ReviewInfo, path: str, why: str) -> StatusError:
-    kind = info.kind
-    text = f'{kind.kind}.{kind.group} "" is invalid: {path}: Invalid value: {why}'
-    causes = [{"field": path, "reason": "FieldValueInvalid", "message": f"Invalid value: {why}"}]
-    return StatusError("Invalid", text, {"group": kind.group, "kind": kind.kind, "causes": causes})
+def _review_attributes(spec: Mapping[str, Any]) -> Attributes:
+    """The authorizers decide without a request's selectors, so those of a review do not count either."""
+    if (other := spec.get("nonResourceAttributes")) is not None:
+        return Attributes(other.get("verb", ""), path=other.get("path", ""))
+    return Attributes(**{name: spec["resourceAttributes"].get(name, "") for name in _ATTRIBUTES})
 
 
 async def answer_token_review(body: Any, auth: Authenticator | None, timeout: float) -> Object:
@@ -111,7 +87,7 @@ async def answer_token_review(body: Any, auth: Authenticator | None, timeout: fl
         raise bad_request("spec.token must be a string and spec.audiences a list of strings")
     if not token:
         raise bad_request("token is required for TokenReview in authentication")
-    head = {"kind": "TokenReview", "apiVersion": "authentication.k8s.io/v1", "metadata": {"creationTimestamp": None}}
+    head = {"kind": "TokenReview", "apiVersion": "authentication.k8s.io/v1", "metadata": {}}
     return {**head, "spec": spec, "status": await _token_review_status(token, audiences, auth, timeout)}
 
 

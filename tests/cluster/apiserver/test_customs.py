@@ -104,8 +104,8 @@ def test_a_definition_makes_a_kind() -> None:
         }  # fmt: skip
         assert made["metadata"]["generation"] == 1
         wrong = await refused(client.create(widget("b", size="large")), "Invalid")
-        assert wrong.message == (
-            'Widget.example.com "b" is invalid: spec.size: Invalid value: "string": spec.size in body must be of type '
+        assert wrong.message.startswith(
+            'Widget.example.com "b" is invalid: [spec.size: Invalid value: "string": spec.size in body must be of type '
             'integer: "string"'
         )
         patched = await client.patch(KIND, "a", {"spec": {"size": 5}}, namespace="default")

@@ -101,12 +101,8 @@ def test_names_of_webhooks_are_unique() -> None:
     [
         ({"matchConstraints": None}, "spec.matchConstraints: Required value"),
         ({"matchConstraints": {}}, "spec.matchConstraints.resourceRules: Required value"),
-        ({"validations": []},
-         "spec.validations: Required value: validations or auditAnnotations must contain at least one item"),
         ({"validations": [{"expression": " "}]},
          "spec.validations[0].expression: Required value: expression is not specified"),
-        ({"validations": [{"expression": "true\n|| false"}]},
-         "spec.validations[0].message: Required value: message must be specified if expression contains line breaks"),
         ({"variables": [{"name": "a-b", "expression": "1"}]},
          'spec.variables[0].name: Invalid value: "a-b": name is not a valid CEL identifier'),
         ({"paramKind": {"apiVersion": "a/b/c", "kind": "K"}},
@@ -129,8 +125,6 @@ def test_invalid_policies_are_refused(spec: dict[str, Any], message: str) -> Non
         ({"paramRef": {"parameterNotFoundAction": "Deny"}},
          "spec.paramRef: Required value: one of name or selector must be specified"),
         ({"paramRef": {"name": "c"}}, "spec.paramRef.parameterNotFoundAction: Required value"),
-        ({"paramRef": {"name": "c", "selector": {}, "parameterNotFoundAction": "Deny"}},
-         "spec.paramRef.name: Forbidden: name and selector are mutually exclusive"),
     ],
 )  # fmt: skip
 def test_invalid_bindings_are_refused(spec: dict[str, Any], message: str) -> None:

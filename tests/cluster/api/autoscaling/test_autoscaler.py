@@ -48,7 +48,7 @@ def test_valid_objects_have_no_errors_and_keep_their_defaults(obj: Object) -> No
 
 NO_TARGET: Object = {"type": "Resource", "resource": {"name": "cpu", "target": {"type": "Utilization"}}}
 INVALID: list[tuple[Object, str]] = [
-    (hpa(maxReplicas=0), "spec.maxReplicas: Invalid value: 0: must be greater than 0"),
+    (hpa(maxReplicas=0), "spec.maxReplicas: Invalid value: 0: must be greater than or equal to 1"),
     (hpa(minReplicas=6), "spec.maxReplicas: Invalid value: 5: must be greater than or equal to `minReplicas`"),
     (hpa(minReplicas=-1), "spec.minReplicas: Invalid value: -1: must be greater than or equal to 0"),
     (hpa(minReplicas=0),
@@ -60,12 +60,12 @@ INVALID: list[tuple[Object, str]] = [
     (hpa(metrics=[{**cpu(1), "pods": per_pod("a", "1")["pods"]}]),
      "spec.metrics[0].pods: Forbidden: must populate the given metric source only"),
     (hpa(metrics=[NO_TARGET]), "must set either a target raw value or a target utilization"),
-    (hpa(metrics=[cpu(0)]), "averageUtilization: Invalid value: 0: must be greater than 0"),
+    (hpa(metrics=[cpu(0)]), "averageUtilization: Invalid value: 0: must be greater than or equal to 1"),
     (hpa(behavior={"scaleUp": {"policies": [{"type": "Pods", "value": 0, "periodSeconds": 1801}]}}),
-     "spec.behavior.scaleUp.policies[0].value: Invalid value: 0: must be greater than zero"),
+     "spec.behavior.scaleUp.policies[0].value: Invalid value: 0: must be greater than or equal to 1"),
     (hpa(behavior={"scaleUp": {"policies": [{"type": "Pods", "value": 1, "periodSeconds": 1801}]}}),
-     "spec.behavior.scaleUp.policies[0].periodSeconds: Invalid value: 1801: must be less than or equal to 1800"),
-    (hpa(behavior={"scaleDown": {"stabilizationWindowSeconds": 3601}}), "must be less than or equal to 3600"),
+     "spec.behavior.scaleUp.policies[0].periodSeconds: Invalid value: 1801: must be between 1 and 1800"),
+    (hpa(behavior={"scaleDown": {"stabilizationWindowSeconds": 3601}}), "must be between 0 and 3600"),
 ]  # fmt: skip
 
 

@@ -39,7 +39,7 @@ def csr(**spec: Any) -> dict[str, Any]:
         ({"signerName": "me"}, 'spec.signerName: Invalid value: "me": must be a fully qualified domain and path of the '
          "form 'example.com/signer-name'"),
         ({"signerName": "me/x"},
-         'spec.signerName: Invalid value: "me": should be a domain with at least two segments separated by dots'),
+         'spec.signerName: Invalid value: "me/x": should be a domain with at least two segments separated by dots'),
         ({"signerName": "kubernetes.io/legacy-unknown"}, 'spec.signerName: Invalid value: "kubernetes.io/legacy-unknown'
          '": the legacy signerName is not allowed via this API version'),
         ({"expirationSeconds": 60}, "spec.expirationSeconds: Invalid value: 60: may not specify a duration less than "

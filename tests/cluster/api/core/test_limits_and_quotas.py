@@ -65,7 +65,7 @@ def test_each_type_has_one_limit() -> None:
         ({"scopes": ["BestEffort"], "hard": {"cpu": "1"}},
          'scopes: Invalid value: ["BestEffort"]: unsupported scope applied to resource'),
         ({"scopeSelector": {"matchExpressions": [{"scopeName": "PriorityClass", "operator": "In"}]}},
-         "scopeSelector.matchExpressions[0].values: Required value: must be at least one value when `operator` is "
+         "scopeSelector.matchExpressions.values: Required value: must be at least one value when `operator` is "
          "'In' or 'NotIn' for scope selector"),
     ],
 )  # fmt: skip

@@ -23,4 +23,4 @@ def test_the_phase_follows_deletion(meta: dict[str, str], right: str, wrong: str
     old = namespace(right, **meta)
     assert validate(old, old, subresource="status") == []
     (error,) = validate(namespace(wrong, **meta), old, subresource="status")
-    assert str(error).startswith(f'status.phase: Invalid value: "{wrong}": must be {right} while')
+    assert str(error).startswith(f'status.Phase: Invalid value: "{wrong}": must be {right} while')

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.cluster.api.samples import create_spec, errors_of, row
+from tests.cluster.api.samples import create, create_spec, errors_of, row
 
 RULE = {"verbs": ["get"], "apiGroups": [""], "resources": ["pods"], "namespaces": ["*"]}
 
@@ -37,6 +37,9 @@ def test_invalid_flow_schemas_are_refused(spec: dict[str, Any], message: str) ->
     assert errors_of(create_spec("FlowSchema", **base | spec)) == [message]
 
 
+REJECTING = {"limited": {"limitResponse": {"type": "Reject"}}}
+
+
 def test_priority_levels() -> None:
     queue = {"limited": {"limitResponse": {"type": "Queue", "queuing": {}}}}
     level = create_spec("PriorityLevelConfiguration", type="Limited", **queue)
@@ -44,7 +47,7 @@ def test_priority_levels() -> None:
     assert errors_of(create_spec("PriorityLevelConfiguration", type="Limited")) == [
         "spec.limited: Required value: must not be empty when type is Limited"
     ]
-    assert errors_of(create_spec("PriorityLevelConfiguration", type="Exempt", limited={})) == [
+    assert errors_of(create("PriorityLevelConfiguration", "exempt", spec={"type": "Exempt", **REJECTING})) == [
         "spec.limited: Forbidden: must be nil if the type is not Limited"
     ]
     wide = {"limited": {"limitResponse": {"type": "Queue", "queuing": {"queues": 4}}}}

@@ -27,10 +27,10 @@ def test_valid_objects_have_no_errors_and_keep_their_defaults(obj: Object) -> No
 
 
 INVALID: list[tuple[Object, str]] = [
-    (runtime(handler=""), "handler: Required value"),
+    (runtime(handler=""), 'handler: Invalid value: ""'),
     (runtime(handler="Not Ok"), 'handler: Invalid value: "Not Ok"'),
     (runtime(scheduling={"tolerations": [{"key": "a", "operator": "Exists", "value": "b"}]}),
-     'scheduling.tolerations[0].operator: Invalid value: "b": value must be empty when `operator` is'),
+     'tolerations[0].operator: Invalid value: "b": value must be empty when `operator` is'),
 ]  # fmt: skip
 
 

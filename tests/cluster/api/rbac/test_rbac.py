@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
 import pytest
@@ -58,7 +59,8 @@ def test_aggregation_needs_valid_selectors() -> None:
     selector = {"matchExpressions": [{"key": "a", "operator": "In"}]}
     assert errors_of(create("ClusterRole", aggregationRule={"clusterRoleSelectors": [selector]})) == [
         "aggregationRule.clusterRoleSelectors[0].matchExpressions[0].values: Required value: must be specified when "
-        "`operator` is 'In' or 'NotIn'"
+        "`operator` is 'In' or 'NotIn'",
+        f"aggregationRule.clusterRoleSelectors[0]: Invalid value: {json.dumps(selector)}: invalid label selector.",
     ]
 
 

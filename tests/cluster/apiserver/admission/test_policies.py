@@ -218,7 +218,7 @@ def test_expressions(expression: str, value: Any) -> None:
 
 @pytest.mark.parametrize(
     ("expression", "told"),
-    [("nope", "undeclared reference to 'nope'"), ("object.b", "no such key: b"), ("1 / 0", "divide by zero")],
+    [("nope", "undeclared reference to 'nope'"), ("object.b", "no such key: b"), ("1 / 0", "division by zero")],
 )
 def test_expressions_without_a_value(expression: str, told: str) -> None:
     with pytest.raises(CelError) as caught:

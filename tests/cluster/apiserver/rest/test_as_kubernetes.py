@@ -225,7 +225,8 @@ def test_zero_values_are_shown_and_writing_them_back_changes_nothing():
         assert after["status"] == {"replicas": 1}
         budgets = "/apis/policy/v1/namespaces/default/poddisruptionbudgets"
         await browser.ask("POST", budgets, {"metadata": {"name": "a"}, "spec": {"minAvailable": 1}})
-        status = {"status": {"conditions": [{"type": "A", "status": "True"}]}}
+        condition = {"type": "A", "status": "True", "reason": "B", "lastTransitionTime": "2026-01-01T00:00:00Z"}
+        status = {"status": {"conditions": [condition]}}
         await browser.ask("PATCH", f"{budgets}/a/status", status, content_type=MERGE)
         assert (await browser.ask("GET", budgets))["items"][0]["status"]["conditions"][0]["message"] == ""
         assert (await browser.ask("POST", DEFINITIONS, definition()))["status"]["acceptedNames"]["kind"] == ""

@@ -54,7 +54,10 @@ def test_a_sidecar_is_merged_in_and_an_earlier_policy_runs_again():
 
 def test_mutations_that_fail():
     async def scenario(browser):
-        await check_cases(browser, [(f"POST {GROUP}/mutatingadmissionpolicies", policy("a", "Object{"), 422, "Syntax")])
+        for expression, text in (("Object{", "Syntax"), ("1", "must evaluate to Object"), ("Objet{}", "undeclared")):
+            await check_cases(
+                browser, [(f"POST {GROUP}/mutatingadmissionpolicies", policy("a", expression), 422, text)]
+            )
         for expression, on_failure, status, text in (
             ("Object{spec: Object.spec{hostname: object.nothing}}", "Fail", 422, "denied request: no such key"),
             ("Object{spec: Object.spec{hostname: object.nothing}}", "Ignore", 201, ""),
@@ -62,7 +65,6 @@ def test_mutations_that_fail():
             ("Object{spec: Object.spec{colour: 1}}", "Fail", 422, "spec.colour"),
             ("Object{metadata: Object.metadata{name: 'b'}}", "Fail", 422, "changes metadata.name"),
             ("Object{metadata: Object.metadata{labels: 1}}", "Fail", 400, "must be of type"),
-            ("1", "Fail", 422, "must return an Object"),
             ("Object{}", "Fail", 201, ""),
             ("[JSONPatch{op: 'remove', path: '/nothing'}]", "Fail", 422, "denied request"),
             (

@@ -1,0 +1,45 @@
+"""What RuntimeClasses add to pods, and which namespaces may have administrative access to devices."""
+
+import pytest
+
+from cluster.errors import StatusError
+from tests.cluster.apiserver.admission.stand import admitted, named, review_of
+
+TOLERATION = {"key": "slow", "operator": "Exists"}
+SCHEDULING = {"nodeSelector": {"runtime": "vm"}, "tolerations": [TOLERATION]}
+MACHINE = named("RuntimeClass", "vm", overhead={"podFixed": {"cpu": "1"}}, scheduling=SCHEDULING)
+
+
+def admit(**spec):
+    pod = named("Pod", "a", "default", spec={"containers": [{"name": "a", "image": "b"}], **spec})
+    return admitted(review_of(pod), MACHINE)["spec"]
+
+
+def test_a_pod_gets_what_its_class_says():
+    spec = admit(runtimeClassName="vm", nodeSelector={"a": "b"}, tolerations=[{"key": "slow", "value": "a"}])
+    assert (spec["overhead"], spec["nodeSelector"]) == ({"cpu": "1"}, {"a": "b", "runtime": "vm"})
+    assert [each for each in spec["tolerations"] if each["key"] == "slow"] == [TOLERATION]
+    assert admit(runtimeClassName="vm", overhead={"cpu": "1000m"})
+
+
+@pytest.mark.parametrize(
+    ("spec", "error"),
+    [
+        ({"runtimeClassName": "other"}, 'RuntimeClass "other" not found'),
+        ({"runtimeClassName": "vm", "nodeSelector": {"runtime": "a"}}, "conflict"),
+        ({"runtimeClassName": "vm", "overhead": {"cpu": "2"}}, "doesn't match"),
+        ({"overhead": {"cpu": "1"}}, "without corresponding RuntimeClass"),
+    ],
+)
+def test_a_pod_that_contradicts_its_class_is_refused(spec, error):
+    with pytest.raises(StatusError, match=error):
+        admit(**spec)
+
+
+def test_administrative_access_needs_the_label_of_the_namespace():
+    claim = named("ResourceClaim", "a", "default", spec={"devices": {"requests": [{"exactly": {"adminAccess": True}}]}})
+    space = named("Namespace", "default")
+    with pytest.raises(StatusError, match="admin-access"):
+        admitted(review_of(claim), space)
+    space["metadata"]["labels"] = {"resource.kubernetes.io/admin-access": "true"}
+    assert admitted(review_of(claim), space) == claim
