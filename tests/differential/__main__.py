@@ -36,6 +36,8 @@ def parse_arguments():
     options = parser.parse_args()
     if unknown := set(options.kinds) - (kinds := {base["kind"] for base in load_bases()}):
         parser.error(f"there is no base object of {', '.join(sorted(unknown))}; choose from {', '.join(sorted(kinds))}")
+    if not 0 < options.size <= 10:
+        parser.error("--size must be above 0 and at most 10")
     for folder in options.manifests:
         if not folder.is_dir():
             parser.error(f"--manifests: {folder} is not a folder")

@@ -85,7 +85,7 @@ def removal(url, kind):
 
 
 class Generator:
-    """Makes the cases of one seed. `size` scales their number; a smaller size gives a part of a larger one's fields."""
+    """Makes the cases of one seed. `size` scales their number."""
 
     def __init__(self, schemas, seed, size=1.0):
         self.schemas, self.seed, self.size = schemas, seed, size

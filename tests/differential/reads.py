@@ -25,7 +25,7 @@ FIELDS = {
 
 def reads(generator, base):
     schemas, kind, name = generator.schemas, base["kind"], base["metadata"].get("name")
-    if not schemas.resource(base).is_stored or generator.rng("read", kind, name).random() > 4 * generator.size:
+    if not schemas.resource(base).is_stored:
         return
     url, fixture = stored(schemas, base, purpose="read", with_status="status" in base)
     listed = f"{url.rpartition('/')[0]}?fieldSelector=metadata.name%3D{quote(name)}"

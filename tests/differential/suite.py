@@ -139,13 +139,19 @@ class Suite:
 
     def cases(self, seed, size=1.0, sections=SECTIONS, kinds=()):
         generator = Generator(self.schemas, seed, size)
-        makers = {"create": generator.creates, "update": generator.updates, "status": generator.statuses}
-        makers |= {"patch": partial(patches, generator), "read": partial(reads, generator)}
+        # The fixture of a base object costs several requests, so a small sample asks more about fewer of them.
+        share = min(1, 4 * size)
+        denser = Generator(self.schemas, seed, size / share) if share < 1 else generator
+        makers = {"create": generator.creates, "update": denser.updates, "status": denser.statuses}
+        makers |= {"patch": partial(patches, denser), "read": partial(reads, denser)}
         if "read" in sections and not kinds:
             yield from discovery(self.schemas)
         for section in (section for section in makers if section in sections):
             for base in generator.bases:
-                if not kinds or base["kind"] in kinds:
+                is_drawn = (
+                    section == "create" or generator.rng(section, base["kind"], base["metadata"]).random() < share
+                )
+                if is_drawn and (not kinds or base["kind"] in kinds):
                     yield from makers[section](base)
         if "request" in sections and not kinds:
             yield from requests()
