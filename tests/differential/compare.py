@@ -23,6 +23,7 @@ RANDOM = (
 ALLOCATED = re.compile(
     r'("(?:clusterIP|clusterIPs)": \[?)"(127\.77\.2[45]\d\.\d+)"|("\w*[nN]odePort": )(3[0-2]\d{3})\b'
 )
+ALLOCATED_CELL = re.compile(r"127\.77\.2[45]\d\.\d+|(?<=:)3[0-2]\d{3}\b")
 OPAQUE = re.compile(r'("(?:resourceVersion|continue|token)": )"([^"]+)"')
 AGES = ("Age", "Last Seen", "First Seen", "Last Schedule", "Duration", "Restarts")
 AGE = re.compile(r"\b(\d+[smhdy]){1,2}\b")
@@ -95,7 +96,7 @@ def masked(body, sent):
         return match[0] if re.search(rf"\b{re.escape(value)}\b", sent) else f'{key}"<allocated>"'
 
     if isinstance(body, dict) and body.get("kind") == "Table":
-        body = _without_ages(body)
+        body = _masked_table(body, sent)
     text = json.dumps(body)
     metadata = body.get("metadata") if isinstance(body, dict) else None
     if isinstance(metadata, dict) and metadata.get("generateName") and metadata.get("name", "") not in sent:
@@ -106,12 +107,19 @@ def masked(body, sent):
     return json.loads(ALLOCATED.sub(allocated, text))
 
 
-def _without_ages(table):
-    """Returns the table without the descriptions of its columns, and with a placeholder for each age."""
+def _masked_table(table, sent):
+    """Returns the table without the descriptions of its columns, and with placeholders for ages and allocations."""
+
+    def mask(column, cell):
+        if column["name"] in AGES:
+            return AGE.sub("<age>", cell)
+        if column["name"] in ("Cluster-IP", "Port(s)"):
+            return ALLOCATED_CELL.sub(lambda match: match[0] if match[0] in sent else "<allocated>", cell)
+        return cell
+
     columns = [{**column, "description": ""} for column in table.get("columnDefinitions") or ()]
-    ages = {index for index, column in enumerate(columns) if column["name"] in AGES}
     rows = [
-        {**row, "cells": [AGE.sub("<age>", cell) if at in ages else cell for at, cell in enumerate(row["cells"])]}
+        {**row, "cells": [*map(mask, columns, row["cells"]), *row["cells"][len(columns) :]]}
         for row in table.get("rows") or ()
     ]
     return {**table, "columnDefinitions": columns, "rows": rows}

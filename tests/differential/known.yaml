@@ -15,11 +15,10 @@
   why: client-go accepts JSON too
 
 - what: empty values
-  here: a list that Go writes as `null` is `[]`; a `false` or `0` that was sent stays
+  here: a list that Go writes as `null` is `[]`
   why: the Python client refuses `null`
   excuses:
     - {aspect: object, kubernetes: "null", capstan: '\[\]'}
-    - {aspect: object, kubernetes: <absent>, capstan: "false|0"}
 
 - what: PUT without resourceVersion
   here: refused for custom kinds, Leases and others as in Kubernetes, but not on the bus
@@ -36,6 +35,8 @@
 - what: "`resourceClaims`, `schedulingGroup`, `evictionResponders`"
   here: stored, with a warning; no Workload, PodGroup or EvictionRequest
   why: no component acts on them
+  excuses:
+    - {aspect: warning, place: ".*\\.resourceClaims", kubernetes: "0"}
 
 - what: a node's port 10250, `metrics/cadvisor`
   here: announced, not served; use `kubectl top`
@@ -106,6 +107,20 @@
   why: a review is never stored
   excuses:
     - {aspect: object, kind: .*Review, place: "metadata\\.(managedFields|creationTimestamp).*"}
+
+- what: the details of a review
+  here: it names the reason also for an administrator and for a refused token; a SelfSubjectRulesReview repeats its spec, and lists the rules of every authorizer
+  why: a review is how a user finds out why a request is allowed or refused
+  excuses:
+    - {aspect: object, kind: .*AccessReview, place: status.reason, kubernetes: <absent>, capstan: ".*system:masters.*"}
+    - {aspect: object, kind: TokenReview, place: status.error, kubernetes: .*invalid bearer token.*}
+    - {aspect: object, kind: SelfSubjectRulesReview, place: spec.namespace|status.(nonR|r)esourceRules}
+
+- what: "`nominatedNodeName` of a pod that has preempted others"
+  here: cleared when the pod is bound
+  why: Kubernetes does so since 1.35
+  excuses:
+    - {section: scenario, aspect: object, place: ".*status.nominatedNodeName", capstan: <absent>}
 
 - what: a node port outside 30000 to 32767 in a dry run
   here: refused

@@ -35,6 +35,8 @@ class Capstan:
             key = Path(folder, "sa.key")
             key.write_bytes(new_signing_key())
             self._world.run(self._start(AuthConfig(str(key))))
+        # Kubernetes comes without a default class, which would be written into each claim.
+        assert self.send("DELETE", "/apis/storage.k8s.io/v1/storageclasses/standard", {}, b"").is_success
         return self
 
     def __exit__(self, *_):

@@ -451,7 +451,8 @@ def custom_resources():
     ]
     rows += [put(f"{url}?dryRun=All", {**widget("{}").body, "metadata": {"name": "a"}}), delete(f"{url}?dryRun=All")]
     rows += [f"{WIDGETS}?fieldSelector=spec.{each}" for each in ("color%3Dred", "color%3Dblue", "size%3D1")]
-    rows += [f"{url}/scale", get(url, accept=f"{AS}Table"), url.replace("/v1/", "/v1beta1/"), "/apis/example.com/v1"]
+    rows += [f"{url}/scale", get(url, accept=f"{AS}Table"), url.replace("/v1/", "/v1beta1/")]
+    rows += [Step("GET", "/apis/example.com/v1", until="widgets/scale")]
     yield from each("custom resources", given, rows)
 
 
