@@ -17,7 +17,7 @@ import zlib
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from dataclasses import dataclass
 from random import Random
-from typing import Any
+from typing import Any, cast
 
 from cluster.errors import StatusError, UsageError
 from cluster.experiments.context import RunContext
@@ -120,10 +120,10 @@ class WorkloadClient:
     def raft_store(self) -> StoreClient:
         """A new client of the store with leases. UsageError if the engine has none."""
         store = self.store()
-        if self.context.spec.engine != "raft" or not isinstance(store, StoreClient):
+        if self.context.spec.engine not in ("raft", "etcd"):
             text = f"{self.workload.type} needs leases, and engine {self.context.spec.engine} has none"
             raise UsageError(text, place=self.workload.place, remedy="cluster: {engine: raft}")
-        return store
+        return cast("StoreClient", store)  # the client of etcd has the same methods
 
     async def wait_turn(self) -> None:
         """Wait until the next operation may begin, so that there are at most `rate` a second."""
