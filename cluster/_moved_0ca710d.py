@@ -1,6 +1,7 @@
 """Where the modules and names of 0ca710d are today. `cluster/_moved.py` explains the rows."""
 
 MOVED: dict[str, tuple[str, str]] = {
+    "cluster.api.field_sets": ("", "ATOMIC=@old_api ATOMIC_MAPS=@old_api"),
     "cluster.cli.audit_policy": ("cluster._admin.audit_policy", ""),
     "cluster.cli.certs": ("cluster.cli.certs cluster._admin.certificates", ""),
     "cluster.cli.component_logs": ("cluster.cli.component_logs cluster._admin.component_logs", ""),

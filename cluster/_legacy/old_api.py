@@ -12,6 +12,13 @@ from cluster.controllers import controller_revisions
 from cluster.controllers.plan import Action
 from cluster.controllers.resourcequota import quota_status
 
+ATOMIC = frozenset((
+    *("LabelSelector", "ObjectReference", "LocalObjectReference", "NodeSelector", "NodeSelectorTerm"),
+    *("ConfigMapKeySelector", "SecretKeySelector", "ObjectFieldSelector", "ResourceFieldSelector"),
+))  # fmt: skip
+ATOMIC_MAPS = frozenset((("ServiceSpec", "selector"), ("PodSpec", "nodeSelector")))
+"""The schema's tables mark atomic structs and maps now."""
+
 
 class Registry:
     def on_default(self: Any, name: str, hook: Callable[[dict[str, Any]], None]) -> None:

@@ -22,7 +22,6 @@ _MERGED_SETS = ("finalizers", "podCIDRs")
 EXCEPTIONS: dict[tuple[str, str], Keys | None] = {
     ("CertificateSigningRequestStatus", "conditions"): None,
     ("CustomResourceDefinitionStatus", "conditions"): None,
-    ("JobStatus", "conditions"): ("type",),
     ("PodStatus", "hostIPs"): ("ip",),
     ("ResourceClaimStatus", "devices"): None,
     ("ResourceRequirements", "claims"): None,

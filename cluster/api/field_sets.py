@@ -28,12 +28,6 @@ PathElement = str
 Path = tuple[PathElement, ...]
 Fields = frozenset[Path]
 
-ATOMIC = frozenset((
-    *("LabelSelector", "ObjectReference", "LocalObjectReference", "NodeSelector", "NodeSelectorTerm"),
-    *("ConfigMapKeySelector", "SecretKeySelector", "ObjectFieldSelector", "ResourceFieldSelector"),
-))  # fmt: skip
-"""Structs that are one field (Kubernetes: x-kubernetes-map-type atomic)."""
-ATOMIC_MAPS = frozenset((("ServiceSpec", "selector"), ("PodSpec", "nodeSelector")))
 ATOMIC_TYPE = Type("whole", lambda value, path, errors: None, atomic=True)
 """The type of maps that are one field."""
 
@@ -111,7 +105,7 @@ def _parts(type: Type | None, value: Any) -> dict[PathElement, tuple[Type | None
     """The fields directly below a value, in order; None if the value is one field."""
     if isinstance(value, dict):
         return None if _is_atomic(type) else {f"f:{name}": (_inner(type, name), item) for name, item in value.items()}
-    if not isinstance(value, list) or not isinstance(type, ListOf) or not (type.keys or type.set):
+    if not isinstance(value, list) or not isinstance(type, ListOf) or not (type.keys or type.set) or type.atomic:
         return None
     parts: dict[PathElement, tuple[Type | None, Any]] = {}
     for item in value:
@@ -128,7 +122,7 @@ def _entries(parts: Iterable[Any]) -> list[Any]:
 
 
 def _is_atomic(type: Type | None) -> bool:
-    return type is not None and (type.atomic or type.name in ATOMIC)
+    return type is not None and type.atomic
 
 
 def _inner(type: Type | None, name: str) -> Type | None:
@@ -136,8 +130,6 @@ def _inner(type: Type | None, name: str) -> Type | None:
         return type.value
     if not isinstance(type, Struct):
         return None
-    if (type.name, name) in ATOMIC_MAPS:
-        return ATOMIC_TYPE
     found = type.field(name)
     return found.type if found else None
 
@@ -151,7 +143,8 @@ def _step(type: ListOf, item: Any) -> PathElement | None:
     for name in type.keys:
         value = item.get(name)
         if value is None and isinstance(type.item, Struct) and (found := type.item.field(name)):
-            value = found.default
+            zero = 0 if found.type.name == "integer" else ""
+            value = zero if found.default is None and found.required else found.default
         if value is not None:
             keys[name] = value
     return f"k:{_compact(keys)}" if keys else None

@@ -18,6 +18,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
+from functools import lru_cache
 from typing import Any
 
 from cluster.api import field_sets
@@ -105,14 +106,14 @@ def serialize_entries(entries: Iterable[Entry]) -> list[Object]:
     return [_row(entry) for entry in sorted(live, key=lambda e: e.operation)]
 
 
-def _row(entry: Entry) -> Object:
+def _row(entry: Entry, encoded: Object | None = None) -> Object:
     row: Object = {
         "manager": entry.manager,
         "operation": entry.operation,
         "apiVersion": entry.version,
         "time": entry.time,
     }
-    row |= {"fieldsType": "FieldsV1", "fieldsV1": field_sets.encode(entry.fields)}
+    row |= {"fieldsType": "FieldsV1", "fieldsV1": encoded or field_sets.encode(entry.fields)}
     if entry.subresource:
         row["subresource"] = entry.subresource
     return {name: value for name, value in row.items() if value != ""}
@@ -139,6 +140,11 @@ def _blank(obj: Object) -> Object:
     return {"apiVersion": obj["apiVersion"], "kind": obj["kind"], "metadata": {}}
 
 
+@lru_cache(maxsize=256)
+def _blank_fields(version: str, kind: str) -> Object:
+    return _compared(_blank({"apiVersion": version, "kind": kind}))
+
+
 def _changes(struct: Struct | None, old: Object, new: Object) -> field_sets.Changes:
     return compare(struct, _compared(old), _compared(new))
 
@@ -149,9 +155,11 @@ def _changes(struct: Struct | None, old: Object, new: Object) -> field_sets.Chan
 def track_create(obj: Object, manager: Manager) -> Object:
     """Returns a new object whose creator owns everything in which it differs from a blank one."""
     value = _compared(obj)
-    tree = _without_blank(field_sets.encode_value(manager.struct, value), value, _compared(_blank(obj)))
-    row = _row(Entry(manager.name, UPDATE, manager.version, manager.time, frozenset(), manager.subresource))
-    return with_entries(obj, [{**row, "fieldsV1": tree}] if tree else [])
+    tree = _without_blank(
+        field_sets.encode_value(manager.struct, value), value, _blank_fields(obj["apiVersion"], obj["kind"])
+    )
+    row = _row(Entry(manager.name, UPDATE, manager.version, manager.time, frozenset(), manager.subresource), tree)
+    return with_entries(obj, [row] if tree else [])
 
 
 def _without_blank(tree: Object, value: Object, blank: Object) -> Object:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any
 
@@ -22,6 +22,8 @@ class Requirement:
     key: str
     operator: str
     values: tuple[str, ...] = ()
+    _is_expression: bool = field(default=False, compare=False, repr=False)
+    """It comes from matchExpressions, and is written as a set even if it has one value."""
 
     def matches(self, labels: Mapping[str, str]) -> bool:
         """Without the label NotIn holds, and Gt and Lt do not (Kubernetes: labels.Requirement)."""
@@ -48,11 +50,11 @@ class Requirement:
                 return self.key
             case "DoesNotExist":
                 return f"!{self.key}"
-            case "In" if len(self.values) == 1:
+            case "In" if len(self.values) == 1 and not self._is_expression:
                 return f"{self.key}={self.values[0]}"
             case "Gt" | "Lt":
                 return f"{self.key}{'>' if self.operator == 'Gt' else '<'}{self.values[0]}"
-        return f"{self.key} {self.operator.lower()} ({','.join(self.values)})"
+        return f"{self.key} {self.operator.lower()} ({','.join(sorted(self.values))})"
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,7 +78,7 @@ class Selector:
 
     def __str__(self) -> str:
         """The text that `parse_label_selector` accepts; <none> for a selector that matches nothing."""
-        return "<none>" if self.nothing else ",".join(str(r) for r in self.requirements)
+        return "<none>" if self.nothing else ",".join(map(str, sorted(self.requirements, key=lambda each: each.key)))
 
 
 EVERYTHING = Selector()
@@ -184,7 +186,8 @@ def from_label_selector(selector: Mapping[str, Any] | None) -> Selector:
         operator = expression.get("operator")
         if operator not in ("In", "NotIn", "Exists", "DoesNotExist"):
             raise StatusError("BadRequest", f"{operator!r} is not a valid label selector operator")
-        requirements.append(Requirement(expression.get("key", ""), operator, tuple(expression.get("values") or ())))
+        values = tuple(expression.get("values") or ())
+        requirements.append(Requirement(expression.get("key", ""), operator, values, _is_expression=True))
     return Selector(tuple(requirements))
 
 
@@ -230,7 +233,7 @@ def parse_field_selector(text: str, supported: Collection[str] | None = None) ->
 
 def _split_fields(text: str) -> list[str]:
     """Split at commas without a backslash before them; empty parts are dropped, as in Kubernetes."""
-    return [part for part in re.findall(r"(?:\\.|[^,\\])+", text) if part.strip()]
+    return [part for part in re.findall(r"(?:\\.|[^,\\])+", text) if part.strip() not in ("", "=")]
 
 
 def _tokens(text: str) -> list[str]:

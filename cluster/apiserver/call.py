@@ -32,7 +32,7 @@ class Call:
     created: bool = False
     """An object was created by a request that can also change an existing one."""
     warnings: list[str] = field(default_factory=list)
-    """For the client, of a request that succeeds."""
+    """Texts for the client's headers `Warning`."""
     user: UserInfo | None = None
     """The user of a request over HTTPS; None for any other."""
     annotations: dict[str, str] = field(default_factory=dict)

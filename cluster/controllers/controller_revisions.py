@@ -15,6 +15,8 @@ from cluster.controllers.plan import Action, Create, Delete, Object, Patch
 from cluster.errors import UsageError
 
 HASH = "controller-revision-hash"
+_STATEFUL_SET_HASH = "controller.kubernetes.io/hash"
+"""The label of a StatefulSet's revisions. Those that earlier releases made have `HASH` instead."""
 CHANGE_CAUSE = "kubernetes.io/change-cause"
 
 
@@ -36,6 +38,11 @@ def revision_data(owner: Object) -> dict[str, Any]:
     return {"spec": {"template": {**template, "$patch": "replace"}}}
 
 
+def _hash_of(revision: Object) -> str:
+    labels = meta.labels_of(revision)
+    return labels.get(_STATEFUL_SET_HASH) or labels.get(HASH, "")
+
+
 def _template_in(revision: Object) -> dict[str, Any]:
     spec = meta.dict_or_empty(meta.dict_or_empty(revision.get("data")).get("spec"))
     return {name: value for name, value in meta.dict_or_empty(spec.get("template")).items() if name != "$patch"}
@@ -55,14 +62,15 @@ def sync_revisions(view: View, owner: Object) -> Revisions:
             # An old template is back: its revision becomes the highest.
             where = ("ControllerRevision", meta.namespace_of(owner), meta.name_of(current))
             actions.append(Patch(*where, {"revision": highest + 1}))
-        return Revisions(meta.labels_of(current).get(HASH, ""), meta.name_of(current), actions, existing)
+        return Revisions(_hash_of(current), meta.name_of(current), actions, existing)
     collisions = int((owner.get("status") or {}).get("collisionCount") or 0)
     suffix = meta.template_hash(owner["spec"]["template"], collisions)
     name = f"{meta.name_of(owner)}-{suffix}"
     taken = view.get("ControllerRevision", meta.namespace_of(owner), name) is not None
     actions = list(claimed.actions)
     if not taken and not meta.deleting(owner):
-        labels = {**((owner["spec"]["template"].get("metadata") or {}).get("labels") or {}), HASH: suffix}
+        label = _STATEFUL_SET_HASH if owner["kind"] == "StatefulSet" else HASH
+        labels = {**((owner["spec"]["template"].get("metadata") or {}).get("labels") or {}), label: suffix}
         metadata: dict[str, Any] = {
             "name": name,
             "namespace": meta.namespace_of(owner),
@@ -86,7 +94,7 @@ def surplus_revisions(
     if limit < 0:
         return []
     used = {meta.labels_of(pod).get(HASH) for pod in pods} | {revisions.hash, *keep}
-    unused = [r for r in revisions.existing if used.isdisjoint((meta.labels_of(r).get(HASH), meta.name_of(r)))]
+    unused = [r for r in revisions.existing if used.isdisjoint((_hash_of(r), meta.name_of(r)))]
     unused.sort(key=lambda r: (int(r.get("revision", 0)), meta.name_of(r)))
     return [
         Delete("ControllerRevision", meta.namespace_of(r), meta.name_of(r), uid=meta.uid_of(r))

@@ -6,6 +6,7 @@ import hashlib
 from typing import Any, NamedTuple
 
 from cluster.api import meta, views
+from cluster.api.apps._strategy import TEMPLATE_GENERATION
 from cluster.controllers.controller_revisions import HASH
 from cluster.controllers.plan import Object
 from cluster.controllers.replicaset import new_pod
@@ -66,7 +67,7 @@ def pod_for(daemonset: Object, node: str, revision: str, surge: bool = False) ->
     suffix = meta.safe_encode(hashlib.sha256(text.encode()).hexdigest()[:9])
     pod = new_pod(daemonset, f"{meta.name_of(daemonset)[:53]}-{suffix}")
     pod["metadata"].setdefault("labels", {})[HASH] = revision
-    if generation := meta.annotations_of(daemonset).get("deprecated.daemonset.template.generation"):
+    if generation := meta.annotations_of(daemonset).get(TEMPLATE_GENERATION):
         pod["metadata"]["labels"]["pod-template-generation"] = generation
     spec = pod["spec"]
     spec["tolerations"] = with_standard_tolerations(spec)

@@ -68,7 +68,8 @@ class PodWrites:
         before = (pod.get("status") or {}).get("conditions") or []
         now = meta.timestamp(self._host.clock.now())
         after = meta.set_condition(before, type, status, reason, message, now)
-        return [condition for condition in after if condition["type"] == type]
+        observed = {"observedGeneration": generation} if (generation := meta.generation_of(pod)) else {}
+        return [condition | observed for condition in after if condition["type"] == type]
 
     async def _patch(self, pod: Object, status: Object) -> bool:
         namespace, name = meta.namespace_of(pod), meta.name_of(pod)

@@ -158,3 +158,55 @@
 - what: the estimated cost of a rule in CEL
   here: a value of unknown size, such as `string(self.count)`, counts as small; Kubernetes refuses the rule
   why: every evaluation is limited by its steps
+
+- what: a strategic merge of ports that share a number
+  here: the protocol tells them apart; Kubernetes merges 53/UDP into 53/TCP
+  why: a patch must not damage a port that it does not mean
+
+- what: a malformed patch, or one that changes `kind` or `apiVersion`
+  here: "400; Kubernetes answers 500 or 422, or ignores the change"
+  why: the mistake is the client's
+  excuses:
+    - {aspect: code|refused, section: request, message: ".*the object is .*; this is for .*"}
+
+- what: DELETE with options in its body and `dryRun` in its query
+  here: a dry run; Kubernetes ignores the query and deletes
+  why: a request that asks for a dry run must not delete
+
+- what: a status update on the bus
+  here: leaves labels and annotations alone; a patch, and any write over HTTPS, changes them as in Kubernetes
+  why: programs on the bus may send only the name with a status
+
+- what: managedFields of what the server derives
+  here: none for a TokenRequest and the system's objects; the manager that changes a Service's type owns what follows from it
+  why: no client applies these fields
+  excuses:
+    - {aspect: object, section: request, place: metadata.managedFields, change: ".*(/token|priorityclasses/system-).*"}
+    - {aspect: object, section: request, field: "service: from .*", place: 'metadata.managedFields.*f:spec.f:(ipFamil\w+|externalTrafficPolicy|allocateLoadBalancerNodePorts)'}
+    - {aspect: object, section: request, place: description, change: ".*priorityclasses/system-.*"}
+
+- what: "`metadata.selfLink`"
+  here: never stored; Kubernetes keeps what an update sends
+  why: the field has had no meaning since 1.24
+  excuses:
+    - {aspect: object, place: metadata.selfLink, capstan: <absent>}
+
+- what: kinds, columns and Bindings since 1.34
+  here: more kinds, and more columns for CustomResourceDefinitions and CSIStorageCapacities; a Binding passes its labels on
+  why: the server reports 1.37, and the comparison runs against 1.34
+  excuses:
+    - {aspect: object, kind: discovery, kubernetes: <absent>, place: 'groups.storagemigration.k8s.io|resources.(clustertrustbundles|podcertificaterequests|csinodes/status|mutatingadmissionpolic|devicetaintrules).*'}
+    - {aspect: object, kind: CSINode, place: 'items\[\d+\].status', capstan: "{}"}
+    - {aspect: accepted, kind: CSINode, change: status}
+    - {aspect: object, kind: CustomResourceDefinition|CSIStorageCapacity, change: table}
+    - {aspect: object, kind: ResourceSlice, place: 'items\[\d+\].spec.devices', kubernetes: "null", capstan: <absent>}
+    - {aspect: object, section: request, field: "bindings?", place: 'metadata.labels.\w+', kubernetes: <absent>}
+
+- what: discovery
+  here: always has metrics.k8s.io, and has no `proxy` subresources; an unknown path gets a Status instead of plain text
+  why: the apiserver serves metrics itself, and forwards no requests
+  excuses:
+    - {aspect: object, kind: discovery, place: 'groups.metrics.k8s.io|resources.\w+/proxy'}
+    - {aspect: object, section: request, place: 'resources.\w+.verbs\[\d\]'}
+    - {aspect: code, section: request, kubernetes: "404", capstan: 404 NotFound}
+    - {aspect: object, kind: IPAddress, change: table, place: 'rows\[0\].cells'}

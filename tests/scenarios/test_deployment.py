@@ -63,6 +63,7 @@ def test_pods_are_spread_over_nodes_and_are_endpoints_of_the_service() -> None:
             "updatedReplicas": 2,
             "readyReplicas": 2,
             "availableReplicas": 2,
+            "terminatingReplicas": 0,
         }
         available = condition(deployment, "Available") or {}
         assert (available["status"], available["reason"]) == ("True", "MinimumReplicasAvailable")

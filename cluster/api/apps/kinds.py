@@ -14,7 +14,7 @@ KINDS = (
          validate=validation.deployment, validate_update=validation.selector_update,
          validate_status_update=validation._status_update, categories=("all",), printer=printers.DEPLOYMENT),
     Kind("ReplicaSet", "apps", "v1", "replicasets", "replicaset", ("rs",), status=True, scale=True,
-         fields=("status.replicas",), validate=validation.replica_set, validate_update=validation.selector_update,
+         validate=validation.replica_set, validate_update=validation.selector_update,
          categories=("all",), printer=printers.REPLICA_SET),
     Kind("StatefulSet", "apps", "v1", "statefulsets", "statefulset", ("sts",), status=True, scale=True,
          validate_name=formats.dns_label, validate=validation.stateful_set,

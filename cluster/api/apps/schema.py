@@ -169,6 +169,6 @@ ControllerRevision               One revision of the template of a StatefulSet o
   apiVersion                     text
   kind                           text
   metadata                       ObjectMeta
-  data                           any                   The template. Cannot be changed.
+  data                           any atomic            The template. Cannot be changed.
   revision                       int64(0..)            The number of the revision.
 """

@@ -250,8 +250,6 @@ def _event(event: Object, now: float) -> list[str]:
     first = event.get("firstTimestamp") or event.get("eventTime") or event["metadata"].get("creationTimestamp")
     last = series.get("lastObservedTime") or event.get("lastTimestamp") or first
     first_seen, last_seen = format_age(first, now), format_age(last, now)
-    if count > 1:
-        last_seen = f"{last_seen} (x{count} over {first_seen})"
     component = source.get("component") or event.get("reportingComponent") or ""
     host = source.get("host") or event.get("reportingInstance") or ""
     return [

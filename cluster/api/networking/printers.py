@@ -25,8 +25,8 @@ def _ingress_class(obj: Object, now: float) -> list[str]:
     found = spec.get("parameters")
     parameters = NONE
     if found:
-        group = f"{found['apiGroup']}/" if found.get("apiGroup") else ""
-        parameters = f"{group}{found.get('kind', '')}/{found.get('name', '')}"
+        group = f".{found['apiGroup']}" if found.get("apiGroup") else ""
+        parameters = f"{found.get('kind', '')}{group}/{found.get('name', '')}"
     default = annotations_of(obj).get("ingressclass.kubernetes.io/is-default-class") == "true"
     return [name_of(obj) + (" (default)" if default else ""), spec.get("controller") or "", parameters, age(obj, now)]
 

@@ -41,7 +41,7 @@ def aligned(value: Any, model: Any, message: str = "") -> Any:
 
 
 def _message_of(obj: Object) -> str:
-    return messages.message_of(str(obj.get("apiVersion", "")), str(obj.get("kind", "")))
+    return messages._known_message(str(obj.get("apiVersion", "")), str(obj.get("kind", "")))
 
 
 @cache
@@ -82,14 +82,18 @@ def _prune(message: str, value: Object) -> Object:
         elif name in below:
             field = below[name]
             if type(item) is list:
-                pruned: Any = [_prune(field.type, each) if type(each) is dict else each for each in item]
+                pruned: Any = item
+                for index, each in enumerate(item):
+                    if type(each) is dict and (inner := _prune(field.type, each)) is not each:
+                        pruned = item.copy() if pruned is item else pruned
+                        pruned[index] = inner
             elif type(item) is not dict:
                 continue
             elif field.map:
                 pruned = {key: _prune(field.type, each) if type(each) is dict else each for key, each in item.items()}
             else:
                 pruned = _prune(field.type, item)
-            if pruned is not item and pruned != item:
+            if pruned is not item:
                 result = {**result, name: pruned}
     return result
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, lru_cache
 
 from cluster.api.wire import core_table, group_table
 
@@ -43,6 +43,13 @@ def message_of(version: str, kind: str) -> str:
         return "meta.DeleteOptions"
     group, _, number = version.rpartition("/")
     return f"{group.partition('.')[0] or 'core'}{'' if number == 'v1' else '-' + number}.{kind}"
+
+
+@lru_cache(maxsize=1024)
+def _known_message(version: str, kind: str) -> str:
+    """Returns the name of a kind's message, or "" if it has none."""
+    name = message_of(version, kind)
+    return name if name in rows() else ""
 
 
 @cache

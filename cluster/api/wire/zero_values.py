@@ -33,8 +33,7 @@ def without_zero_values(obj: Object, old: Object) -> Object:
 
 
 def _message_of(obj: Object) -> str:
-    name = messages.message_of(obj.get("apiVersion", ""), obj.get("kind", ""))
-    return name if name in messages.rows() else ""
+    return messages._known_message(str(obj.get("apiVersion", "")), str(obj.get("kind", "")))
 
 
 @cache

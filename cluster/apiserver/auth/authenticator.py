@@ -167,7 +167,8 @@ class Authenticator:
         assert sa is not None  # else parse_token_request has refused it
         now = self._now()
         token = self.keys.sign(tokens.claims_of(sa, terms, now))
-        return tokenrequest.with_token_status(request, terms, now, token)
+        metadata = {"name": name, "namespace": namespace, "uid": sa["metadata"]["uid"]}
+        return tokenrequest.with_token_status({**request, "metadata": metadata}, terms, now, token)
 
     def find(self, kind: str, key: str) -> Object | None:
         stored = self._cache.get(kind, key)

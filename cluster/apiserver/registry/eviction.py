@@ -79,7 +79,7 @@ class Evictions:
         if not views.pod_ready(pod) and disruption.can_evict_unhealthy(budget):
             return Permit(pod, only_if_unchanged=True, budget=meta.name_of(budget))
         change = partial(check_and_decrement, pod=meta.name_of(pod), now=meta.timestamp(self._host.clock.now()))
-        await self._writes.change_status(KINDS["PodDisruptionBudget"], meta.key_of(budget), call, change)
+        await self._writes.change_status(KINDS["PodDisruptionBudget"], meta.key_of(budget), call, change, "status")
         return Permit(pod, budget=meta.name_of(budget))
 
     async def _delete(self, kind: Kind, permit: Permit, options: DeleteOptions, call: Call) -> Object:

@@ -9,15 +9,19 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import lru_cache
 from typing import Any
 
+import orjson
+
 from cluster.api import conversion, field_sets, managed_fields
+from cluster.api.apps._strategy import TEMPLATE_GENERATION
 from cluster.api.custom_model import CustomResourceSchema
 from cluster.api.defaults import default
 from cluster.api.field_errors import MAX_REPORTED, ROOT, UNKNOWN_FIELD, Errors, _ShapeErrors
-from cluster.api.kinds import Kind
+from cluster.api.kinds import KINDS, Kind
 from cluster.api.managed_fields import APPLY, Manager
-from cluster.api.meta import Object, name_of, namespace_of, timestamp
+from cluster.api.meta import Object, annotations_of, name_of, namespace_of, timestamp
 from cluster.api.schema import REGISTRY, Struct
 from cluster.api.wire._empty_values import without_empty
 from cluster.apiserver import errors as apiserver_errors
@@ -28,6 +32,7 @@ from cluster.apiserver.registry.strategy import NO_CHANGE, PreparedWrite
 OTHER_VERSION_MANAGER = "\0"
 """Stands for a manager that writes in another version: the managers of this version lose the fields that it changes,
 and it owns none of them here."""
+_MOST_CACHED_BYTES = 16_000
 _OWNER = ("manager", "operation", "subresource", "apiVersion")
 
 
@@ -142,11 +147,28 @@ def _struct(kind: Kind) -> Struct:
     return REGISTRY.struct(kind.kind if kind.form is None else kind.form.struct)
 
 
-def add_owner(obj: Object, call: Call, manager: Manager, sent: Object | None = None) -> Object:
-    """Returns a new object with its owner, if the request names one. With `sent` it owns only those fields."""
+def add_owner(obj: Object, call: Call, manager: Manager) -> Object:
+    """Returns a new object with its owner, if the request names one."""
     if not call.args.text("fieldManager"):
         return obj
-    return managed_fields.with_entries(obj, _managed_fields(own_created_object(sent or obj, manager)))
+    return own_created_object(obj, manager)
+
+
+def _with_creator(kind: Kind, obj: Object, given: Object, call: Call, manager: Manager) -> Object:
+    """Returns a new object whose creator owns what it sent, which is `given`."""
+    if kind.custom or call.size > _MOST_CACHED_BYTES:
+        return managed_fields.with_entries(obj, _managed_fields(add_owner(_as_sent(kind, given), call, manager)))
+    nameless = orjson.dumps({**given, "metadata": {**given["metadata"], "name": "any"}})
+    rows = _entries_of_creator(manager.version, nameless)
+    return managed_fields.with_entries(obj, [{**row, "manager": manager.name, "time": manager.time} for row in rows])
+
+
+@lru_cache(maxsize=256)
+def _entries_of_creator(version: str, text: bytes) -> list[Object]:
+    """The cache serves controllers and load tests, which create many objects that differ only in their names."""
+    given = orjson.loads(text)
+    kind = conversion.served_version_of(KINDS[given["kind"]], {"apiVersion": version})
+    return _managed_fields(own_created_object(_as_sent(kind, given), Manager("any", version, "any", "", _struct(kind))))
 
 
 def _as_sent(kind: Kind, given: Object) -> Object:
@@ -156,7 +178,12 @@ def _as_sent(kind: Kind, given: Object) -> Object:
         sent = default(given)
     else:
         sent = kind.model.apply_defaults(kind.model.prune(given))
-        sent["metadata"] = without_empty(given["metadata"], "meta.ObjectMeta")
+        known = {name: value for name, value in given["metadata"].items() if REGISTRY.struct("ObjectMeta").field(name)}
+        sent["metadata"] = without_empty(known, "meta.ObjectMeta")
+    if kind.key == "DaemonSet":  # Kubernetes adds this annotation when it decodes the object
+        sent["metadata"]["annotations"] = {TEMPLATE_GENERATION: "", **annotations_of(sent)}
+    if kind.key == "CertificateSigningRequest":
+        sent.pop("spec", None)  # it never changes, and has no owner
     if kind.status:
         sent.pop("status", None)
     if kind.key == "Service":  # Kubernetes sets these when it allocates the address

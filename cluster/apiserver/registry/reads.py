@@ -261,6 +261,10 @@ class ReadVerbs:
 def parse_selection(kind: Kind, args: Arguments) -> Selection:
     """BadRequest for a malformed selector, or a field that is no selectable field of this kind."""
     namespace = args.text("namespace") if kind.namespaced else ""
+    if kind.form is not None:  # of the stored version's fields it has only those that it does not name otherwise
+        labels = kind.form.field_labels
+        own = [name for name in kind.fields if name not in (*labels.values(), "source")]
+        parse_field_selector(args.text("fields"), [*own, *labels])
     fields = parse_field_selector(conversion.convert_field_selector(kind, args.text("fields")), kind.fields)
     return Selection(namespace, parse_label_selector(args.text("labels")), fields)
 

@@ -41,7 +41,7 @@ CONDITIONAL_UPDATES = frozenset(
 )
 """A PUT of these and of custom kinds needs a resourceVersion (Kubernetes: AllowUnconditionalUpdate)."""
 CREATED_BY_UPDATE = frozenset(
-    "Lease Endpoints Service LimitRange Event Role RoleBinding ClusterRole ClusterRoleBinding".split()
+    "Lease Endpoints Service LimitRange Event Role RoleBinding ClusterRole ClusterRoleBinding RuntimeClass".split()
 )
 """A PUT of these creates a missing object (Kubernetes: AllowCreateOnUpdate)."""
 _SEEN_IN_STATUS = ("containers", "initContainers", "resources", "schedulingGates")
@@ -88,13 +88,9 @@ def prepare_create(kind: Kind, given: Object, now: float, rng: Random) -> Object
         meta.pop(name, None)
     if kind.key == "LimitRange" and not meta.get("name") and not meta.get("generateName"):
         meta["name"] = m.new_uid(rng)
-    if not meta.get("name"):
-        if not meta.get("generateName"):
-            error = FieldError(
-                "metadata.name", "FieldValueRequired", "Required value: name or generateName is required"
-            )
-            raise apiserver_errors.invalid(kind, "", [error])
-        meta["name"] = meta["generateName"][:MAX_GENERATED_PREFIX] + m.random_suffix(rng)
+    if not meta.get("name"):  # if there is no prefix either, validation reports that with the other errors
+        prefix = meta.get("generateName")
+        meta["name"] = prefix[:MAX_GENERATED_PREFIX] + m.random_suffix(rng) if prefix else ""
     if kind.namespaced:
         meta["namespace"] = meta.get("namespace") or "default"
     elif meta.pop("namespace", ""):
@@ -241,7 +237,21 @@ def check_preconditions(kind: Kind, old: Object, uid: str, resource_version: str
 
 def as_sent_over_https(kind: Kind, given: Object, old: Object) -> Object:
     """The object of a PUT, or the result of a patch, without the zero values that answers have."""
+    _refuse_deletion_marks(kind, given, old)
+    if given["metadata"].get("managedFields") == []:  # like [{}] it removes all owners, but would be dropped as empty
+        given = {**given, "metadata": {**given["metadata"], "managedFields": [{}]}}
     return given if kind.custom else without_zero_values(given, old)
+
+
+def _refuse_deletion_marks(kind: Kind, given: Object, old: Object) -> None:
+    """Raises Invalid if an update sets what only a deletion may set. A stale update is left to its Conflict."""
+    meta, had = given["metadata"], old["metadata"]
+    names = ("deletionGracePeriodSeconds",) if m.deleting(old) else ("deletionTimestamp", "deletionGracePeriodSeconds")
+    wrong = [name for name in names if meta.get(name) not in (None, "", had.get(name))]
+    if wrong and meta.get("resourceVersion") in (None, "", had.get("resourceVersion")):
+        why = "Invalid value: field is immutable; delete the object instead"
+        errors = [FieldError(f"metadata.{name}", "FieldValueInvalid", why) for name in wrong]
+        raise apiserver_errors.invalid(kind, m.name_of(old), errors)
 
 
 def require_resource_version(kind: Kind, given: Object) -> None:
@@ -307,11 +317,11 @@ def prepare_delete(kind: Kind, old: Object, options: DeleteOptions, now: float) 
     if options.propagation not in ("", *_FINALIZER):
         text = f'propagationPolicy "{options.propagation}": needs to be one of Foreground, Background, Orphan'
         raise apiserver_errors.bad_request(text)
+    if kind.key == "CustomResourceDefinition" and not m.deleting(old):
+        return PreparedWrite(_terminating_definition(old, m.timestamp(now)))
     meta = stored_metadata(old)
     # The garbage collector does not follow Events, and would never remove its finalizer.
     meta["finalizers"] = _finalizers(m.finalizers_of(old), "" if kind.key == "Event" else options.propagation)
-    if kind.kind == "CustomResourceDefinition" and not m.deleting(old) and CLEANUP not in meta["finalizers"]:
-        meta["finalizers"].append(CLEANUP)  # its objects are deleted first
     if not meta["finalizers"]:
         del meta["finalizers"]
     if m.deleting(old):
@@ -329,6 +339,15 @@ def prepare_delete(kind: Kind, old: Object, options: DeleteOptions, now: float) 
     if removable(new):
         return PreparedWrite(new, remove=True)
     return NO_CHANGE if equal_as_stored(old, new) else PreparedWrite(new)
+
+
+def _terminating_definition(old: Object, now: str) -> Object:
+    """Returns a CustomResourceDefinition whose deletion has begun. It stays until its objects have been deleted."""
+    finalizers = list(dict.fromkeys([*m.finalizers_of(old), CLEANUP]))
+    status, why = old.get("status") or {}, ("InstanceDeletionPending", "the objects of this kind are deleted first")
+    conditions = m.set_condition(status.get("conditions") or (), "Terminating", "True", *why, now)
+    meta = {**stored_metadata(old), "finalizers": finalizers, "deletionTimestamp": now}
+    return {**old, "metadata": meta, "status": {**status, "conditions": conditions}}
 
 
 def _shorten_grace(meta: Object, grace: int, now: float) -> None:

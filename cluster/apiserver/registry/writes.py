@@ -227,8 +227,7 @@ class WriteVerbs:
             obj = managed_fields.with_entries(obj, entries)
         elif call.args.text("fieldManager"):
             manager = field_manager.manager_of_call(kind, call, self._host.clock.now())
-            sent = await self._offload.run(call.size, field_manager._as_sent, kind, given)
-            obj = await self._offload.run(call.size, field_manager.add_owner, obj, call, manager, sent)
+            obj = await self._offload.run(call.size, field_manager._with_creator, kind, obj, given, call, manager)
         if review is not None:
             review.obj = obj
             await self._admission.validate(review, call)
@@ -443,6 +442,10 @@ class WriteVerbs:
             except StatusError as error:
                 if error.reason != "NotFound" or subresource:
                     raise
+            if call.args.flag("onlyIfExists"):
+                raise errors.bad_request("metadata.name is required to create an object")
+            if uid := config["metadata"].get("uid"):
+                raise errors.conflict(kind, name_of(config), f"uid mismatch: there is no object with the uid {uid}")
             try:
                 made = await self._create(kind, conversion.to_storage(kind, config), call, manager)
                 call.created = True

@@ -39,6 +39,8 @@ def check_list_options(query: Query, *, watches: bool) -> None:
 
 
 def check_write_options(method: str, query: Query, *, applies: bool = False) -> None:
+    if not query and not applies:
+        return
     errors, manager, validation = Errors(), query.get("fieldManager", ""), query.get("fieldValidation", "")
     if applies and not manager:
         errors.required(at(ROOT, "fieldManager"), "is required for apply patch")

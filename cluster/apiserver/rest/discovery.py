@@ -4,12 +4,13 @@ documents: the aggregated form and the legacy one (Kubernetes API concepts, "Dis
 
 from __future__ import annotations
 
+import base64
 import hashlib
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from cluster.api.apiextensions.custom_kinds import version_order
-from cluster.api.conversion import served_versions
+from cluster.api.conversion import served_versions, storage_version
 from cluster.api.kinds import KINDS, Kind
 from cluster.api.schema import REGISTRY
 from cluster.apiserver.apiextensions.served_kinds import CustomKinds
@@ -163,6 +164,8 @@ def _api_resource_list(document: NonResourceInfo, kinds: Sequence[DiscoverableKi
             row["shortNames"] = list(kind.short_names)
         if kind.categories:
             row["categories"] = list(kind.categories)
+        if isinstance(kind, Kind) and not kind.read_only:
+            row["storageVersionHash"] = _storage_version_hash(kind)
         rows.append(row)
         for name, gvk, verbs in subresources(kind):
             part: Object = {"name": f"{kind.plural}/{name}", "singularName": "", "namespaced": kind.namespaced}
@@ -170,7 +173,15 @@ def _api_resource_list(document: NonResourceInfo, kinds: Sequence[DiscoverableKi
                 part |= {"group": gvk[0], "version": gvk[1]}
             rows.append(part | {"kind": gvk[2], "verbs": list(verbs)})
     api = f"{document.group}/{document.version}" if document.group else document.version
-    return {"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": api, "resources": rows}
+    version = {"apiVersion": "v1"} if document.group else {}
+    return {"kind": "APIResourceList", **version, "groupVersion": api, "resources": rows}
+
+
+def _storage_version_hash(kind: Kind) -> str:
+    """Returns a text that changes with the version in which objects are stored. Storage migrators watch it."""
+    stored = storage_version(kind)
+    name = f"{stored.group}/{kind.model.storage if kind.model else stored.version}/{stored.kind}"
+    return base64.b64encode(hashlib.sha256(name.encode()).digest()[:8]).decode()
 
 
 class KindCatalog:

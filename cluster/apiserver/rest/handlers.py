@@ -6,7 +6,7 @@ Without sockets: `server.py` hands requests in and writes answers out, tests do 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -66,7 +66,8 @@ MAX_FIELD_MANAGER_LENGTH = 128
 MAX_LIST_ITEMS = 50_000
 """Objects of one list; a client that wants more reads pages."""
 OBJECT_ON_DELETE = ("Pod", "Service", "ServiceAccount", "PersistentVolume", "PersistentVolumeClaim", "PodTemplate",
-                    "ResourceQuota", "StorageClass", "VolumeAttachment", "CSINode", "CSIDriver")  # fmt: skip
+                    "ResourceQuota", "StorageClass", "VolumeAttachment", "CSINode", "CSIDriver", "DeviceClass",
+                    "ResourceClaim", "ResourceClaimTemplate", "ResourceSlice", "VolumeAttributesClass")  # fmt: skip
 """Kinds of which a DELETE answers the object even when it is gone."""
 
 
@@ -87,6 +88,8 @@ class Handlers:
             answer = await self._server.pipeline.serve(request)
         except StatusError as error:
             answer = error_response(error)
+            if request._warnings:
+                answer.headers = {**answer.headers, **warning_headers(request._warnings)}
         if isinstance(answer, HttpResponse) and request.audit.id:
             answer.headers = {**answer.headers, "Audit-Id": request.audit.id}
         return answer
@@ -104,6 +107,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
     _operation: ResourceOperation
     _body: Any = None
     _duplicates: list[str] | None = None
+    _warnings: Sequence[str] = ()
+    """The warnings so far, which an error has too."""
 
     def __init__(self, server: Apiserver, handlers: Handlers, http: HttpRequest) -> None:
         self._server = server
@@ -155,6 +160,9 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         http = self._http
         if isinstance(self._info, ResourceInfo | ReviewInfo) and http.method in ("POST", "PUT", "PATCH", "DELETE"):
             run, content_type = self._server.offload.run, http.headers.get("content-type", "")
+            is_patch = negotiation.media_type_of(content_type) in negotiation.PATCH_TYPES
+            if is_patch and http.body and http.method != "PATCH":
+                raise negotiation.unsupported_media_type(content_type, (JSON, negotiation.YAML))
             self._body = await run(len(http.body), bodies.decode_body, http.body, content_type)
             if http.query.get("fieldValidation") in ("Strict", "Warn"):
                 self._duplicates = await run(
@@ -214,6 +222,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         if isinstance(info, MetricsInfo):
             return await self._metrics(info)
         assert isinstance(info, ResourceInfo)
+        self._warnings = call.warnings
         if info.kind.key in DEPRECATED_KINDS:
             call.warn([DEPRECATED_KINDS[info.kind.key]])
         answer = await self._resource(info, call)
@@ -276,6 +285,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         return await self._server.verbs.create(kind, call)
 
     async def _list(self, kind: Kind, call: Call) -> HttpResponse:
+        if self._media.transform == negotiation.PARTIAL_METADATA:
+            raise StatusError("NotAcceptable", f"this is a list: ask for {negotiation.PARTIAL_METADATA_LIST}")
         page = await self._server.reads.page(kind, call)
         if len(page.items) > MAX_LIST_ITEMS:
             text = (

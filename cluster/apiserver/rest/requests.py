@@ -130,7 +130,8 @@ def _subresource_operation(
         if meta.get("name") != resource.name:
             raise bad_request("name in URL does not match name in Eviction object")
         options = _delete_args({}, object_for_url(resource, body, typed=False).get("deleteOptions"))
-        return ResourceOperation("evict", {**named, **options, "dryRun": options["dryRun"] or "dryRun" in query}, 201)
+        options |= {"dryRun": options["dryRun"] or "dryRun" in query, "fieldManager": "kube-apiserver"}
+        return ResourceOperation("evict", named | options, 201)
     if kind.kind == "CertificateSigningRequest" and sub == "approval":
         return _part_operation(method, resource, query, body, content_type, "approval")
     if kind.kind == "ServiceAccount" and sub == "token" and method == "POST":
@@ -202,6 +203,7 @@ def _list_operation(resource: ResourceInfo, query: Query) -> ResourceOperation:
     }
     match = query.get("resourceVersionMatch", "")
     check_list_options(query, watches=False)
+    parse_int_parameter(query, "timeoutSeconds")  # it has to be a number, although only a watch uses it
     if args["continue"] and args["resourceVersion"] not in ("", "0"):
         raise bad_request("specifying resource version is not allowed when using continue")
     exact = match == "Exact" or (not match and args["limit"] and args["resourceVersion"] not in ("", "0"))
@@ -300,14 +302,16 @@ def object_for_url(resource: ResourceInfo, body: Any, *, typed: bool = True) -> 
 
 
 def _patch_args(resource: ResourceInfo, query: Query, body: Any, content_type: str) -> Object:
-    """The patch and its type. An applied configuration is an object, so it gets the URL's namespace."""
+    """Returns the patch and its type. An applied configuration gets the URL's namespace and name."""
     type = patch_type(content_type)
     if type != "apply":
         return {"patch": body, "type": type}
-    config = object_for_url(resource, body, typed=False)
+    meta = _map(_map(body, "the body of the request is an object").get("metadata"), "metadata is a map")
+    named = {**body, "metadata": {**meta, "name": meta.get("name") or resource.name}}
+    config = object_for_url(resource, named, typed=False)
     if not config.get("kind") or not config.get("apiVersion"):
         raise bad_request("Object 'Kind' is missing" if not config.get("kind") else "apiVersion is missing")
-    return {"patch": config, "type": type}
+    return {"patch": config, "type": type, "onlyIfExists": not meta.get("name")}
 
 
 def patch_type(content_type: str) -> str:

@@ -168,7 +168,7 @@ def test_events() -> None:
         lastTimestamp="2026-01-01T00:59:50Z",
     )
     assert _cells(event) == {
-        "LAST SEEN": "10s (x3 over 10m)", "TYPE": "Warning", "REASON": "FailedScheduling", "OBJECT": "pod/web",
+        "LAST SEEN": "10s", "TYPE": "Warning", "REASON": "FailedScheduling", "OBJECT": "pod/web",
         "MESSAGE": "no room",
     }  # fmt: skip
     assert list(_cells(event, wide=True))[-3:] == ["FIRST SEEN", "COUNT", "NAME"]

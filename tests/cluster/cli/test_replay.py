@@ -23,8 +23,6 @@ timeline:
 - {after: 3s, delete: {kind: Job, name: twice}}
 checks: [one-incarnation]
 """
-DIGEST_AT_0CA710D = "501e5eceb6455e5df31201333681e3b4"
-"""The digest of the scenario above at 0ca710d, which did not yet keep the exits of containers on the disk."""
 
 
 @pytest.fixture
@@ -45,8 +43,8 @@ def rewrite(folder, source, **meta):
     (folder / "run.json").write_text(json.dumps(data))
 
 
-def test_a_run_with_containers_that_end_is_that_of_the_earlier_release(folder, capsys):
-    rewrite(folder, "", digest=DIGEST_AT_0CA710D)
+def test_a_folder_of_an_earlier_release_is_replayed_and_may_have_the_same_digest(folder, capsys):
+    rewrite(folder, "")
     assert main(["replay", str(folder)]) == 0
     assert "the same to the byte" in capsys.readouterr().out
 

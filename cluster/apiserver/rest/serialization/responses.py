@@ -37,8 +37,9 @@ CHUNK_OBJECTS = 100
 INCLUDE_OBJECT_POLICIES = ("None", "Metadata", "Object")
 _INTEGERS = ("DESIRED", "CURRENT", "READY", "UP-TO-DATE", "AVAILABLE", "VALUE", "ACTIVE", "ALLOWED DISRUPTIONS")
 _COUNTS = ("DRIVERS", "VALIDATIONS", "MUTATIONS", "WEBHOOKS")
-_NUMBERS_IN_TEXT_COLUMNS = ("DATA", "SECRETS", "MAXPODS", "REPLICAS", "MATCHINGPRECEDENCE", "COUNT",
-                            "NOMINALCONCURRENCYSHARES", "QUEUES", "HANDSIZE", "QUEUELENGTHLIMIT")  # fmt: skip
+_NUMBERS_IN_TEXT_COLUMNS = ("DATA", "SECRETS", "MAXPODS", "REPLICAS", "MATCHINGPRECEDENCE", "COUNT", "REVISION",
+                            "NOMINALCONCURRENCYSHARES", "QUEUES", "HANDSIZE", "QUEUELENGTHLIMIT", "UP-TO-DATE",
+                            "AVAILABLE")  # fmt: skip
 _BOOLEANS = "ATTACHED ATTACHREQUIRED GLOBAL-DEFAULT PODINFOONMOUNT REQUIRESREPUBLISH STORAGECAPACITY SUSPEND".split()
 _SPELLINGS = {
     word.upper(): word
@@ -78,10 +79,12 @@ JSON_CODEC = Codec(
 
 
 def convert_to_version(kind: Kind, obj: Object) -> Object:
-    """The object as clients get it in the requested version; a custom object differs in its apiVersion only."""
+    """The object as clients get it in the requested version; a custom object has that version's fields only."""
     own = obj.get("kind") == kind.kind
     if kind.model is None:
         return with_zero_values(conversion.from_storage(kind, obj) if own else obj)
+    if own and kind.version != kind.model.storage:
+        obj = kind.model.prune(obj)
     return {**obj, "apiVersion": kind.api_version} if own else obj
 
 
@@ -144,7 +147,7 @@ def list_body(kind: Kind, form: MediaTypeOptions, page: ListPage, now: float, in
         items = [partial_object_metadata(stored.obj, form.version) for stored in page.items]
         head = {"kind": PARTIAL_METADATA_LIST, "apiVersion": f"meta.k8s.io/{form.version}", "metadata": meta}
         return encode_document(form, {**head, "items": items})
-    head = {"kind": kind.kind + "List", "apiVersion": kind.api_version, "metadata": meta}
+    head = _list_head(kind, page)
     if form.media_type == YAML:
         return encode_document(form, {**head, "items": [_list_item(kind, stored.obj) for stored in page.items]})
     return b"".join(_encode_list_chunks(kind, head, page))
@@ -155,8 +158,12 @@ def list_chunks(kind: Kind, form: MediaTypeOptions, page: ListPage) -> Iterator[
     that is not joined from cached JSON."""
     if form.transform or form.media_type == YAML or len(page.items) <= CHUNK_OBJECTS:
         return None
-    head = {"kind": kind.kind + "List", "apiVersion": kind.api_version, "metadata": list_metadata(page)}
-    return _encode_list_chunks(kind, head, page)
+    return _encode_list_chunks(kind, _list_head(kind, page), page)
+
+
+def _list_head(kind: Kind, page: ListPage) -> Object:
+    meta = {"continue": "", **list_metadata(page)} if kind.custom else list_metadata(page)
+    return {"kind": kind.kind + "List", "apiVersion": kind.api_version, "metadata": meta}
 
 
 def _encode_list_chunks(kind: Kind, head: Object, page: ListPage) -> Iterator[bytes]:
