@@ -114,7 +114,7 @@
   excuses:
     - {aspect: object, kind: .*AccessReview, place: status.reason, kubernetes: <absent>, capstan: ".*system:masters.*"}
     - {aspect: object, kind: TokenReview, place: status.error, kubernetes: .*invalid bearer token.*}
-    - {aspect: object, kind: SelfSubjectRulesReview, place: spec.namespace|status.(nonR|r)esourceRules}
+    - {aspect: object, kind: SelfSubjectRulesReview, place: spec.namespace|status.(nonR|r)esourceRules.*}
 
 - what: "`nominatedNodeName` of a pod that has preempted others"
   here: cleared when the pod is bound

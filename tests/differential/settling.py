@@ -18,7 +18,7 @@ COLLECTIONS = {
 }
 PATH_DEPENDENT = ("managedFields", "resourceVersion", "message", "endpoints.kubernetes.io/last-change-trigger-time")
 """These fields say in which steps a state was reached, or say it in words."""
-RACES = re.compile(r"FailedToUpdate.*|FailedToCreateEndpoint|NoPods|FailedScheduling|FailedBinding")
+RACES = re.compile(r"FailedTo(Update|CreateEndpoint).*|NoPods|FailedScheduling|FailedBinding|ClusterIPNotAllocated")
 """Kubernetes emits these Events or not, depending on which of two controllers is faster."""
 PHASES = {"stuck": "Pending", "succeeds": "Succeeded", "fails": "Failed"}
 
