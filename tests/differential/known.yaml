@@ -95,6 +95,7 @@
   why: it would stay without an address, and without an explanation
   excuses:
     - {aspect: warning, kind: Ingress|Service, kubernetes: "0", message: "(?s).*`capstan down`, then.*"}
+    - {aspect: warning, field: "service: from .*", place: "", change: ".*LoadBalancer.*", message: ".*up --cloud.*"}
 
 - what: VolumeAttributesClass
   here: has no finalizer, so it can be deleted while a claim names it
@@ -109,12 +110,19 @@
     - {aspect: object, kind: .*Review, place: "metadata\\.(managedFields|creationTimestamp).*"}
 
 - what: the details of a review
-  here: it names the reason also for an administrator and for a refused token; a SelfSubjectRulesReview repeats its spec, and lists the rules of every authorizer
+  here: "it names the reason also for an administrator and for a refused token, which has `authenticated: false`; a SelfSubjectRulesReview repeats its spec, and lists the rules of every authorizer"
   why: a review is how a user finds out why a request is allowed or refused
   excuses:
     - {aspect: object, kind: .*AccessReview, place: status.reason, kubernetes: <absent>, capstan: ".*system:masters.*"}
+    - {aspect: object, kind: TokenReview, place: status.authenticated, kubernetes: <absent>, capstan: "false"}
     - {aspect: object, kind: TokenReview, place: status.error, kubernetes: .*invalid bearer token.*}
     - {aspect: object, kind: SelfSubjectRulesReview, place: spec.namespace|status.(nonR|r)esourceRules.*}
+
+- what: a selector in an access review that cannot be parsed
+  here: is ignored without an `evaluationError`
+  why: no authorizer reads selectors
+  excuses:
+    - {aspect: object, kind: .*AccessReview, place: status.evaluationError, kubernetes: ".*Selector ignored .*"}
 
 - what: "`nominatedNodeName` of a pod that has preempted others"
   here: cleared when the pod is bound
