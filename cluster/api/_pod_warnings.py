@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from cluster.api import formats
+from cluster.api._value_cache import cached_fill
 from cluster.api.meta import Object, annotations_of
 from cluster.api.quantity import parse
 
@@ -44,14 +45,18 @@ def of_pod(pod: Object, prefix: str = "") -> Iterator[str]:
         for field in ("initContainers", "containers", "ephemeralContainers")
         for index, container in enumerate(spec.get(field) or ())
     ]
-    yield from _placement(spec, path)
+    if "nodeSelector" in spec or "affinity" in spec or "topologySpreadConstraints" in spec:
+        yield from _placement(spec, path)
     if annotations := annotations_of(pod):
         for key, text in _replaced_annotations(spec, [each for _, each in containers], bool(prefix)):
             if key in annotations:
                 yield f"{prefix}metadata.annotations[{key}]: {text}"
     for index, volume in enumerate(spec.get("volumes") or ()):
-        yield from _volume(volume, f"{path}.volumes[{index}]")
+        if len(volume) != 2 or "projected" not in volume or _has_warnings(volume["projected"]):
+            yield from _volume(volume, f"{path}.volumes[{index}]")
     for field, key in (("hostAliases", "ip"), ("imagePullSecrets", "name")):
+        if field not in spec:
+            continue
         seen = set()
         for index, each in enumerate(spec.get(field) or ()):
             value, place = each.get(key, ""), f"{path}.{field}[{index}].{key}"
@@ -60,13 +65,24 @@ def of_pod(pod: Object, prefix: str = "") -> Iterator[str]:
             if not value:
                 yield f'{place}: invalid empty {key} ""'
             seen.add(value)
-    yield from fractional_bytes(spec.get("overhead"), f"{path}.overhead")
+    if "overhead" in spec:
+        yield from fractional_bytes(spec["overhead"], f"{path}.overhead")
+    ports = []
     for place, container in containers:
         yield from _container(container, place)
-    yield from _ports(containers)
+        ports += container.get("ports") or ()
+    if len(ports) > 1 or (ports and "hostIP" in ports[0]):
+        yield from _ports(containers)
     if spec.get("terminationGracePeriodSeconds", 0) < 0:
         yield f"{path}.terminationGracePeriodSeconds: must be >= 0; a negative value is treated as 1"
-    yield from (f"{path}.{field}: has no effect in this cluster" for field in _WITHOUT_EFFECT if spec.get(field))
+    for field in filter(spec.get, _WITHOUT_EFFECT):
+        yield f"{path}.{field}: has no effect in this cluster"
+
+
+@cached_fill
+def _has_warnings(projected: Object) -> bool:
+    """The cache spares each pod the look at its token volume."""
+    return any(_volume({"projected": projected}, ""))
 
 
 def fractional_bytes(amounts: Object | None, path: str) -> Iterator[str]:
@@ -164,8 +180,8 @@ def _overlaps(volume: Object, shown: str, sources: list[Object]) -> Iterator[str
 
 
 def _container(container: Object, path: str) -> Iterator[str]:
-    for field in ("limits", "requests"):
-        yield from fractional_bytes((container.get("resources") or {}).get(field), f"{path}.resources.{field}")
+    for field in ("limits", "requests") if container.get("resources") else ():
+        yield from fractional_bytes(container["resources"].get(field), f"{path}.resources.{field}")
     seen = set()
     for index, variable in enumerate(container.get("env") or ()):
         name, value = variable.get("name"), variable.get("value", "")

@@ -32,6 +32,7 @@ Other types, and words that follow a type in this order:
     [T] max 32                a list of at most so many items
     Struct                    a struct of any table
     T unchecked               the value only has to decode: formats, required fields and rules do not apply
+    T cached                  equal values come again and again, so results are remembered (`_value_cache.py`)
     T at ../name              errors are reported at this path, relative to the value's own, as Kubernetes does;
                               `[T at ..]` leaves out the index
     T atomic, T granular      one manager owns the value as a whole, or each of its fields has an owner of its own
@@ -50,6 +51,7 @@ from contextlib import suppress
 from dataclasses import KW_ONLY, dataclass, replace
 from typing import Any
 
+from cluster.api._value_cache import cached_check, cached_fill
 from cluster.api.field_errors import _SHAPE, MAX_ERRORS, UNDECODABLE, Errors, MapKey, Path, _ShapeErrors
 from cluster.api.meta import deep_copy
 from cluster.api.scalars import SCALARS, Check, Format, Scalar, _formatted, _text_within, integer_within
@@ -213,6 +215,9 @@ class Registry:
             inner = self._type(match[1])
             steps = tuple(match[2].split("/"))
             return replace(inner, check=_reported_at(inner.check, steps), steps=steps)
+        if text.endswith(" cached"):
+            inner = self._type(text.removesuffix(" cached"))
+            return replace(inner, check=cached_check(inner.check), fill=cached_fill(inner.fill or deep_copy))
         if text.endswith(" unchecked"):
             inner = self._type(text.removesuffix(" unchecked"))
             return replace(inner, check=_decoded_only(inner.check))
@@ -372,6 +377,7 @@ def _struct(name: str, fields: dict[str, Field], defaulter: Defaulter | None, do
     checks = {field.name: field.type.check for field in fields.values()}
     required = tuple(field.name for field in fields.values() if field.required)
     any_string = frozenset(name for name, check in checks.items() if check is SCALARS["text"].check)
+    words = {f.name: f.type.values for f in fields.values() if isinstance(f.type, Enum)}
     skips_empty = frozenset(field.name for field in fields.values() if _skips_empty(field))
 
     def check(value: Any, path: Path, errors: Errors) -> None:
@@ -379,7 +385,9 @@ def _struct(name: str, fields: dict[str, Field], defaulter: Defaulter | None, do
             errors.wrong_type(path, value, "object")
             return
         for key, item in value.items():
-            if type(item) is str and (key in any_string or (not item and key in skips_empty)):
+            if type(item) is str and (
+                key in any_string or item in words.get(key, ()) or (not item and key in skips_empty)
+            ):
                 continue
             found = checks.get(key)
             if found is None:

@@ -11,8 +11,9 @@ def _deployment_strategy(strategy: Object) -> None:
 
 
 def _daemon_set_strategy(strategy: Object) -> None:
-    if strategy.get("type") == "RollingUpdate" and type(given := strategy.get("rollingUpdate", {})) is dict:
-        strategy["rollingUpdate"] = {"maxUnavailable": 1, "maxSurge": 0, **given}
+    rolls = strategy.get("type") == "RollingUpdate"
+    if type(given := strategy.get("rollingUpdate", {} if rolls else None)) is dict:
+        strategy["rollingUpdate"] = {"maxUnavailable": 1 if rolls else 0, "maxSurge": 0, **given}
 
 
 def _claim_template(claim: Object) -> None:

@@ -12,7 +12,8 @@ DeploymentSpec
   replicas                       int32(0..) = 1        The number of pods wanted.
   selector!*                     LabelSelector         Finds the pods of the Deployment. Must match the labels of the
                                                        template. Cannot be changed.
-  template!                      PodTemplateSpec = {}  Describes the pods to create. A change of it starts a rollout.
+  template!                      PodTemplateSpec cached = {}
+                                                       Describes the pods to create. A change of it starts a rollout.
   strategy                       DeploymentStrategy retain = {}  How a rollout replaces old pods.
   minReadySeconds                int32(0..)            Seconds that a new pod must be ready before it counts as
                                                        available.
@@ -53,7 +54,7 @@ ReplicaSetSpec
   replicas                       int32(0..) = 1        The number of pods wanted.
   selector!*                     LabelSelector         Finds the pods of the ReplicaSet. Must match the labels of the
                                                        template. Cannot be changed.
-  template                       PodTemplateSpec = {}  Describes the pods to create.
+  template                       PodTemplateSpec cached = {}  Describes the pods to create.
   minReadySeconds                int32(0..)            Seconds that a new pod must be ready before it counts as
                                                        available.
 ReplicaSetStatus
@@ -76,7 +77,7 @@ StatefulSetSpec
                                                        on.
   selector!*                     LabelSelector         Finds the pods of the StatefulSet. Must match the labels of the
                                                        template. Cannot be changed.
-  template!                      PodTemplateSpec = {}  Describes the pods to create.
+  template!                      PodTemplateSpec cached = {}  Describes the pods to create.
   serviceName                    dns-label             The headless Service under which each pod has a DNS name. Cannot
                                                        be changed.
   volumeClaimTemplates           [StatefulSetClaimTemplate]
@@ -137,7 +138,8 @@ DaemonSet                        Runs one pod on every node, or on every node th
 DaemonSetSpec
   selector                       LabelSelector         Finds the pods of the DaemonSet. Must match the labels of the
                                                        template. Cannot be changed.
-  template!                      PodTemplateSpec = {}  Describes the pods to create. Its nodeSelector and affinity
+  template!                      PodTemplateSpec cached = {}
+                                                       Describes the pods to create. Its nodeSelector and affinity
                                                        choose the nodes.
   updateStrategy                 DaemonSetUpdateStrategy = {}  How changes of the template reach the pods.
   minReadySeconds                int32(0..)            Seconds that a new pod must be ready before it counts as

@@ -10,7 +10,8 @@ Job                              Runs pods until a number of them have succeeded
 JobSpec
   completions                    int32(0..)            The number of pods that must succeed.
   parallelism                    int32(0..)            The number of pods that may run at the same time.
-  template!                      PodTemplateSpec = {}  Describes the pods to create. Its restartPolicy is Never or
+  template!                      PodTemplateSpec cached = {}
+                                                       Describes the pods to create. Its restartPolicy is Never or
                                                        OnFailure.
   backoffLimit                   int32(0..)            The number of retries after which the Job has failed.
   activeDeadlineSeconds          int64(0..)            Seconds after its start at which the Job is stopped and fails.

@@ -143,7 +143,7 @@ def _template(spec: Object, path: Path, errors: Errors) -> None:
     place = at(path, "spec", "restartPolicy")
     if policy == "Always":
         errors.required(place, 'valid values: "OnFailure", "Never"')
-    elif spec.get("podFailurePolicy") is not None and policy != "Never":
+    elif spec.get("podFailurePolicy") is not None and policy == "OnFailure":
         errors.invalid(place, policy, 'only "Never" is supported when podFailurePolicy is specified')
 
 

@@ -23,7 +23,7 @@ ObjectMeta
                                                        deleted.
   finalizers                     [ruled] set repeats   Cleanup that must happen first: a deleted object stays until
                                                        every controller has removed its own entry.
-  ownerReferences                [OwnerReference] by uid repeats unchecked
+  ownerReferences                [OwnerReference] by uid repeats unchecked cached
                                                        The objects that this one depends on. It is deleted when none of
                                                        them exists any more.
   managedFields                  [object]              Which client or controller set which field, for server-side

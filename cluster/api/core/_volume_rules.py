@@ -143,7 +143,7 @@ def _trust_bundle(source: Map, path: Path, errors: Errors) -> None:
         errors.invalid((path, "labelSelector"), source["labelSelector"], "must be unset if name is specified")
     elif "name" not in source and "signerName" not in source:
         errors.required(path, "either name or signerName must be specified")
-    if "name" in source and (wrong := formats.dns_subdomain(source["name"].rpartition(":")[2])):
+    elif "name" in source and (wrong := formats.dns_subdomain(source["name"].rpartition(":")[2])):
         errors.invalid((path, "name"), source["name"], wrong)
 
 

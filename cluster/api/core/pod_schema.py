@@ -53,10 +53,10 @@ PodSpec
   subdomain                      dns-label             The headless Service that lists the pod by its host name.
   setHostnameAsFQDN              bool                  Use the full DNS name as the host name. Has no effect with the
                                                        runtime `process` except on the variable HOSTNAME and on DNS.
-  affinity                       Affinity              Rules for choosing a node by its labels and by the pods that run
+  affinity                       Affinity cached       Rules for choosing a node by its labels and by the pods that run
                                                        there.
   schedulerName?                 text = default-scheduler  The scheduler that chooses the node.
-  tolerations                    [Toleration]          Allow the pod to run on nodes with matching taints.
+  tolerations                    [Toleration] cached   Allow the pod to run on nodes with matching taints.
   hostAliases                    [HostAlias] by ip repeats
                                                        Additional lines for /etc/hosts. Has no effect with the runtime
                                                        `process`.
@@ -134,13 +134,14 @@ Container
   args                           [text]                Arguments of the command.
   workingDir                     text                  The directory in which the command starts. Has no effect with the
                                                        runtime `process` for absolute paths.
-  ports                          [ContainerPort] by containerPort,protocol repeats
+  ports                          [ContainerPort] by containerPort,protocol repeats cached
                                                        Ports that the container listens on. Probes and Services can
                                                        refer to them by name.
-  env                            [EnvVar] by name repeats  Environment variables.
-  envFrom                        [EnvFromSource]       ConfigMaps and Secrets of which every key becomes an environment
+  env                            [EnvVar] by name repeats cached  Environment variables.
+  envFrom                        [EnvFromSource] cached
+                                                       ConfigMaps and Secrets of which every key becomes an environment
                                                        variable.
-  resources                      ResourceRequirements = {}
+  resources                      ResourceRequirements cached = {}
                                                        The compute resources that the container needs, and the most it
                                                        may use.
   resizePolicy                   [ContainerResizePolicy]
@@ -153,13 +154,14 @@ Container
                                                        effect with the runtime `process` for absolute paths.
   volumeDevices                  [VolumeDevice] by devicePath repeats
                                                        Block devices for the container. Has no effect in this cluster.
-  livenessProbe                  Probe                 The container is restarted when this probe fails.
-  readinessProbe                 Probe                 While this probe fails, the pod is not ready and Services send it
+  livenessProbe                  Probe cached          The container is restarted when this probe fails.
+  readinessProbe                 Probe cached          While this probe fails, the pod is not ready and Services send it
                                                        no requests.
-  startupProbe                   Probe                 The other probes begin after this one has succeeded. The
+  startupProbe                   Probe cached          The other probes begin after this one has succeeded. The
                                                        container is restarted if it fails.
   lifecycle                      Lifecycle             Actions after the start and before the stop of the container.
-  securityContext                SecurityContext       Security settings of the container. They take precedence over
+  securityContext                SecurityContext cached
+                                                       Security settings of the container. They take precedence over
                                                        those of the pod.
   terminationMessagePath?        text = /dev/termination-log
                                                        A file in the container with its last message, for the
@@ -464,7 +466,7 @@ Volume
   configMap                      ConfigMapVolumeSource  The keys of a ConfigMap as files.
   secret                         SecretVolumeSource    The keys of a Secret as files.
   downwardAPI                    DownwardAPIVolumeSource  Fields of the pod as files.
-  projected                      ProjectedVolumeSource  Several sources in one directory, and API tokens.
+  projected                      ProjectedVolumeSource cached  Several sources in one directory, and API tokens.
   persistentVolumeClaim          PersistentVolumeClaimVolumeSource  The storage of a PersistentVolumeClaim.
   nfs                            NFSVolumeSource       An NFS share. Not supported by this cluster.
   csi                            CSIVolumeSource       A volume that a CSI driver creates for this pod. Not supported by

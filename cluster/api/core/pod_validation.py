@@ -86,6 +86,8 @@ def _forbid(container: Map, names: tuple[str, ...], path: Path, why: str, errors
 def _container(container: Map, spec: Map, volumes: Map, path: Path, errors: Errors) -> None:
     if not container.get("image"):
         errors.required((path, "image"))
+    elif container["image"] != container["image"].strip() and path[0][0] == _SPEC:  # templates may have it
+        errors.invalid((path, "image"), container["image"], "must not have leading or trailing whitespace")
     if "env" in container:
         containers.variables(container, spec, path, errors)
     if "volumeMounts" in container:
@@ -240,9 +242,6 @@ def pod(obj: Object, errors: Errors) -> None:
     pod_spec(spec, _SPEC, errors)
     if "annotations" in metadata:
         _annotations(metadata["annotations"], spec, _ANNOTATIONS, errors)
-    for container, place in security.all_containers(spec, _SPEC):
-        if (image := container.get("image", "")) != image.strip():
-            errors.invalid((place, "image"), image, "must not have leading or trailing whitespace")
 
 
 def _volume_of_pod(volume: Map, pod_name: str, spec: Map, path: Path, errors: Errors) -> None:

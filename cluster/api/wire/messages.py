@@ -37,6 +37,7 @@ class MessageField:
 Message = dict[int, MessageField]
 
 
+@lru_cache(maxsize=1024)
 def message_of(version: str, kind: str) -> str:
     """The name of a kind's message, whether there is one or not: "core.Pod", "autoscaling-v2.MetricSpec"."""
     if kind == "DeleteOptions":  # clients send it in the version of what they delete

@@ -47,6 +47,7 @@ CREATED_BY_UPDATE = frozenset(
 _SEEN_IN_STATUS = ("containers", "initContainers", "resources", "schedulingGates")
 """Fields of a pod's spec that its first status depends on."""
 _SERVERS_OWN = ("creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "generation", "uid")
+_REPLACED = (*_SERVERS_OWN, "selfLink")
 _NOT_STORED = ("resourceVersion", "selfLink")
 
 
@@ -116,7 +117,9 @@ def prepare_create(kind: Kind, given: Object, now: float, rng: Random) -> Object
 def _require_decodable(kind: Kind, given: Object, old: Object) -> None:
     """Raises Invalid for a value of the wrong type in the parts that the server replaces, as Go decodes those too."""
     sent, had = given["metadata"], old.get("metadata", {})
-    own = {name: sent[name] for name in (*_SERVERS_OWN, "selfLink") if name in sent and sent[name] != had.get(name)}
+    if "status" not in given and sent.keys().isdisjoint(_REPLACED):
+        return
+    own = {name: sent[name] for name in _REPLACED if name in sent and sent[name] != had.get(name)}
     status = given.get("status") if kind.status and not kind.custom else None
     if own or status not in (None, {}, old.get("status")):
         errors, struct = _ShapeErrors(), REGISTRY.struct("Pod" if kind.custom else kind.kind)
