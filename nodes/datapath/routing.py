@@ -148,7 +148,8 @@ class Router:
             if source.machine not in self.nodes:  # a node's own rule takes the short way
                 return self._through(balancer, source, to, now, peek)
         target = self.end(to.ip)
-        if target.machine == OUTSIDE:
+        # An external IP may be a host's own address. The data path listens there, and would connect to itself for ever.
+        if target.machine == OUTSIDE or (target.host and self.is_service(to)):
             return self._to_cluster_ip(source, to, now, peek)
         if source.host and to.port == _API_PORT and target.machine.startswith("master-"):
             target = replace(target, host=target.machine.replace("master", "apiserver"))
