@@ -272,6 +272,7 @@ REAL_BY_NATURE = (
     "cluster/apiserver/rest/webhook_client.py",
     "nodes/dns/api_watch.py",
     "nodes/dns/server.py",
+    "nodes/ingress/_faithful_http.py",
     "nodes/ingress/certificates.py",
     "nodes/ingress/controller.py",
     "nodes/ingress/forward.py",

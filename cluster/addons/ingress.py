@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster.addons.workload import Object, deployment, rights, rules, service
+from cluster.addons.workload import Object, _local_rights, deployment, rights, rules, service
 from cluster.api.networking.gateway import GROUP, definitions
 from cluster.config import ClusterSpec
 
@@ -11,6 +11,11 @@ CONTROLLER = "capstan.dev/ingress"
 DEFAULT_CLASS = "ingressclass.kubernetes.io/is-default-class"
 NETWORKING = "networking.k8s.io"
 PORTS = [{"name": "http", "protocol": "TCP", "port": 80}, {"name": "https", "protocol": "TCP", "port": 443}]
+_OPTIONAL_KINDS = {
+    **{"GRPCRoute": "grpcroutes", "TLSRoute": "tlsroutes", "TCPRoute": "tcproutes", "UDPRoute": "udproutes"},
+    **{"ListenerSet": "listenersets", "BackendTLSPolicy": "backendtlspolicies"},
+}
+"""The kinds that only upstream's definitions bring, with their plurals. The controller refuses them in their status."""
 READS = {
     "": "services secrets namespaces",
     "discovery.k8s.io": "endpointslices",
@@ -25,9 +30,18 @@ def objects(spec: ClusterSpec) -> list[Object]:
     ingress_class = {"apiVersion": f"{NETWORKING}/v1", "kind": "IngressClass", "spec": {"controller": CONTROLLER}}
     gateway_class = {"apiVersion": f"{GROUP}/v1", "kind": "GatewayClass", "spec": {"controllerName": CONTROLLER}}
     synced = {"tcpSocket": {"port": 80}, "periodSeconds": 1, "failureThreshold": 3600}
+    allowed = [
+        *rules("list watch", READS),
+        *rules("get", {GROUP: "gateways"}),
+        *rules("list watch", {GROUP: " ".join(_OPTIONAL_KINDS.values())}),
+        *rules("update", WRITES),
+        *rules("update", {GROUP: " ".join(f"{plural}/status" for plural in _OPTIONAL_KINDS.values())}),
+        *rules("create", {"": "events"}),
+    ]
     return [
         *definitions(),
-        *rights(NAME, [*rules("list watch", READS), *rules("update", WRITES), *rules("create", {"": "events"})]),
+        *rights(NAME, allowed),
+        *_local_rights(NAME, rules("create update delete", {"": "services"})),
         {**ingress_class, "metadata": {"name": "capstan", "annotations": {DEFAULT_CLASS: "true"}}},
         {**ingress_class, "metadata": {"name": "nginx"}},
         {**gateway_class, "metadata": {"name": "capstan"}},

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from cluster.addons.workload import Object
 from cluster.api.kinds import kind_key
-from cluster.api.meta import name_of, namespace_of
+from cluster.api.meta import annotations_of, name_of, namespace_of
 from cluster.client.client import Client
 from cluster.errors import StatusError
 
@@ -16,7 +16,8 @@ LIMIT = 30.0
 
 
 async def install(client: Client, objects: Iterable[Object]) -> None:
-    """Objects that exist stay as they are, but for what follows the options of `up`. StatusError or TimeoutError."""
+    """Creates the objects. One that exists stays as it is, but for what follows the options of `up` and what this
+    release needs in addition. Raises StatusError or TimeoutError."""
     async with asyncio.timeout(LIMIT):
         for obj in objects:
             while True:
@@ -35,10 +36,26 @@ async def _ensure(client: Client, obj: Object) -> None:
         await client.create(obj)
     except StatusError:
         # A Service that exists is refused for its address first.
-        if not (await client.list(kind, namespace, fields=f"metadata.name={name}"))["items"]:
+        if not (found := (await client.list(kind, namespace, fields=f"metadata.name={name}"))["items"]):
             raise
         if options := _options(obj):
             await client.patch(kind, name, {"spec": options}, namespace=namespace, type="strategic")
+        elif kind == "CustomResourceDefinition":
+            await _upgrade_definition(client, obj, found[0])
+        elif missing := [rule for rule in obj.get("rules", ()) if rule not in (found[0].get("rules") or ())]:
+            await client.patch(kind, name, {"rules": [*(found[0].get("rules") or ()), *missing]}, namespace=namespace)
+
+
+async def _upgrade_definition(client: Client, obj: Object, stored: Object) -> None:
+    """Replaces the definition of an earlier release. One that a user has put in its place lacks our annotation."""
+    if not annotations_of(obj).items() <= annotations_of(stored).items():
+        return
+    if stored["spec"]["versions"] != obj["spec"]["versions"]:
+        stored = await client.patch(obj["kind"], name_of(obj), {"spec": obj["spec"]})
+    # That patch has made this client the owner of all that it changed.
+    owners = obj["metadata"].get("managedFields")
+    if owners and stored["metadata"].get("managedFields") != owners:
+        await client.patch(obj["kind"], name_of(obj), {"metadata": {"managedFields": owners}})
 
 
 def _options(obj: Object) -> Object:

@@ -34,6 +34,16 @@ def rights(name: str, allowed: list[Object]) -> list[Object]:
     ]
 
 
+def _local_rights(name: str, allowed: list[Object]) -> list[Object]:
+    """Returns a Role and its binding, for what the add-on may do in kube-system only."""
+    role = {"apiGroup": RBAC, "kind": "Role", "name": name}
+    account = {"kind": "ServiceAccount", "name": name, "namespace": NAMESPACE}
+    return [
+        _object(name, f"{RBAC}/v1", "Role", rules=allowed),
+        _object(name, f"{RBAC}/v1", "RoleBinding", roleRef=role, subjects=[account]),
+    ]
+
+
 def service(name: str, ports: list[Object], **fields: Any) -> Object:
     return _object(name, "v1", "Service", spec={"selector": {"k8s-app": name}, "ports": ports, **fields})
 

@@ -10,14 +10,19 @@ from typing import Any
 
 from cluster.pki.ca import create_ca
 from cluster.world.proc._syscalls import memfd_create
+from nodes.ingress.routes import _best_pattern
 from nodes.ingress.table import IngressTable
 
 
-def server_context(table: IngressTable) -> ssl.SSLContext:
-    """A host without a usable Secret gets a self-signed certificate."""
+def server_context(table: IngressTable, port: int = 0) -> ssl.SSLContext:
+    """Returns the TLS context of the Ingresses, or of the Gateway that has this port of the pod. A host without a
+    usable Secret gets a self-signed certificate."""
 
     def choose(connection: Any, host: str | None, default: Any) -> None:
-        key = table.routes.secret_of((host or "").lower())
+        host = connection.asked_for = (host or "").lower()
+        entrance = table.routes.entrances.get(port)
+        key = entrance.secrets.get(_best_pattern(entrance.secrets, host) or "", "") if entrance else ""
+        key = key if port else table.routes.secret_of(host)
         if data := table.objects["Secret"].get(key, {}).get("data"):
             try:
                 connection.context = _context(b64decode(data["tls.crt"]), b64decode(data["tls.key"]))

@@ -7,6 +7,7 @@ from collections import defaultdict
 from cluster.addons.ingress import NAME
 from cluster.addons.workload import NAMESPACE
 from cluster.api import meta, views
+from nodes.ingress._entrances import address_of
 from nodes.ingress.gateways import add_gateways
 from nodes.ingress.ingresses import add_ingresses
 from nodes.ingress.routes import Backend, Object, Routes
@@ -30,7 +31,7 @@ class IngressTable:
         return kind != "EndpointSlice"
 
     def rebuild(self, now: str) -> None:
-        self.routes = Routes()
+        self.routes = Routes(unavailable_ports=self.routes.unavailable_ports)
         add_ingresses(self.routes, self.objects, self._address())
         add_gateways(self.routes, self.objects, self._address(), now)
 
@@ -46,7 +47,4 @@ class IngressTable:
         raise LookupError(f"the Service {backend.service} has no ready endpoint")
 
     def _address(self) -> str:
-        own = self.objects["Service"].get(f"{NAMESPACE}/{NAME}", {"spec": {}})
-        if own["spec"].get("type") != "LoadBalancer":
-            return str(own["spec"].get("clusterIP", ""))
-        return str((own.get("status", {}).get("loadBalancer", {}).get("ingress") or [{}])[0].get("ip", ""))
+        return address_of(self.objects["Service"].get(f"{NAMESPACE}/{NAME}", {}))

@@ -15,7 +15,6 @@ spec:
   rules:
   - backendRefs: [{name: blue, port: 80, weight: 9}, {name: green, port: 80, weight: 1}]
     timeouts: {request: 20s, backendRequest: 5s}
-    retry: {attempts: 1, codes: [503]}
   - matches: [{headers: [{name: X-Version, value: green}]}]
     backendRefs: [{name: green, port: 80}]
   - matches: [{path: {value: /old}}]

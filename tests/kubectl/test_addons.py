@@ -101,6 +101,9 @@ def test_an_ingress_and_a_gateway(user):
     curl(f"-H Host:other.test {front}", "404 Not Found: no Ingress")
     curl(f"-H Host:app.test -H X-Version:green {front}", "pod: green")
     curl(f"-H Host:app.test {front}/old/x?y", "Location: http://app.test/new/x?y")
+    own = user.get("gateway front", f'"127.{SUBNET}.14.')["status"]["addresses"][0]["value"]
+    curl(f"-H Host:app.test -H X-Version:green {own}:{local_port(80)}", "pod: green")
+    curl(f"-H Host:shop.test {own}:{local_port(80)}", "404 Not Found: no HTTPRoute of the Gateway default/front")
     user.get("gateway front", '"reason": "Programmed"')
     user.get("httproute app", '"reason": "Accepted"')
     user.get("events", "Scheduled for sync")

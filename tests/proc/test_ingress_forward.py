@@ -2,6 +2,7 @@
 
 import asyncio
 import gzip
+from contextlib import closing
 
 import aiohttp
 import pytest
@@ -91,3 +92,68 @@ def test_half_an_answer_is_not_passed_as_a_whole_one():
 def test_a_loop_and_a_large_body_are_refused():
     assert through("/a", loop=True)[0] == 508
     assert through("/a", {"headers": {"Content-Length": str(MAX_BODY + 1)}})[0] == 413
+
+
+def exchange(head, answer, backend_filters=None, **rule):
+    """Sends bytes to the controller. Returns the heads that the backend got, and the bytes that came back."""
+    got = []
+
+    async def backend(reader, writer):
+        got.append(await reader.readuntil(b"\r\n\r\n"))
+        writer.write(answer)
+        writer.close()
+
+    async def run():
+        table, to = IngressTable(), Backend("default/web", 80, filters=backend_filters or {})
+        table.routes.rules = [Rule("r", "", Match(PREFIX, "/a"), (to,), **rule)]
+        async with (
+            await asyncio.start_server(backend, "127.0.0.1") as pod,
+            backend_session() as session,
+            RawTestServer(Forwarder(table, session).answer) as front,
+        ):
+            table.changed("Service", None, service())
+            table.changed("EndpointSlice", None, slice_of(endpoint("127.0.0.1"), port=pod.sockets[0].getsockname()[1]))
+            reader, writer = await asyncio.open_connection("127.0.0.1", front.port)
+            with closing(writer):
+                writer.write(head.replace(b"\r\n", b" HTTP/1.1\r\nHost: h\r\nConnection: close\r\n", 1) + b"\r\n")
+                return got, await reader.read()
+
+    return asyncio.run(run())
+
+
+OK = b"HTTP/1.1 200 Fine\r\nContent-Length: 2\r\nX-Name: caf\xe9\r\n"
+OK += b"Connection: a\r\nConnection: X-Hop\r\nX-Hop: 1\r\n\r\nok"
+
+
+@pytest.mark.parametrize("method", [b"GET", b"PUT", b"DELETE"])
+@pytest.mark.parametrize("retries", [0, 1])
+def test_a_request_is_repeated_only_by_the_policy(method, retries):
+    got, answer = exchange(method + b" /a\r\n", b"", policy=Policy(retries=retries))
+    assert (answer[9:12], len(got)) == (b"502", 1 + retries)
+
+
+def test_heads_pass_as_they_are():
+    lines = b"X-Name: caf\xe9\r\nX-Twice: 1\r\nx-twice: 2\r\nConnection: X-Hop\r\nX-Hop: 1\r\n"
+    (head,), answer = exchange(b"GET //x/../%61?q=%ff\r\n" + lines, OK)
+    assert head.startswith(b"GET //x/../%61?q=%ff HTTP/1.1\r\n")
+    assert b"X-Name: caf\xe9\r\nX-Twice: 1\r\nX-Twice: 2\r\nX-Forwarded-For" in head
+    assert answer.startswith(b"HTTP/1.1 200 Fine\r\nContent-Length: 2\r\nX-Name: caf\xe9\r\n")
+    assert [name for name in (b"X-Hop", b"Content-Type", b"Server") if name in answer] == []
+
+
+@pytest.mark.parametrize("path", [b"/a/../..", b"/a/%zz", b"/a/%00"])
+def test_a_malformed_path_is_400(path):
+    got, answer = exchange(b"GET " + path + b"\r\n", OK)
+    assert (answer[9:12], got) == (b"400", [])
+
+
+def test_the_filters_of_a_backend_follow_those_of_the_rule():
+    def adding(value):
+        return {"requestHeaderModifier": {"add": [{"name": "X-A", "value": value}]}}
+
+    own = adding("backend") | {"urlRewrite": {"path": {"replacePrefixMatch": "/b"}}}
+    (head,), _ = exchange(b"GET /a/x\r\n", OK, own, filters=adding("rule"))
+    assert head.startswith(b"GET /b/x ")
+    assert b"X-A: rule\r\nX-A: backend\r\n" in head
+    got, answer = exchange(b"GET /a?q\r\n", OK, {"requestRedirect": {"hostname": "other"}})
+    assert (got, b"Location: http://other/a?q\r\n" in answer) == ([], True)

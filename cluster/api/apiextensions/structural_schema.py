@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import Any, Protocol
 
 from cluster.api.field_sets import ATOMIC_TYPE
@@ -77,6 +78,7 @@ class Pattern(Protocol):
     def search(self, text: str) -> Any: ...
 
 
+@lru_cache(maxsize=256)
 def pattern_of(text: str) -> Pattern:
     """With RE2, as in Kubernetes: matching takes linear time for every pattern. ValueError if it is malformed."""
     import re2  # slow to import, and rarely needed

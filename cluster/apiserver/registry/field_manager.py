@@ -171,6 +171,15 @@ def _entries_of_creator(version: str, text: bytes) -> list[Object]:
     return _managed_fields(own_created_object(_as_sent(kind, given), Manager("any", version, "any", "", _struct(kind))))
 
 
+def _with_given_owners(obj: Object, given: Object) -> Object:
+    """Returns a new object with the owners that its request has named, unless those are malformed."""
+    try:
+        entries = managed_fields.parse_entries(_managed_fields(given))
+    except ValueError:
+        return obj
+    return managed_fields.with_entries(obj, managed_fields.serialize_entries(entries))
+
+
 def _as_sent(kind: Kind, given: Object) -> Object:
     """Returns what the creator of an object owns: the fields that it sent, and their defaults. What admission and the
     server add has no owner."""

@@ -228,6 +228,8 @@ class WriteVerbs:
         elif call.args.text("fieldManager"):
             manager = field_manager.manager_of_call(kind, call, self._host.clock.now())
             obj = await self._offload.run(call.size, field_manager._with_creator, kind, obj, given, call, manager)
+        elif kind.key == "CustomResourceDefinition":  # an add-on's definition leaves its fields free for upstream's
+            obj = field_manager._with_given_owners(obj, given)
         if review is not None:
             review.obj = obj
             await self._admission.validate(review, call)

@@ -81,8 +81,8 @@ GATEWAY = made(
     "Gateway",
     "g",
     """{gatewayClassName: capstan, listeners: [
-    {name: own, protocol: HTTP, port: 80, hostname: '*.test'}, {name: odd, protocol: HTTP, port: 81},
-    {name: open, protocol: HTTP, port: 80, allowedRoutes: {namespaces: {from: All}}},
+    {name: own, protocol: HTTP, port: 80, hostname: a.test}, {name: odd, protocol: TCP, port: 81},
+    {name: open, protocol: HTTP, port: 80, hostname: '*.b.test', allowedRoutes: {namespaces: {from: All}}},
     {name: tls, protocol: HTTPS, port: 443, tls: {certificateRefs: [{name: none}]}}]}""",
 )
 GRANT = made("ReferenceGrant", "g", "{from: [{kind: HTTPRoute, namespace: friend}], to: [{kind: Service, name: blue}]}")
@@ -104,7 +104,9 @@ def objections(routes, kind, field):
     [
         (route("own", BLUE), []),
         (route("open", BLUE, "friend"), []),
-        (route("odd", BLUE), ["NoMatchingParent"]),
+        (route("none", BLUE), ["NoMatchingParent"]),
+        (route("odd", BLUE), ["NotAllowedByListeners"]),
+        (route("own", BLUE.replace("80", "81")), ["BackendNotFound"]),
         (route("own", BLUE, "friend"), ["NotAllowedByListeners"]),
         (route("own", f"hostnames: [a.example]\n{BLUE}"), ["NoMatchingListenerHostname"]),
         (route("open", BLUE, "stranger"), ["RefNotPermitted"]),
@@ -114,19 +116,15 @@ def objections(routes, kind, field):
 )
 def test_a_route_is_served_or_says_why_not(given, reasons):
     routes = routes_of(GATEWAY, GRANT, given)
-    rule = routes.find(Request("a.b.test"))
+    rule = routes.find(Request("a.test")) or routes.find(Request("a.b.test"))
     assert objections(routes, "HTTPRoute", "parents") == reasons
     assert bool(rule and not rule.backends[0].invalid) == (not reasons)
 
 
 def test_statuses_come_to_rest():
     routes = routes_of(GATEWAY, route("own", BLUE))
-    assert objections(routes, "Gateway", "listeners") == [
-        "PortUnavailable",
-        "Invalid",
-        "Invalid",
-        "InvalidCertificateRef",
-    ]
+    reasons = "Pending UnsupportedProtocol Invalid Pending Invalid InvalidCertificateRef"
+    assert objections(routes, "Gateway", "listeners") == reasons.split()
     again = routes_of(*({**obj, "status": status} for _, obj, status in routes.statuses), now="later")
     assert [kind for kind, obj, status in again.statuses if obj["status"] != status] == []
 
@@ -140,8 +138,8 @@ def test_the_most_specific_match_of_a_route_wins():
         "path: {value: /p}",
     ]
     rules = "".join(f"\n- {{matches: [{{{m}}}], backendRefs: [{{name: s{n}}}]}}" for n, m in enumerate(matches))
-    routes, fields = routes_of(GATEWAY, route("open", f"rules:{rules}")), {}
+    routes, fields = routes_of(GATEWAY, route("own", f"rules:{rules}")), {}
     for number, more in enumerate([{}, {"query": {"q": "v"}}, {"headers": {"h": "v"}}, {"method": "PUT"}]):
         fields |= more
-        assert reached(routes, "a/", **fields) == f"s{number}"
-    assert (reached(routes, "a/p", **fields), reached(routes, "a/p", scheme="https")) == ("s4", None)
+        assert reached(routes, "a.test/", **fields) == f"s{number}"
+    assert (reached(routes, "a.test/p", **fields), reached(routes, "a.test/p", scheme="https")) == ("s4", None)
