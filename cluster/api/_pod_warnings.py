@@ -67,7 +67,7 @@ def of_pod(pod: Object, prefix: str = "") -> Iterator[str]:
             seen.add(value)
     if "overhead" in spec:
         yield from fractional_bytes(spec["overhead"], f"{path}.overhead")
-    ports = []
+    ports: list[Object] = []
     for place, container in containers:
         yield from _container(container, place)
         ports += container.get("ports") or ()
