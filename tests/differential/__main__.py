@@ -1,4 +1,4 @@
-"""Compares Capstan with Kubernetes. The exit status is 1 if there is a difference that known.yaml does not list."""
+"""Compares Capstan with Kubernetes. The exit status is 1 if the agreement misses a bar."""
 
 import argparse
 import re
@@ -62,7 +62,9 @@ def main():
     if options.size >= 1 and not (options.only or options.kinds or options.match.pattern):
         for what in report.idle_entries():
             print(f"This entry of known.yaml excused nothing: {what}")
-    return 1 if report.causes else 0
+    for failure in (failures := report.failures()):
+        print(f"A bar is missed: {failure}")
+    return 1 if failures else 0
 
 
 if __name__ == "__main__":

@@ -7,6 +7,9 @@ from collections import Counter, defaultdict
 from tests.differential.compare import ASPECTS
 from tests.differential.suite import message_of
 
+ACCEPTED, REFUSED, SAME = 0.005, 0.003, 0.97
+"""The bars: the shares of creates that only Capstan may accept or refuse, and the share of cases that must agree."""
+GENERATED = ("create", "update", "status", "patch", "read")
 HEADINGS = ("accepted only here", "refused only here", "other code", "other field", "other object", "other warning")
 TEMPLATE = re.compile(r"(spec\.jobTemplate\.)?(spec\.)?template\.(?=spec\b)")
 PODS = "Pod PodTemplate Deployment ReplicaSet DaemonSet StatefulSet ReplicationController Job CronJob".split()
@@ -54,11 +57,39 @@ class Report:
             return f"{part} of {whole} = {100 * part / whole:.2f} %" if whole else "-"
 
         creates, manifests = (self.verdicts[excusing].get(section, Counter()) for section in ("create", "manifest"))
-        yield "creates that Kubernetes refuses: accepted", "0.5 %", share(creates["accepted"], self.creates[False])
-        yield "creates that Kubernetes accepts: refused", "0.3 %", share(creates["refused"], self.creates[True])
+        yield (
+            "creates that Kubernetes refuses: accepted",
+            f"{100 * ACCEPTED:g} %",
+            share(creates["accepted"], self.creates[False]),
+        )
+        yield (
+            "creates that Kubernetes accepts: refused",
+            f"{100 * REFUSED:g} %",
+            share(creates["refused"], self.creates[True]),
+        )
         yield "manifests with another stored object", "0", share(manifests["object"], manifests.total())
         alike = share(creates["same"] + creates["warning"], creates.total())
-        yield "creates with the same status, reason, fields, object", "97 %", alike
+        yield "creates with the same status, reason, fields, object", f"{100 * SAME:g} %", alike
+
+    def failures(self):
+        """Returns a sentence for each bar that is missed, not counting the listed differences.
+
+        A fresh seed finds a few rare differences, so generated cases have bars. All other cases must agree.
+        """
+        found = []
+        for section, counts in self.verdicts[True].items():
+            if counts["same"] < counts.total() * (SAME if section in GENERATED else 1):
+                found.append(
+                    f"{counts.total() - counts['same']} of {counts.total()} cases of the section {section} differ."
+                )
+        creates = self.verdicts[True].get("create", Counter())
+        for aspect, bar, whole in (
+            ("accepted", ACCEPTED, self.creates[False]),
+            ("refused", REFUSED, self.creates[True]),
+        ):
+            if creates[aspect] > bar * whole:
+                found.append(f"{creates[aspect]} of {whole} creates are {aspect} only here.")
+        return found
 
     def differences(self, limit=None, *, with_requests=False):
         """Returns the unlisted differences by cause, the most frequent first, each with one example."""

@@ -35,8 +35,9 @@ class Result:
 
     @property
     def is_set_aside(self):
-        """Whether Kubernetes itself has failed."""
-        return any(answer.status >= 500 for answer in self.theirs)
+        """Whether Kubernetes itself has failed. A failure of Capstan is never set aside."""
+        theirs, ours = (any(answer.status >= 500 for answer in answers) for answers in (self.theirs, self.ours))
+        return theirs and not ours
 
     @property
     def unlisted(self):

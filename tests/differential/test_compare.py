@@ -1,5 +1,7 @@
 """The comparison finds each kind of difference, masks only what is random, and excuses only what is listed."""
 
+from dataclasses import replace
+
 import pytest
 
 from tests.differential.cases import ABSENT, Answer, Case, Step, edited
@@ -93,3 +95,24 @@ def test_an_edit_leaves_the_original_as_it_is():
     original = {"a": [{"b": 1}, 2]}
     changed = edited(original, (("a", 0, "b"), ABSENT), (("a", 1), ABSENT), (("c", "d"), None))
     assert (original, changed) == ({"a": [{"b": 1}, 2]}, {"a": [{}], "c": {"d": None}})
+
+
+@pytest.mark.parametrize(
+    ("section", "theirs", "ours", "count", "is_missed"),
+    [
+        ("create", stored(), stored(a=1), 30, False),
+        ("create", stored(), stored(a=1), 31, True),
+        ("create", stored(), invalid(), 2, False),
+        ("create", stored(), invalid(), 4, True),
+        ("create", invalid(), stored(), 1, True),
+        ("request", stored(), stored(a=1), 1, True),
+        ("request", Answer(500, ""), invalid(), 1, False),
+        ("request", Answer(599, ""), Answer(500, ""), 1, True),
+    ],
+)
+def test_bars(section, theirs, ours, count, is_missed):
+    case, report = replace(CASE, section=section), Report([])
+    differing, equal = judged(case, [theirs], [ours], []), judged(case, [stored()], [stored()], [])
+    for number in range(1000):
+        report.add(differing if number < count else equal)
+    assert bool(report.failures()) == is_missed
