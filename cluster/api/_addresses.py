@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ipaddress
+import re
 from functools import lru_cache
 
 from cluster.api import formats
@@ -51,7 +52,12 @@ def _is_canonical(text: str) -> str | None:
 
 def host_name(text: str) -> str | None:
     """A DNS name that cannot be taken for an address."""
-    return formats.dns_subdomain(text) if formats.ip(text) else "must be a DNS name, not an IP address"
+    return "must be a DNS name, not an IP address" if _is_dotted_address(text) else formats.dns_subdomain(text)
+
+
+def _is_dotted_address(text: str) -> bool:
+    """Leading zeros make an address invalid, but no name either."""
+    return not formats.ip(re.sub(r"\b0+(?=\d)", "", text))
 
 
 def domain_name(text: str) -> str | None:

@@ -162,6 +162,34 @@
   why: they only have to survive reading and writing in v1
   excuses:
     - {aspect: object, kind: HorizontalPodAutoscaler, place: "metadata\\.annotations.*"}
+    - {aspect: object, kind: HorizontalPodAutoscaler, place: ".*f:metadata", kubernetes: ".*autoscaling.alpha.*"}
+
+- what: "`policies: []` of an autoscaler, and empty keywords such as `allOf: []` in a definition"
+  here: count as absent; Kubernetes refuses them
+  why: an empty list is never stored, so it is dropped before validation
+  excuses:
+    - {aspect: accepted, kind: HorizontalPodAutoscaler, place: ".*\\.policies"}
+    - {aspect: accepted|field, kind: CustomResourceDefinition|ResourceClaimTemplate, change: ".* (\\[\\]|\\{\\})"}
+
+- what: a wrong value in a field that cannot change
+  here: both errors are reported; Kubernetes sometimes reports only that the field is immutable
+  why: every object that is written is validated as a whole
+  excuses:
+    - {section: update|status, aspect: field, kubernetes: <absent>|FieldValueInvalid, message: "(?s).*field is immutable.*",
+       kind: EndpointSlice|PriorityClass|ResourceClaim.*|ServiceCIDR|VolumeAttachment}
+
+- what: "`selectableFields` that differ between versions with the same schema"
+  here: accepted
+  why: Kubernetes 1.34 refuses them by mistake, as if the version had no schema
+  excuses:
+    - {aspect: accepted|field, kind: CustomResourceDefinition, place: ".*selectableFields.*", message: "(?s).*may only be set when.*"}
+
+- what: bytes written as a list of numbers, and a Lease's or Event's time without microseconds
+  here: the list is refused, the time is accepted
+  why: both are side effects of how Go decodes JSON
+  excuses:
+    - {aspect: refused|code, kind: Secret|ConfigMap|CertificateSigningRequest, change: "wrong type \\[\\]"}
+    - {aspect: accepted, kind: Lease|Event, message: '(?s).*as "\.000000".*'}
 
 - what: the estimated cost of a rule in CEL
   here: a value of unknown size, such as `string(self.count)`, counts as small; Kubernetes refuses the rule
@@ -218,3 +246,15 @@
     - {aspect: object, section: request, place: 'resources.\w+.verbs\[\d\]'}
     - {aspect: code, section: request, kubernetes: "404", capstan: 404 NotFound}
     - {aspect: object, kind: IPAddress, change: table, place: 'rows\[0\].cells'}
+
+- what: the effect `None` of a device's taint
+  here: accepted
+  why: Kubernetes added it after 1.34
+  excuses:
+    - {aspect: accepted, kind: Resource.*, place: ".*\\.effect", change: ".*'None'"}
+
+- what: a malformed range among a node's `podCIDRs`
+  here: is reported once; Kubernetes adds an internal error
+  why: the first error says what is wrong
+  excuses:
+    - {aspect: field, kind: Node, place: spec.podCIDRs, kubernetes: ".*InternalError"}

@@ -20,7 +20,8 @@ spec:
 """
 NEW_KINDS = """
 ---
-{apiVersion: resource.k8s.io/v1, kind: DeviceClass, metadata: {name: a}, spec: {selectors: [{cel: {expression: x}}]}}
+{apiVersion: resource.k8s.io/v1, kind: DeviceClass, metadata: {name: a},
+ spec: {selectors: [{cel: {expression: "true"}}]}}
 ---
 {apiVersion: resource.k8s.io/v1, kind: ResourceClaim, metadata: {name: a},
  spec: {devices: {requests: [{name: gpu, exactly: {deviceClassName: a}}]}}}

@@ -178,6 +178,8 @@ def test_nothing_is_accepted_in_silence(lenient, monkeypatch):
     monkeypatch.chdir(kubectl.folder)
     two = '[{"name": "a", "image": "acme/shop"}, {"name": "b", "image": "acme/job", "command": ["sleep", "99"]}]'
     spec = f'{{"spec": {{"terminationGracePeriodSeconds": 0, "runtimeClassName": "gvisor", "containers": {two}}}}}'
+    gvisor = "{apiVersion: node.k8s.io/v1, kind: RuntimeClass, metadata: {name: gvisor}, handler: runsc}"
+    kubectl.check(row("create -f -", stdin=f"---\n{gvisor}"))
     kubectl.check(row(f"run silent --image=acme/shop --overrides='{spec}'"))
     kubectl.check(until("get pod silent", "2/2 +Running +0"))
     assert "Running:Placeholder" in kubectl.shell.run("get", "pod", "silent")

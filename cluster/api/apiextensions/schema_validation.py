@@ -119,6 +119,10 @@ def _shape(schema: Any, path: Path, errors: Errors, depth: int) -> None:
         if any(not isinstance(name, str) for name in schema.get(word) or ()):
             errors.wrong_type((path, word), schema[word], "array of strings")
             return
+    for word in ("definitions", "patternProperties"):
+        for name, inner in (schema.get(word) or {}).items():
+            if not isinstance(inner, dict | None):
+                errors.wrong_type(at(path, word, MapKey(name)), inner, "object")
     for index, rule in enumerate(schema.get("x-kubernetes-validations") or ()):
         for word, right in RULE_TYPES.items():
             if not isinstance(rule, dict) or not isinstance(rule.get(word), right | None):
@@ -215,6 +219,8 @@ def _keywords(schema: Schema, path: Path, errors: Errors) -> None:
             errors.forbidden((path, word), f"{word} is not supported")
     if schema.get("type") and schema["type"] not in TYPES:
         errors.unsupported((path, "type"), schema["type"], TYPES)
+    if schema.get("$schema"):
+        errors.invalid(path, "$schema", "this keyword is not supported")
     if schema.get("type") == "null":
         errors.forbidden((path, "type"), "type cannot be set to null, use nullable as an alternative")
     if schema.get("uniqueItems"):
@@ -327,5 +333,8 @@ def _defaults(schema: Schema, path: Path, errors: Errors) -> None:
             node = parse_schema(inner)
             if parts[-1] != "metadata" and unknown_fields(node, inner["default"]):
                 errors.invalid((here, "default"), inner["default"], "must not have unknown fields")
-            check(node, inner["default"], (here, "default"), errors)
+            found = Errors()
+            check(node, inner["default"], (here, "default"), found)
+            whole = format_path((here, "default"))
+            errors.found += [replace(each, path=whole) if each.path == "<nil>" else each for each in found.found]
         _defaults(inner, here, errors)

@@ -18,7 +18,7 @@ _SCALE_DOWN: Object = {"selectPolicy": "Max", "policies": [{"type": "Percent", "
 
 
 def _autoscaler_spec(spec: Object) -> None:
-    if not spec.get("metrics"):
+    if spec.get("metrics", []) == []:
         target = {"type": "Utilization", "averageUtilization": UTILIZATION}
         spec["metrics"] = [{"type": "Resource", "resource": {"name": "cpu", "target": target}}]
 

@@ -40,17 +40,18 @@ def _reference(reference: Object, path: Path, errors: Errors) -> None:
 
 def _metric(metric: Object, path: Path, errors: Errors) -> None:
     wanted = SOURCES.get(metric["type"])
-    given = [name for name in SOURCES.values() if name in metric]
+    given = [name for name in ("object", "external", "pods", "resource", "containerResource") if name in metric]
     if not metric["type"]:
         errors.unsupported(at(path, "type"), "", SOURCES)
+    for name in given[:1]:
+        _target(metric[name]["target"], name, at(path, name, "target"), errors)
+    for name in given[1:]:  # Kubernetes looks only into the first
+        errors.discard(at(path, name))
     if wanted and wanted not in given:
         errors.required(at(path, wanted), "must populate information for the given metric source")
-    for name in given:
-        if name != wanted and len(given) > 1:
-            errors.discard(at(path, name))
+    for name in given if len(given) > 1 else ():
+        if name != wanted:
             errors.forbidden(at(path, name), "must populate the given metric source only")
-            continue
-        _target(metric[name]["target"], name, at(path, name, "target"), errors)
 
 
 def _target(target: Object, source: str, path: Path, errors: Errors) -> None:

@@ -62,6 +62,7 @@ def service(obj: Object, errors: Errors) -> None:
 def _external_name(spec: Object, errors: Errors) -> None:
     for name in ("clusterIPs", "ipFamilies", "ipFamilyPolicy"):
         if name in spec:
+            errors.discard(at(_SPEC, name))
             errors.forbidden(at(_SPEC, name), "may not be set for ExternalName services")
     name = spec.get("externalName", "").removesuffix(".")
     if not name:

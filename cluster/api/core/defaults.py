@@ -13,6 +13,12 @@ from cluster.api.core._service_validation import has_any_family, is_external
 from cluster.api.meta import Object, deep_copy, dict_or_empty, list_or_empty
 
 
+def _drop(holder: Object, name: str) -> None:
+    """Drops a struct that is not stored. A value of another type stays, for validation to report."""
+    if isinstance(holder.get(name), dict):
+        del holder[name]
+
+
 def _service(service: Object) -> None:
     if dict_or_empty(service.get("spec")).get("type") == "LoadBalancer":
         balancer = dict_or_empty(dict_or_empty(service.get("status")).get("loadBalancer"))
@@ -24,7 +30,7 @@ def _service(service: Object) -> None:
 def _service_spec(spec: Object) -> None:
     type = spec.get("type")
     if spec.get("sessionAffinity") == "None":
-        spec.pop("sessionAffinityConfig", None)
+        _drop(spec, "sessionAffinityConfig")
     elif spec.get("sessionAffinity") == "ClientIP":
         client = dict_or_empty(dict_or_empty(spec.setdefault("sessionAffinityConfig", {})).setdefault("clientIP", {}))
         client.setdefault("timeoutSeconds", 10800)
@@ -81,16 +87,18 @@ def _service_account(account: Object) -> None:
 
 def _node_spec(spec: Object) -> None:
     """podCIDR is the first of podCIDRs, and decides where the two differ. configSource is no longer stored."""
-    spec.pop("configSource", None)
+    _drop(spec, "configSource")
     first, ranges = spec.get("podCIDR"), spec.get("podCIDRs", [])
-    if first and isinstance(ranges, list) and ranges[:1] != [first]:
+    if not isinstance(ranges, list) or not all(isinstance(each, str) for each in ranges):
+        return
+    if first and ranges[:1] != [first]:
         spec["podCIDRs"] = [first]
-    elif ranges and isinstance(ranges, list):
+    elif ranges:
         spec["podCIDR"] = ranges[0]
 
 
 def _node_status(status: Object) -> None:
-    status.pop("config", None)
+    _drop(status, "config")
     if "capacity" in status:
         status.setdefault("allocatable", deep_copy(status["capacity"]))
 

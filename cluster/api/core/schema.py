@@ -47,14 +47,29 @@ NodeStatus
   addresses                      [NodeAddress] by type repeats  Where the node can be reached.
   nodeInfo                       NodeSystemInfo        Versions and identifiers of the node's software.
   images                         [ContainerImage]      Container images that are on the node already.
-  daemonEndpoints                object                The port of the kubelet.
+  daemonEndpoints                NodeDaemonEndpoints   The port of the kubelet.
   phase                          text                  No longer used.
-  volumesAttached                [object]              Volumes that are attached to the node.
+  volumesAttached                [AttachedVolume]      Volumes that are attached to the node.
   volumesInUse                   [text]                Attached volumes that pods still use.
-  runtimeHandlers                [object]              What the node's container runtimes support.
-  features                       object                Features of the node's container runtime.
+  runtimeHandlers                [NodeRuntimeHandler]  What the node's container runtimes support.
+  features                       NodeFeatures          Features of the node's container runtime.
   config                         object                No longer used.
   declaredFeatures               [text]                Optional features that the kubelet has.
+NodeDaemonEndpoints
+  kubeletEndpoint                DaemonEndpoint        Where the kubelet listens.
+DaemonEndpoint
+  Port                           int32                 The number of the port.
+AttachedVolume
+  name                           text                  The name of the volume.
+  devicePath                     text                  The device under which the node has it.
+NodeRuntimeHandler
+  name                           text                  The name of the handler; empty for the default one.
+  features                       NodeRuntimeHandlerFeatures  What the handler supports.
+NodeRuntimeHandlerFeatures
+  recursiveReadOnlyMounts        bool                  Mounts can be read-only at every depth.
+  userNamespaces                 bool                  Pods can have a user namespace of their own.
+NodeFeatures
+  supplementalGroupsPolicy       bool                  The runtime supports the field of that name.
 NodeAddress
   type                           text = ""             InternalIP, ExternalIP or Hostname.
   address                        text = ""             The address.

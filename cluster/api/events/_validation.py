@@ -14,9 +14,7 @@ _FIXED = ("involvedObject", "reason", "message", "type", "eventTime", "action", 
 
 
 def create(obj: Object, errors: Errors) -> None:
-    for index, error in enumerate(errors.found):
-        if error.path == "reportingComponent":
-            errors.found[index] = replace(error, path="reportingController")
+    _rename(errors)
     if wrong := formats.dns_subdomain(name_of(obj)):
         errors.invalid(at(ROOT, "metadata", "name"), name_of(obj), wrong)
     _series(obj, errors)
@@ -31,6 +29,7 @@ def create(obj: Object, errors: Errors) -> None:
 
 def update(new: Object, old: Object, errors: Errors) -> None:
     """Only the series and the metadata can change."""
+    _rename(errors)
     if new.get("series") != old.get("series"):
         _series(new, errors)
     for name in (*_FIXED, *_DEPRECATED):
@@ -38,6 +37,13 @@ def update(new: Object, old: Object, errors: Errors) -> None:
     check_immutable(
         new.get("reportingComponent"), old.get("reportingComponent"), at(ROOT, "reportingController"), errors
     )
+
+
+def _rename(errors: Errors) -> None:
+    """Of the renamed fields, Kubernetes reports only this one under its name in this version."""
+    for index, error in enumerate(errors.found):
+        if error.path == "reportingComponent":
+            errors.found[index] = replace(error, path="reportingController")
 
 
 def _series(obj: Object, errors: Errors) -> None:

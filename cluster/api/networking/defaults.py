@@ -7,7 +7,7 @@ from cluster.api.meta import Object
 
 def _network_policy_spec(spec: Object) -> None:
     """Ingress always, Egress if there are rules for it (Kubernetes: SetDefaults_NetworkPolicy)."""
-    if not spec.get("policyTypes"):
+    if spec.get("policyTypes", []) == []:
         spec["policyTypes"] = ["Ingress", "Egress"] if spec.get("egress") else ["Ingress"]
 
 

@@ -51,6 +51,7 @@ def _ingress_path(path: Map, place: Path, errors: Errors) -> None:
 def _backend(backend: Map, path: Path, errors: Errors) -> None:
     service, resource = backend.get("service"), backend.get("resource")
     if service is not None and resource is not None:
+        errors.discard(at(path, "service"))
         errors.invalid(path, "", "cannot set both resource and service backends")
     elif resource is not None:
         _reference(resource, at(path, "resource"), errors)
@@ -110,6 +111,7 @@ def ingress_class_update(new: Object, old: Object, errors: Errors) -> None:
 def network_policy(obj: Object, errors: Errors) -> None:
     types = (obj.get("spec") or {}).get("policyTypes") or ()
     if len(types) > 2:
+        errors.discard(at(_SPEC, "policyTypes"))
         errors.invalid(at(_SPEC, "policyTypes"), list(types), "may not specify more than two policyTypes")
 
 
@@ -146,6 +148,8 @@ def _ip_block(block: Map, path: Path, errors: Errors) -> None:
 
 def service_cidr(obj: Object, errors: Errors) -> None:
     cidrs = obj["spec"]["cidrs"]
+    if len(cidrs) > 2:
+        errors.discard(at(_SPEC, "cidrs"))
     if (len(cidrs) > 2 or not any(map(formats.cidr, cidrs))) and (wrong := _addresses.one_for_each_family(cidrs)):
         errors.invalid(at(_SPEC, "cidrs"), cidrs, wrong)
 

@@ -10,7 +10,7 @@ RuntimeClass                     A container runtime that pods can select.
   overhead                       Overhead              Resources that a pod needs in addition to its containers.
   scheduling                     Scheduling            The nodes that have this runtime.
 Overhead
-  podFixed                       resources at ../limits  The resources for each pod.
+  podFixed                       {ruled: quantity} at ../limits  The resources for each pod.
 Scheduling
   nodeSelector                   labels atomic         Labels of the nodes.
   tolerations                    [Toleration] at tolerations  Tolerations to add to the pods.

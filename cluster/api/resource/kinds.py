@@ -19,6 +19,8 @@ KINDS = (
     Kind("ResourceClaimTemplate", _GROUP, "v1", "resourceclaimtemplates", "resourceclaimtemplate", generation=False,
          validate=validation.claim_template, validate_update=immutable("spec")),
     Kind("ResourceSlice", _GROUP, "v1", "resourceslices", "resourceslice", namespaced=False, fields=_OF_SLICE,
-         validate=validation.resource_slice, validate_update=immutable(*_OF_SLICE), printer=printers.SLICE),
-    Kind("DeviceTaintRule", _GROUP, "v1", "devicetaintrules", "devicetaintrule", namespaced=False, status=True),
+         validate=validation.resource_slice, validate_update=immutable(*_OF_SLICE), prepare=defaults._stamp_taints,
+         printer=printers.SLICE),
+    Kind("DeviceTaintRule", _GROUP, "v1", "devicetaintrules", "devicetaintrule", namespaced=False, status=True,
+         prepare=defaults._stamp_taints),
 )  # fmt: skip

@@ -137,6 +137,7 @@ def _allocated(device: Object, path: Path, errors: Errors) -> None:
     driver_name(device["driver"], at(path, "driver"), errors)
     _pool_name(device["pool"], at(path, "pool"), errors)
     _binding_conditions(device, path, errors)
+    _unique_items((device.get("networkData") or {}).get("ips", ()), at(path, "networkData", "ips"), errors)
 
 
 # ── slices ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -154,6 +155,8 @@ def resource_slice(obj: Object, errors: Errors) -> None:
         if spec.get("perDeviceNodeSelection"):
             _node_selection(device, _NODE_SELECTION, path, errors)
         elif any(name in device for name in _NODE_SELECTION):
+            for name in _NODE_SELECTION:
+                errors.discard(at(path, name))
             errors.invalid(path, None, "a device can name its nodes only if `perDeviceNodeSelection` is true")
         if len(device.get("attributes", ())) + len(device.get("capacity", ())) > 32:
             errors.invalid(path, device["name"], "the total number of attributes and capacities must not exceed 32")

@@ -7,7 +7,7 @@ from cluster.api.core.volume_validation import driver_name, volume_spec
 from cluster.api.field_errors import ROOT, Errors, Path, at
 from cluster.api.field_validation import _unique_items, _unique_names, check_immutable
 from cluster.api.meta import Object
-from cluster.api.schema import REGISTRY
+from cluster.api.schema import REGISTRY, _as_decoded
 
 _SPEC = at(ROOT, "spec")
 _INLINE = {"persistentVolumeReclaimPolicy": "Retain", "volumeMode": "Filesystem"}
@@ -89,11 +89,12 @@ def _source_defaults(source: Object) -> None:
 
 def _inline_volume(spec: Object, path: Path, errors: Errors) -> None:
     """It is checked as the spec of a PersistentVolume, but has neither a claim nor a capacity."""
-    whole = {**spec, "capacity": {"storage": "1"}}
-    REGISTRY.struct("PersistentVolumeSpec").check(whole, path, errors)
-    volume_spec(whole, path, errors)
+    whole, struct = {**spec, "capacity": {"storage": "1"}}, REGISTRY.struct("PersistentVolumeSpec")
+    struct.check(whole, path, errors)
+    volume_spec(_as_decoded(struct, whole), path, errors)
     for name in ("claimRef", "capacity", "nodeAffinity", "storageClassName"):
         if spec.get(name) or (name in spec and name in ("claimRef", "nodeAffinity")):
+            errors.discard(at(path, name))
             errors.forbidden(at(path, name), "may not be specified in the context of inline volumes")
     for name, only in _INLINE.items():
         if spec.get(name, only) != only:

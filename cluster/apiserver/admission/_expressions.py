@@ -54,7 +54,8 @@ def _policy(obj: Object, errors: Errors) -> None:
     for index, each in enumerate(spec.get("variables") or ()):
         path = at(_SPEC, "variables", index, "expression")
         found, _ = _compile(each.get("expression"), path, scope, (), errors, structs)
-        variables[each.get("name", "")] = _as_variable(found)
+        if each.get("expression"):
+            variables[each.get("name", "")] = _as_variable(found)
     for_messages = {name: type for name, type in scope.items() if name != "authorizer"}
     for index, each in enumerate(spec.get("validations") or ()):
         path = at(_SPEC, "validations", index)

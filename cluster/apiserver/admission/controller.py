@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
+from cluster.api import formats
 from cluster.api.defaults import default
 from cluster.api.kinds import KINDS, Kind
 from cluster.api.meta import name_of, namespace_of
@@ -98,6 +99,8 @@ class AdmissionController:
 
     async def mutate(self, review: Review, call: Call) -> None:
         """Changes review.obj."""
+        if review.kind.key == "Pod" and review.operation == CREATE and "runtimeClassName" in review.spec():
+            await self._wait_for_runtime_class(review.spec()["runtimeClassName"], call)
         self._chain.mutate(review)
         if self._accounts and review.kind.key == "Pod" and review.operation == CREATE and not review.subresource:
             await self._account(review, call)
@@ -114,6 +117,15 @@ class AdmissionController:
             for answer in answers:
                 if isinstance(answer, BaseException):
                     raise answer
+
+    async def _wait_for_runtime_class(self, name: Any, call: Call) -> None:
+        """A class that was created just before its pod may be in the store, but not yet in the cache."""
+        if type(name) is not str or formats.dns_subdomain(name) or self._find("RuntimeClass", name) is not None:
+            return
+        while await self._storage.get(KINDS["RuntimeClass"], name, call.time_left()) is not None:
+            if self._find("RuntimeClass", name) is not None:
+                return
+            await asyncio.sleep(ACCOUNT_PAUSE)
 
     # ── accounts ─────────────────────────────────────────────────────────────────────────────────────────────
 

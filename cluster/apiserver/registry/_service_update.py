@@ -29,7 +29,9 @@ _KEPT = ("clusterIP", "ipFamilyPolicy", "healthCheckNodePort")
 
 
 def complete_update(new: Object, old: Object) -> Object:
-    if type(new.get("spec")) is not dict:
+    if new.get("spec") is None:
+        new = {**new, "spec": {}}
+    if type(new["spec"]) is not dict:
         return new
     spec, had = ({**each, "type": each.get("type") or "ClusterIP"} for each in (new["spec"], old.get("spec") or {}))
     for name, needed in _NEEDED.items():

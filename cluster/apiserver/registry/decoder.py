@@ -96,6 +96,7 @@ def _as_decoding_error(kind: Kind, error: StatusError, patch: Any) -> StatusErro
         f"{cause['field']}: {cause['message']}"
         for cause in error.details.get("causes", ())
         if cause.get("reason") == UNDECODABLE and (not kind.custom or cause["field"].startswith("metadata."))
+        if " in body must be of type " not in cause["message"]  # a default that does not fit its schema
     ]
     return _decoding_error(kind, ", ".join(wrong), patch) if wrong else error
 

@@ -195,6 +195,8 @@ def _as_sent(kind: Kind, given: Object) -> Object:
         sent.pop("spec", None)  # it never changes, and has no owner
     if kind.status:
         sent.pop("status", None)
+    if kind.key == "CertificateSigningRequest":  # no update can change it
+        sent.pop("spec", None)
     if kind.key == "Service":  # Kubernetes sets these when it allocates the address
         for name in ("clusterIPs", "ipFamilies", "ipFamilyPolicy"):
             if not (given.get("spec") or {}).get(name):

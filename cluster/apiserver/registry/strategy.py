@@ -108,9 +108,10 @@ def prepare_create(kind: Kind, given: Object, now: float, rng: Random) -> Object
         obj["status"] = _new_pod_status(obj)
     elif kind.kind == "Namespace":
         obj["status"] = {"phase": "Active"}
-        spec = m.dict_or_empty(obj.get("spec"))
-        given_finalizers = m.list_or_empty(spec.get("finalizers"))
-        obj["spec"] = {**spec, "finalizers": given_finalizers + ["kubernetes"] * ("kubernetes" not in given_finalizers)}
+        spec = {} if obj.get("spec") is None else obj["spec"]
+        own = spec.get("finalizers") or [] if type(spec) is dict else None
+        if type(own) is list and "kubernetes" not in own:
+            obj["spec"] = {**spec, "finalizers": [*own, "kubernetes"]}
     return obj
 
 

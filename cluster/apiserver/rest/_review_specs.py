@@ -9,6 +9,8 @@ from cluster.api.strict_fields import _drop_unknown
 from cluster.apiserver.errors import bad_request
 
 _SPEC = at(ROOT, "spec")
+_NAMING = "name generateName labels annotations finalizers ownerReferences generation resourceVersion".split()
+"""The metadata that only a stored object can have."""
 _ASKED = """
   resourceAttributes             ResourceAttributes
   nonResourceAttributes          NonResourceAttributes"""
@@ -54,7 +56,7 @@ LabelRequirement
 
 def _selector(selector: Object, path: Path, errors: Errors) -> None:
     if not selector:
-        errors.required(path, "requirements or rawSelector is required")
+        errors.required(at(path, "requirements"), "requirements or rawSelector is required")
     elif len(selector) > 1:
         errors.invalid(at(path, "rawSelector"), selector["rawSelector"], "may not be combined with requirements")
     for index, each in enumerate(selector.get("requirements", ())):
@@ -82,12 +84,9 @@ def decode(kind: str, review: Object, namespace: str) -> tuple[Object, list[Fiel
         raise bad_request(f'{kind} in version "v1" cannot be handled as a {kind}: {wrong}')
     if kind.endswith("AccessReview"):
         _question(kind, spec, namespace, errors)
-        if set(filter(metadata.get, metadata)) - set(_IGNORED):
+        if any(map(metadata.get, _NAMING)):
             errors.invalid(at(ROOT, "metadata"), metadata, "must be empty")
     return spec, errors.found
-
-
-_IGNORED = ("namespace", "managedFields", "uid", "creationTimestamp", "deletionTimestamp", "selfLink")
 
 
 def _question(kind: str, spec: Object, namespace: str, errors: Errors) -> None:

@@ -3,18 +3,20 @@ The same authenticator and authorizers decide as for requests."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from cluster.api.kind import Kind
+from cluster.api.selectors import parse_field_selector, parse_label_selector
 from cluster.api.validate import invalid_error
-from cluster.apiserver.auth.attributes import Attributes, Authorizer, UserInfo
+from cluster.apiserver.auth.attributes import MASTERS, Attributes, Authorizer, UserInfo
 from cluster.apiserver.auth.authenticator import Authenticator
 from cluster.apiserver.auth.authorization import authorizer_reasons
 from cluster.apiserver.auth.tokens import InvalidToken
 from cluster.apiserver.errors import bad_request
 from cluster.apiserver.rest import _review_specs
 from cluster.apiserver.rest.request_info import ReviewInfo
+from cluster.errors import StatusError, UsageError
 
 
 def user_info(user: UserInfo) -> dict[str, Any]:
@@ -53,8 +55,10 @@ def answer_access_review(info: ReviewInfo, body: Any, user: UserInfo, authorizer
     named = UserInfo(spec.get("user", ""), tuple(spec.get("groups", ())), spec.get("uid", ""))
     subject, attributes = user if kind.kind == "SelfSubjectAccessReview" else named, _review_attributes(spec)
     status: Object = {"allowed": any(authorizer.allows(subject, attributes) for authorizer in authorizers)}
-    if reason := authorizer_reasons(subject, attributes, authorizers):
+    if MASTERS not in subject.groups and (reason := authorizer_reasons(subject, attributes, authorizers)):
         status["reason"] = reason
+    if unread := list(_unreadable_selectors(spec.get("resourceAttributes") or {})):
+        status["evaluationError"] = "; ".join(unread)
     return {**head, "spec": spec, "status": status}
 
 
@@ -68,6 +72,22 @@ def _rules(user: UserInfo, namespace: str, authorizers: Sequence[Authorizer]) ->
     ]
     paths = [{"verbs": list(rule.verbs), "nonResourceURLs": list(rule.paths)} for rule in rules if rule.paths]
     return {"resourceRules": resources, "nonResourceRules": paths, "incomplete": False}
+
+
+def _unreadable_selectors(asked: Mapping[str, Any]) -> Iterator[str]:
+    for name, parse in (("fieldSelector", parse_field_selector), ("labelSelector", parse_label_selector)):
+        selector = asked.get(name) or {}
+        try:
+            parse(selector.get("rawSelector", ""))
+        except (StatusError, UsageError, ValueError):
+            yield f"spec.resourceAttributes.{name} ignored due to parse error"
+        known = ("In", "NotIn") if name == "fieldSelector" else ("In", "NotIn", "Exists", "DoesNotExist")
+        usable = [
+            each["operator"] in known and (name == "labelSelector" or len(each["values"]) == 1)
+            for each in selector.get("requirements", ())
+        ]
+        if not all(usable):
+            yield f"spec.resourceAttributes.{name} {'partially ' * any(usable)}ignored due to parse error"
 
 
 def _review_attributes(spec: Mapping[str, Any]) -> Attributes:

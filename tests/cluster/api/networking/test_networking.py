@@ -40,7 +40,7 @@ def test_ingress_classes() -> None:
     good = create_spec(
         "IngressClass", controller="example.com/c", parameters={"apiGroup": "k.io", "kind": "P", "name": "p"}
     )
-    assert (errors_of(good), row(good)) == ([], ["thing", "example.com/c", "k.io/P/p", "60m"])
+    assert (errors_of(good), row(good)) == ([], ["thing", "example.com/c", "P.k.io/p", "60m"])
     assert errors_of(create_spec("IngressClass", controller="c")) == [
         'spec.controller: Invalid value: "c": must be a domain-prefixed path (such as "acme.io/foo")'
     ]

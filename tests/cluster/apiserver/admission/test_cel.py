@@ -6,6 +6,7 @@ import pytest
 
 from cluster.api.apiextensions.custom_kinds import kind_of
 from cluster.api.kinds import KINDS
+from cluster.api.strict_fields import unknown_fields
 from cluster.apiserver.admission import policies
 from cluster.apiserver.admission._cel.environments import ADMISSION
 from cluster.apiserver.admission.cel import BudgetExceeded, CelError, CostBudget, compile_program
@@ -181,6 +182,13 @@ def test_the_rules_of_a_definition_are_compiled():
         found = refusal(KINDS["CustomResourceDefinition"], obj)
         assert (error in found, bool(found)) == (True, bool(error)), found
         assert not refusal(KINDS["CustomResourceDefinition"], obj, obj), "a stored definition stays writable"
+
+
+def test_a_schema_is_stored_without_unknown_and_empty_keywords():
+    obj = definition({"type": "object", "requried": ["a"], "description": "", "minimum": 0, "maximum": None})
+    assert unknown_fields(obj) == ["spec.versions[0].schema.openAPIV3Schema.properties.spec.requried"]
+    (version,) = default_and_validate(KINDS["CustomResourceDefinition"], obj)["spec"]["versions"]
+    assert version["schema"]["openAPIV3Schema"]["properties"]["spec"] == {"type": "object", "minimum": 0}
 
 
 def judge(defined, spec, before=None):

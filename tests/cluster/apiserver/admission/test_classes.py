@@ -1,7 +1,10 @@
-"""What RuntimeClasses add to pods, and which namespaces may have administrative access to devices."""
+"""Admission that depends on classes and on the labels of a namespace."""
 
 import pytest
 
+from cluster.api.kinds import KINDS
+from cluster.api.quota_usage import matches_scopes
+from cluster.apiserver.admission.review import DELETE, UPDATE
 from cluster.errors import StatusError
 from tests.cluster.apiserver.admission.stand import admitted, named, review_of
 
@@ -43,3 +46,31 @@ def test_administrative_access_needs_the_label_of_the_namespace():
         admitted(review_of(claim), space)
     space["metadata"]["labels"] = {"resource.kubernetes.io/admin-access": "true"}
     assert admitted(review_of(claim), space) == claim
+
+
+def test_a_system_priority_class_cannot_be_deleted():
+    with pytest.raises(StatusError, match="cannot be deleted"):
+        admitted(review_of(named("PriorityClass", "system-node-critical"), DELETE))
+    assert admitted(review_of(named("PriorityClass", "mine"), DELETE))
+
+
+def test_a_template_warns_of_the_enforced_level_when_it_changes():
+    space = named("Namespace", "default")
+    space["metadata"]["labels"] = {"pod-security.kubernetes.io/enforce": "baseline"}
+    old, new = (
+        named("Deployment", "a", "default", spec={"template": {"spec": {"hostPID": on}}}) for on in (False, True)
+    )
+    review = review_of(new, UPDATE, old)
+    admitted(review, space)
+    assert review.warnings == ['would violate PodSecurity "baseline:latest": host namespaces (hostPID=true)']
+
+
+def test_a_quota_counts_the_claims_of_an_attributes_class():
+    scope = {"scopeName": "VolumeAttributesClass", "operator": "In", "values": ["fast"]}
+    quota = {"spec": {"scopeSelector": {"matchExpressions": [scope]}}}
+    claims = (
+        {"spec": {"volumeAttributesClassName": "fast"}},
+        {"spec": {"volumeAttributesClassName": "slow"}, "status": {"currentVolumeAttributesClassName": "fast"}},
+        {"spec": {}},
+    )
+    assert [matches_scopes(quota, KINDS["PersistentVolumeClaim"], each) for each in claims] == [True, True, False]
