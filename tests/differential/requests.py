@@ -221,6 +221,8 @@ def subresources():
     yield from each("scale and status", [A_DEPLOYMENT], [*rows, f"{WEB}/other", f"{APPS}/deployments/absent/scale"])
     noted = "{metadata: {name: a, annotations: {a: b}, labels: {c: d}}, target: {kind: Node, name: worker-0}}"
     yield from one("binding", [A_POD], post(f"{POD}/binding", noted), get(POD), BINDING)
+    failed = "{status: {conditions: [{type: PodScheduled, status: 'False', reason: Full, observedGeneration: 1}]}}"
+    yield from one("binding: after a failure", [A_POD, patch(f"{POD}/status", failed)], BINDING, get(POD))
     yield from one("bindings", [A_POD], post(f"{CORE}/bindings", noted), get(POD))
     wrong = ("{name: a}, target: {}", "{name: a}, target: {kind: Pod, name: b}", "{name: b}, target: {name: b}")
     wrong += ("{name: a, uid: other}, target: {name: b}",)

@@ -144,6 +144,9 @@ def bind(kind: Kind, old: Object, node: str, uid: str, now: float) -> PreparedWr
         raise errors.conflict(kind, name, f"pod {name} has non-empty .spec.schedulingGates")
     status = {k: v for k, v in (old.get("status") or {}).items() if k != "nominatedNodeName"}
     conditions = m.set_condition(status.get("conditions") or (), "PodScheduled", "True", "", "", m.timestamp(now))
+    for condition in conditions:
+        if condition.get("type") == "PodScheduled":
+            condition.pop("observedGeneration", None)  # it belonged to the attempt that failed
     new = {**old, "spec": {**spec, "nodeName": node}, "status": {**status, "conditions": conditions}}
     return PreparedWrite(new)
 
