@@ -83,7 +83,7 @@ def test_members_of_etcd_are_hosts(tmp_path):
             until(lambda: not any(map(is_stopped, both)))
             shell.run("poweroff", "master-1")
             assert "master-1 has gone off" in guest.end(137)
-            assert not any(map(is_alive, both))
+            until(lambda: not any(map(is_alive, both)))
 
         shell.run("down")
         shell.run("up")
@@ -97,13 +97,13 @@ def test_kubernetes_own_scheduler_and_controllers_are_hosts(tmp_path):
         succeeds(shell, "apply", "-f", shell.file("db.yaml", STATEFUL))
         shell.shows("Running", "get", "pod", "db-0")  # which takes both programs, and Capstan's driver for the disk
         assert " kube-controller-manager\n" in shell.run("status")
-        first = program_of(shell, "scheduler-0")
-        assert not listens(first)
+        assert not listens(program_of(shell, "scheduler-0"))
         assert not listens(program_of(shell, "controller-manager-0"))
 
         assert "isolation scheduler-0 |" in succeeds(shell, "isolate", "leader:scheduler")
-        until(lambda: program_of(shell, "scheduler-0") != first, "it loses its Lease, ends and is started again")
-        shell.shows("it is started again", "logs", "--component", "scheduler-0")
+        log = shell.home / "log" / "scheduler-0.log"
+        until(lambda: "Starting Kubernetes" in log.read_text().partition("it is started again")[2], log.read_text)
+        assert "eaderelection lost" in shell.run("logs", "--component", "scheduler-0")
         shell.run("heal")
 
         lease = "{apiVersion: coordination.k8s.io/v1, kind: Lease, metadata: {name: mine, namespace: kube-system}"
