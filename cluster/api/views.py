@@ -460,3 +460,8 @@ def target_port(pod: Object, port: ServicePort) -> int | None:
             if entry.get("name") == port.target and (entry.get("protocol") or "TCP") == port.protocol:
                 return int(entry["containerPort"])
     return None
+
+
+def _slice_ports(slice: Object) -> list[dict[str, Any]]:
+    """Returns the ports of an EndpointSlice that can be used. The API accepts any number there, as Kubernetes does."""
+    return [port for port in slice.get("ports") or () if 0 <= (port.get("port") or 0) <= 65535]

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from cluster.addresses import CLUSTER_DOMAIN
 from cluster.api.meta import key_of, labels_of, name_of, namespace_of
+from cluster.api.views import _slice_ports
 
 Object = dict[str, Any]
 ZONE = f"{CLUSTER_DOMAIN}."
@@ -111,7 +112,7 @@ def _records(service: Object, slices: Iterable[Object]) -> Iterator[Record]:
                     continue
                 for address in filter(None, map(_parse_address, endpoint.get("addresses") or ())):
                     host = endpoint.get("hostname") or str(address).replace(".", "-").replace(":", "-")
-                    yield from _host_records(name, f"{host}.{name}", address, slice.get("ports") or ())
+                    yield from _host_records(name, f"{host}.{name}", address, _slice_ports(slice))
 
 
 def _host_records(

@@ -256,7 +256,7 @@ def service_of(slice: Object) -> str:
 
 
 def _port_numbers(slice: Object, port: tuple[str, str] | None) -> list[int]:
-    ports = slice.get("ports") or ()
+    ports = views._slice_ports(slice)
     if port is None:
         return [int(p.get("port") or 0) for p in ports][:1]
     return [

@@ -93,7 +93,7 @@ CURRENT: dict[str, tuple[Row, ...]] = {
         row("apply -f -", "resourceclaim.*/a created", "resourceClaims: has no effect", stdin=NEW_KINDS),
         row("get -f -", "/a +pending", "worker-0 +gpu.example.com +p", "fast +1Gi", "/a +secrets", stdin=NEW_KINDS),
         row("get servicecidrs,ip", r"/kubernetes +127\.\d+\.240\.0/20", "services/default/kubernetes"),
-        row('patch vac a -p \'{"driverName":"e"}\'', "driverName: .*field is immutable", status=1),
+        row('patch vac a -p \'{"driverName":"e"}\'', "driverName: Forbidden", status=1),
         row(f"patch pod a --subresource resize -p '{RESIZE}' -o yaml", "cpu: 20m"),
         row("delete -f -", '"example.com:s:a" deleted', stdin=NEW_KINDS),
         row("apply -f -", "pod/b created", stdin=RUNNING, hides="Warning"),

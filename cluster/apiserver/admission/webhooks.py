@@ -16,6 +16,7 @@ from typing import Any
 
 from cluster.api.meta import name_of, new_uid
 from cluster.api.patch import apply
+from cluster.api.views import _slice_ports
 from cluster.apiserver.admission.cel import CelError, CostBudget
 from cluster.apiserver.admission.review import Object, Review, Sources, maps
 from cluster.apiserver.admission.rules import EXEMPT, CelVariables, admission_request, match_conditions_hold, matches
@@ -226,7 +227,7 @@ def _endpoint(sources: Sources, service: tuple[str, str], wanted: Mapping[str, A
     slices = sources.in_namespace("EndpointSlice", namespace)
     mine = [s for s in slices if (s["metadata"].get("labels") or {}).get("kubernetes.io/service-name") == name]
     for each in sorted(mine, key=name_of):
-        port = _port(maps(each.get("ports")), str(wanted.get("name") or ""))
+        port = _port(_slice_ports(each), str(wanted.get("name") or ""))
         for endpoint in maps(each.get("endpoints")) if port else ():
             addresses = endpoint.get("addresses") or ()
             if addresses and (endpoint.get("conditions") or {}).get("ready") is not False:

@@ -41,6 +41,10 @@ def test_ready_endpoints_of_all_slices_are_served() -> None:
     }
 
 
+def test_a_port_that_does_not_exist_leads_nowhere() -> None:
+    assert table(slice_of(endpoint("10.0.0.1"), port=70000)).rules[CLUSTER].endpoints == ()
+
+
 def test_a_service_without_endpoints_has_a_rule_without_endpoints() -> None:
     assert table().rules[CLUSTER].endpoints == ()
 
