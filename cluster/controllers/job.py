@@ -356,7 +356,8 @@ def _status(sync: _Sync, refused: bool) -> tuple[Object, list[Action]]:
             conditions = _with_condition(conditions, sync.outcome.final_type, sync.outcome, now)
             events = _final_events(job, sync.outcome, _succeeded(sync))
             if not sync.outcome.failed:
-                status["completionTime"] = now
+                # After the clock was set back, the API would refuse an end before the start.
+                status["completionTime"] = max(now, status.get("startTime", now))
     if conditions:
         status["conditions"] = conditions
     return status, events
