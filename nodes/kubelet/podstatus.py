@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster.api import meta
-from cluster.api.core._pod_status_rules import revives
+from cluster.api.core._pod_status_rules import may_restart, revives
 from nodes.kubelet.observed_state import RESTARTING_CONDITION, Instant, Object, PodFacts, Termination, key_of
 from nodes.kubelet.podstate import PodActions, is_sidecar
 
@@ -83,6 +83,9 @@ def _container(pod: Object, container: Object, pod_facts: PodFacts, outcome: Pod
         state = {"running": {"startedAt": meta.timestamp(facts.started_at)}}
     elif facts.phase == "starting" and facts.last is not None and waiting is None:
         state, last, shown = _terminated(pod, name, facts.last), None, facts.attempt - 1
+        if not may_restart(pod["spec"], container, facts.last.exit_code):
+            # It has ended for a resize. Once the apiserver saw this end, it would refuse the next start.
+            state, last = {"waiting": {"reason": "ContainerCreating"}}, facts.last
     elif waiting is not None:
         state = {"waiting": {"reason": waiting.reason, **({"message": waiting.message} if waiting.message else {})}}
         if facts.phase == "starting":

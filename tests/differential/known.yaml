@@ -258,3 +258,47 @@
   why: the first error says what is wrong
   excuses:
     - {aspect: field, kind: Node, place: spec.podCIDRs, kubernetes: ".*InternalError"}
+
+- what: "`podCertificate` in a projected volume, and `dataSourceRef.namespace` of a claim"
+  here: validated and stored
+  why: Kubernetes 1.34 drops them, because their feature gates are off
+  excuses:
+    - {field: '.*\.podCertificate.*'}
+    - {kind: PersistentVolumeClaim|StatefulSet|Pod, field: '.*dataSourceRef\.namespace'}
+
+- what: "`restartPolicyRules` of an init container"
+  here: need a `restartPolicy`, as those of other containers do
+  why: the rules are exceptions to that policy; Kubernetes 1.34 does not check them without one
+  excuses:
+    - {aspect: refused|field, place: '.*initContainers\[\d+\]\.restartPolicy.*', field: '.*restartPolicyRules.*'}
+
+- what: "`status.qosClass` in a new pod"
+  here: always computed from the pod's resources
+  why: Kubernetes 1.34 keeps a class that the request names, even a wrong one
+  excuses:
+    - {section: create, kind: Pod, aspect: object, place: status.qosClass, field: 'status.*'}
+
+- what: an empty list where the field is forbidden, such as `supplementalGroups` of a Windows pod
+  here: accepted, like an absent field
+  why: Kubernetes refuses it although it would not store it
+  excuses:
+    - {aspect: accepted, kubernetes: FieldValueForbidden, change: '.*\[\]', field: '.*(supplementalGroups|claims|volumeClaimTemplate\.metadata\.\w+)'}
+
+- what: the list of errors in a refused pod, Job or StatefulSet
+  here: also has the errors inside a StatefulSet's field that cannot change, and those of a Job's newer labels; it has no internal errors
+  why: the rules for new objects also apply to updates
+  excuses:
+    - {kind: StatefulSet, aspect: field, kubernetes: <absent>, place: 'spec\.(serviceName|volumeClaimTemplates\[.*)', section: update|patch}
+    - {kind: StatefulSet, aspect: field, place: '.*\.containerPort', kubernetes: FieldValueRequired}
+    - {kind: Job, aspect: field, kubernetes: <absent>, field: spec.manualSelector, place: '.*labels\[batch\.kubernetes\.io/.*'}
+    - {kind: Pod, aspect: field, kubernetes: '.*InternalError.*', place: 'status\.(pod|host)IPs'}
+
+- what: "`lastPhaseTransitionTime` of a PersistentVolume"
+  here: set by the controller that changes the phase, not by the apiserver
+  why: only the built-in controller changes phases here
+  excuses:
+    - {kind: PersistentVolume, aspect: object, place: '.*lastPhaseTransitionTime', field: 'status.*'}
+
+- what: a finalizer without a domain in a workload's template, or a key both in its `matchLabelKeys` and in its selector
+  here: the pods and claims are created; Kubernetes accepts the workload and refuses those
+  why: workloads that an earlier release stored must go on running

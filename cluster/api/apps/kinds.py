@@ -25,6 +25,6 @@ KINDS = (
          validate_status_update=validation._status_update, prepare=_strategy.prepare_daemon_set,
          complete_update=_strategy.complete_daemon_set, categories=("all",), printer=printers.DAEMON_SET),
     Kind("ControllerRevision", "apps", "v1", "controllerrevisions", "controllerrevision", generation=False,
-         validate=validation._controller_revision, validate_update=validation.controller_revision_update,
-         printer=printers.CONTROLLER_REVISION),
+         validate_create=validation._controller_revision,
+         validate_update=validation.controller_revision_update, printer=printers.CONTROLLER_REVISION),
 )  # fmt: skip

@@ -23,6 +23,8 @@ def _status(status: Map, path: Path, errors: Errors) -> None:
     for index, condition in enumerate(status.get("conditions") or ()):
         if wrong := formats.qualified_name(condition["type"]):
             errors.invalid(at(path, "conditions", index, "Type"), condition["type"], wrong)
+        if (seen := condition.get("observedGeneration", 0)) < 0:
+            errors.invalid(at(path, "conditions", index, "observedGeneration"), seen, "must be a non-negative integer")
     for name in ("podIPs", "hostIPs"):
         found = status.get(name) or ()
         if len(found) > 1 and len({":" in each["ip"] for each in found}) < len(found):
@@ -60,7 +62,10 @@ def revives(status: Map, before: Map, which: str, spec: Map) -> bool:
     ended = before.get("state", {}).get("terminated")
     if ended is None or status["name"] != before["name"] or "terminated" in status.get("state", ()):
         return False
-    return not _may_restart(spec, _LISTS[which], before["name"], ended.get("exitCode", 0))
+    container = _container(spec, _LISTS[which], before["name"])
+    if which == "ephemeralContainerStatuses":
+        container = {"restartPolicy": "Never"}
+    return not may_restart(spec, container, ended.get("exitCode", 0))
 
 
 def _extended_resource(mapping: Map, spec: Map, path: Path, errors: Errors) -> None:
@@ -76,13 +81,11 @@ def _container(spec: Map, which: str, name: str) -> Map:
     return next((each for each in spec.get(which) or () if each["name"] == name), {})
 
 
-def _may_restart(spec: Map, which: str, name: str, code: int) -> bool:
+def may_restart(spec: Map, container: Map, code: int) -> bool:
+    """Returns whether the pod's policies and rules can start a container again that has ended with this code."""
     everyone = (*spec["containers"], *(spec.get("initContainers") or ()))
     if any(rule["action"] == "RestartAllContainers" for c in everyone for rule in c.get("restartPolicyRules") or ()):
         return True
-    if which == "ephemeralContainers":
-        return False
-    container = _container(spec, which, name)
     for rule in container.get("restartPolicyRules") or ():
         if (code in rule["exitCodes"].get("values", ())) == (rule["exitCodes"]["operator"] == "In"):
             return True

@@ -67,7 +67,7 @@ PodResourceClaimStatus
   name!0                         ruled                 An entry of the pod's resourceClaims.
   resourceClaimName*             dns-subdomain at ../name  The ResourceClaim that was created for it.
 PodExtendedResourceClaimStatus
-  resourceClaimName!0            dns-subdomain         The name of the ResourceClaim.
+  resourceClaimName!             dns-subdomain         The name of the ResourceClaim.
   requestMappings!               [ContainerExtendedResourceRequest]  Which of its requests stands for which resource.
 ContainerExtendedResourceRequest
   containerName                  text                  The container.

@@ -137,6 +137,9 @@ def _projected_paths(source: Map) -> Iterator[str]:
 
 
 def _trust_bundle(source: Map, path: Path, errors: Errors) -> None:
+    for name in ("name", "signerName"):
+        if source.get(name) == "" and not ("name" in source and "signerName" in source):
+            errors.required((path, name))
     if "name" in source and "signerName" in source:
         errors.invalid(path, source, "only one of name and signerName may be used")
     elif "name" in source and "labelSelector" in source:
