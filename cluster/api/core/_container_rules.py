@@ -87,9 +87,8 @@ def _special_resource(name: str, amount: quantity.Quantity, path: Path, errors: 
         errors.invalid(path, amount, "must be an integer")
 
 
-def claims(found: Map, spec: Map, path: Path, errors: Errors) -> None:
+def claims(found: Map, known: Collection[str], path: Path, errors: Errors) -> None:
     """Each claim is one of the pod's, and is used either as a whole or by distinct requests."""
-    known = {claim["name"] for claim in spec.get("resourceClaims") or ()}
     used: dict[str, set[str]] = {}
     for index, claim in enumerate(found["claims"]):
         name, request, place = claim["name"], claim.get("request", ""), at(path, "claims", index)
@@ -100,13 +99,13 @@ def claims(found: Map, spec: Map, path: Path, errors: Errors) -> None:
             errors.not_found(place, name)
 
 
-def pod_level_resources(spec: Map, path: Path, errors: Errors) -> None:
+def pod_level_resources(spec: Map, known_claims: Collection[str], path: Path, errors: Errors) -> None:
     """cpu, memory and huge pages of the pod as a whole must cover those of its containers."""
     whole = spec["resources"]
     limits, requests = whole.get("limits") or {}, whole.get("requests") or {}
     if whole.get("claims"):
         errors.forbidden((path, "claims"), "claims may not be set for Resources at pod-level")
-        claims(whole, spec, path, errors)
+        claims(whole, known_claims, path, errors)
     for which, amounts in (("limits", limits), ("requests", requests)):
         for name in amounts:
             is_known = name.startswith("requests.hugepages-") or name in _QUOTA_NAMES or "/" in name
@@ -147,7 +146,7 @@ def _one_source(source: Map, names: tuple[str, ...], path: Path, errors: Errors)
         errors.invalid(path, "", f"must specify one of: {', '.join(words[:-1])} or {words[-1]}")
 
 
-def variables(container: Map, spec: Map, path: Path, errors: Errors) -> None:
+def variables(container: Map, volumes: Map, path: Path, errors: Errors) -> None:
     for index, entry in enumerate(container["env"]):
         if "valueFrom" not in entry:
             continue
@@ -155,8 +154,7 @@ def variables(container: Map, spec: Map, path: Path, errors: Errors) -> None:
         if entry.get("value"):
             errors.invalid(place, "", "may not be specified when `value` is not empty")
         if (name := entry["valueFrom"].get("fileKeyRef", {}).get("volumeName")) is not None:
-            volume = next((each for each in spec.get("volumes") or () if each["name"] == name), None)
-            if volume is None:
+            if (volume := volumes.get(name)) is None:
                 errors.not_found(at(place, "fileKeyRef", "volumeName"), name)
             elif "emptyDir" not in volume:
                 errors.invalid(

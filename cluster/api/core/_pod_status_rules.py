@@ -40,11 +40,16 @@ def status_update(new: Map, old: Map, spec: Map, errors: Errors) -> None:
     for which, declared in _LISTS.items():
         if which not in new:
             continue
+        unended: dict[str, Map] | None = None
         for index, before in enumerate(old.get(which) or ()):
-            if "terminated" in before.get("state", ()) and any(revives(s, before, which, spec) for s in new[which]):
+            if "terminated" not in before.get("state", ()):
+                continue
+            if unended is None:
+                unended = {each["name"]: each for each in new[which] if "terminated" not in each.get("state", ())}
+            if before["name"] in unended and revives(unended[before["name"]], before, which, spec):
                 errors.forbidden(at(_STATUS, which, index, "state"), "may not be transitioned to non-terminated state")
-        for index, status in enumerate(new[which]):
-            if "allocatedResourcesStatus" in status and new[which] != old.get(which):
+        for index, status in enumerate(new[which] if new[which] != old.get(which) else ()):
+            if "allocatedResourcesStatus" in status:
                 _device_health(status, _container(spec, declared, status["name"]), at(_STATUS, which, index), errors)
     if "resourceClaimStatuses" in new and new["resourceClaimStatuses"] != old.get("resourceClaimStatuses"):
         known = {claim["name"] for claim in spec.get("resourceClaims") or ()}

@@ -146,6 +146,7 @@ def _seccomp_profile(annotation: str) -> dict[str, str] | None:
 
 
 def profile_annotations(annotations: Map, spec: Map, path: Path, errors: Errors) -> None:
+    names: set[str] = set()
     for key, value in annotations.items():
         if key == _SECCOMP or key.startswith(_CONTAINER_SECCOMP):
             if (profile := _seccomp_profile(value)) is None:
@@ -154,7 +155,8 @@ def profile_annotations(annotations: Map, spec: Map, path: Path, errors: Errors)
                 errors.invalid((path, key), value, wrong)
         elif key.startswith(APP_ARMOR):
             name = key.removeprefix(APP_ARMOR)
-            if all(container["name"] != name for container, _ in all_containers(spec, path)):
+            names = names or {container["name"] for container, _ in all_containers(spec, path)}
+            if name not in names:
                 errors.invalid((path, MapKey(key)), name, "container not found")
             if value and profile_of(value) is None:
                 errors.invalid((path, MapKey(key)), value, "invalid AppArmor profile name")

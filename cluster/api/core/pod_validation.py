@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from cluster.api import formats, quantity, views
@@ -38,22 +38,30 @@ def containers_and_volumes(spec: Map, path: Path, errors: Errors) -> None:
     volumes = _usable_volumes(spec, path == _SPEC, errors)
     names: set[str] = set()
     host_ports: set[str] = set()
+    claims = {claim["name"] for claim in spec["resourceClaims"]} if "resourceClaims" in spec else set()
+    has_windows_options = "windowsOptions" in spec.get("securityContext", ())
     for which in ("containers", "initContainers", "ephemeralContainers"):
+        targets = frozenset(names) if which == "ephemeralContainers" and which in spec else ()
         for index, container in enumerate(spec.get(which) or ()):
             place = ((path, which), index)
             if which != "containers" and container["name"] in names:
                 errors.duplicate((place, "name"), container["name"])
             names.add(container["name"])
             _container(container, spec, volumes, place, errors)
+            if "claims" in container.get("resources", ()):
+                containers.claims(container["resources"], claims, (place, "resources"), errors)
+            has_windows_options = has_windows_options or "windowsOptions" in container.get("securityContext", ())
             if "ports" in container:  # init containers run one after the other
                 containers.ports(container, host_ports if which == "containers" else set(), place, errors)
             if which == "initContainers" and container.get("restartPolicy") != "Always":
                 why = "may not be set for init containers without restartPolicy=Always"
                 _forbid(container, ("lifecycle", *containers.PROBES), place, why, errors)
             elif which == "ephemeralContainers":
-                _ephemeral_container(container, spec, place, errors)
+                _ephemeral_container(container, targets, place, errors)
     if "resources" in spec:
-        containers.pod_level_resources(spec, (path, "resources"), errors)
+        containers.pod_level_resources(spec, claims, (path, "resources"), errors)
+    if has_windows_options:
+        security.host_processes(spec, path, errors)
 
 
 def _usable_volumes(spec: Map, is_pod: bool, errors: Errors) -> dict[str, Map]:
@@ -89,7 +97,7 @@ def _container(container: Map, spec: Map, volumes: Map, path: Path, errors: Erro
     elif container["image"] != container["image"].strip() and path[0][0] == _SPEC:  # templates may have it
         errors.invalid((path, "image"), container["image"], "must not have leading or trailing whitespace")
     if "env" in container:
-        containers.variables(container, spec, path, errors)
+        containers.variables(container, volumes, path, errors)
     if "volumeMounts" in container:
         containers.mounts(container, volumes, path, errors)
     if "volumeDevices" in container:
@@ -98,21 +106,16 @@ def _container(container: Map, spec: Map, volumes: Map, path: Path, errors: Erro
         containers.lifecycle(container["lifecycle"], spec, (path, "lifecycle"), errors)
     if "resizePolicy" in container:
         containers.resize_policies(container, spec, (path, "resizePolicy"), errors)
-    if "claims" in container.get("resources", ()):
-        containers.claims(container["resources"], spec, (path, "resources"), errors)
     if "restartPolicyRules" in container and "restartPolicy" not in container:
         errors.required((path, "restartPolicy"), "must specify restartPolicy when restart rules are used")
-    if "securityContext" in container:
-        if container["securityContext"].get("procMount") == "Unmasked" and spec.get("hostUsers", True):
-            why = "`hostUsers` must be false to use `Unmasked`"
-            errors.invalid(at(path, "securityContext", "procMount"), "Unmasked", why)
-        if "windowsOptions" in container["securityContext"]:
-            security.host_processes(spec, path[0][0], errors)
+    if container.get("securityContext", {}).get("procMount") == "Unmasked" and spec.get("hostUsers", True):
+        why = "`hostUsers` must be false to use `Unmasked`"
+        errors.invalid(at(path, "securityContext", "procMount"), "Unmasked", why)
 
 
-def _ephemeral_container(container: Map, spec: Map, path: Path, errors: Errors) -> None:
+def _ephemeral_container(container: Map, targets: Collection[str], path: Path, errors: Errors) -> None:
     why, target = "cannot be set for an Ephemeral Container", container.get("targetContainerName")
-    if target and all(each["name"] != target for each in (*spec["containers"], *spec.get("initContainers", ()))):
+    if target and target not in targets:
         errors.not_found((path, "targetContainerName"), target)
     _forbid(container, _NOT_EPHEMERAL, path, why, errors)
     for index, mount in enumerate(container.get("volumeMounts") or ()):
@@ -122,11 +125,8 @@ def _ephemeral_container(container: Map, spec: Map, path: Path, errors: Errors) 
 def pod_spec(spec: Map, path: Path, errors: Errors) -> None:
     """Checks the spec of a pod or of a template."""
     containers_and_volumes(spec, path, errors)
-    if context := spec.get("securityContext"):
-        if "sysctls" in context:
-            security.sysctls(spec, path, errors)
-        if "windowsOptions" in context:
-            security.host_processes(spec, path, errors)
+    if "sysctls" in spec.get("securityContext", ()):
+        security.sysctls(spec, path, errors)
     if "os" in spec:
         security.operating_system(spec, path, errors)
     if spec.get("hostUsers") is False:
@@ -239,6 +239,8 @@ def pod(obj: Object, errors: Errors) -> None:
     for index, volume in enumerate(spec.get("volumes") or ()):
         if "ephemeral" in volume or "image" in volume or ("projected" in volume and "serviceAccountName" not in spec):
             _volume_of_pod(volume, metadata.get("name", ""), spec, at(_SPEC, "volumes", index), errors)
+    if len(spec.get("volumes") or ()) > 1:
+        _own_claims(metadata.get("name", ""), spec["volumes"], errors)
     pod_spec(spec, _SPEC, errors)
     if "annotations" in metadata:
         _annotations(metadata["annotations"], spec, _ANNOTATIONS, errors)
@@ -257,10 +259,14 @@ def _volume_of_pod(volume: Map, pod_name: str, spec: Map, path: Path, errors: Er
     claim = f"{pod_name}-{volume['name']}"
     if wrong := formats.dns_subdomain(claim):
         errors.invalid((path, "name"), volume["name"], f'PVC name "{claim}": {wrong}')
-    for index, other in enumerate(spec["volumes"]):
-        if other.get("persistentVolumeClaim", {}).get("claimName") == claim:
+
+
+def _own_claims(pod_name: str, volumes: list[Map], errors: Errors) -> None:
+    created = {f"{pod_name}-{volume['name']}" for volume in volumes if "ephemeral" in volume}
+    for index, volume in enumerate(volumes):
+        if (claim := volume.get("persistentVolumeClaim", {}).get("claimName")) in created:
             why = "must not reference a PVC that gets created for an ephemeral volume"
-            errors.invalid(at(path[0], index, "persistentVolumeClaim", "claimName"), claim, why)
+            errors.invalid(at(_SPEC, "volumes", index, "persistentVolumeClaim", "claimName"), claim, why)
 
 
 def _pod_create(obj: Object, errors: Errors) -> None:
