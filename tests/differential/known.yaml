@@ -263,8 +263,8 @@
   here: validated and stored
   why: Kubernetes 1.34 drops them, because their feature gates are off
   excuses:
-    - {field: '.*\.podCertificate.*'}
-    - {kind: PersistentVolumeClaim|StatefulSet|Pod, field: '.*dataSourceRef\.namespace'}
+    - {aspect: refused|field|object, field: '.*\.podCertificate.*'}
+    - {aspect: refused|field|object, kind: PersistentVolumeClaim|StatefulSet|Pod, field: '.*dataSourceRef\.namespace'}
 
 - what: "`restartPolicyRules` of an init container"
   here: need a `restartPolicy`, as those of other containers do
