@@ -244,6 +244,7 @@ def _compare(type: Type | None, old: Any, new: Any, path: Path, changes: Changes
         before = {}
     if before is None or after is None or (old is not None and old.__class__ is not new.__class__):
         changes.modified.add(path)
+        changes.removed.update((*path, step) for step in before or ())
         return
     for step in before:
         if step not in after:
@@ -299,12 +300,19 @@ def remove_fields(type: Type | None, value: Any, gone: set[Path], path: Path = (
         if here in gone:
             continue
         left = remove_fields(inner, item, gone, here)
-        if left in ({}, []) and item not in ({}, []) and not isinstance(inner, Struct):
+        if left in ({}, []) and item not in ({}, []) and not _stays_when_empty(inner, item, gone, here):
             continue
         kept[step] = left
     if isinstance(value, dict):
         return {step[2:]: item for step, item in kept.items()}
     return _entries(kept.values())
+
+
+def _stays_when_empty(type: Type | None, value: Any, gone: set[Path], path: Path) -> bool:
+    """A struct goes if all of its own fields are removed, unless it is a custom one, which its schema may require."""
+    if not isinstance(type, Struct):
+        return False
+    return not type.name or any((*path, step) not in gone for step in _parts(type, value) or ())
 
 
 def orphaned_fields(last: Iterable[Path], kept: Iterable[Path]) -> set[Path]:

@@ -154,23 +154,22 @@ def _changes(struct: Struct | None, old: Object, new: Object) -> field_sets.Chan
 
 def track_create(obj: Object, manager: Manager) -> Object:
     """Returns a new object whose creator owns everything in which it differs from a blank one."""
-    value = _compared(obj)
-    tree = _without_blank(
-        field_sets.encode_value(manager.struct, value), value, _blank_fields(obj["apiVersion"], obj["kind"])
-    )
+    blank = _blank_fields(obj["apiVersion"], obj["kind"])
+    tree = _without_blank(field_sets.encode_value(manager.struct, _compared(obj)), ownable_fields(obj), blank)
     row = _row(Entry(manager.name, UPDATE, manager.version, manager.time, frozenset(), manager.subresource), tree)
     return with_entries(obj, [row] if tree else [])
 
 
-def _without_blank(tree: Object, value: Object, blank: Object) -> Object:
-    """Removes the fields that a blank object has as well from the FieldsV1 of `value`, in place."""
+def _without_blank(tree: Object, sent: Object, blank: Object) -> Object:
+    """Removes the fields that a blank object has as well from the FieldsV1 of `sent`, in place. In Go a blank
+    list is null, so an empty one that was sent has an owner."""
     for name, zero in blank.items():
         step = f"f:{name}"
-        if value.get(name) == zero:
+        if name not in sent or (sent[name] == zero and zero != []):
             tree.pop(step, None)
         elif below := tree.get(step):
             del below["."]
-            if type(zero) is dict and not _without_blank(below, value[name], zero):
+            if type(zero) is dict and not _without_blank(below, sent[name], zero):
                 del tree[step]
     return tree
 

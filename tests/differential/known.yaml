@@ -19,6 +19,7 @@
   why: the Python client refuses `null`
   excuses:
     - {aspect: object, kubernetes: "null", capstan: '\[\]'}
+    - {aspect: object, place: 'metadata.managedFields.*fieldsV1.f:(ports|endpoints|rules)', change: '.*(\[\]|absent|null)'}
 
 - what: PUT without resourceVersion
   here: refused for custom kinds, Leases and others as in Kubernetes, but not on the bus
@@ -199,11 +200,13 @@
   here: the protocol tells them apart; Kubernetes merges 53/UDP into 53/TCP
   why: a patch must not damage a port that it does not mean
 
-- what: a malformed patch, or one that changes `kind` or `apiVersion`
-  here: "400; Kubernetes answers 500 or 422, or ignores the change"
+- what: a malformed patch or path, a body that is `null`, another `kind`, or a `resourceVersion` for a new object
+  here: "400; Kubernetes answers 500, 422 or 404, or ignores it"
   why: the mistake is the client's
   excuses:
     - {aspect: code|refused, section: request, message: ".*the object is .*; this is for .*"}
+    - {aspect: code, section: request, capstan: 400 BadRequest, change: 'POST .* "null"|GET .*%2F.*'}
+    - {aspect: refused, section: request, change: ".*dryRun=All.*", message: ".*resourceVersion should not be set.*"}
 
 - what: DELETE with options in its body and `dryRun` in its query
   here: a dry run; Kubernetes ignores the query and deletes
@@ -214,11 +217,16 @@
   why: programs on the bus may send only the name with a status
 
 - what: managedFields of what the server derives
-  here: none for a TokenRequest and the system's objects; the manager that changes a Service's type owns what follows from it
+  here: none for a TokenRequest and the system's objects; what the server keeps or derives in an update of a Service may have another owner
   why: no client applies these fields
   excuses:
     - {aspect: object, section: request, place: metadata.managedFields, change: ".*(/token|priorityclasses/system-).*"}
-    - {aspect: object, section: request, field: "service: from .*", place: 'metadata.managedFields.*f:spec.f:(ipFamil\w+|externalTrafficPolicy|allocateLoadBalancerNodePorts)'}
+    - {aspect: object, section: request, field: "service: from .*", place: 'metadata.managedFields.*f:spec.f:(ipFamil\w+|externalTrafficPolicy|allocateLoadBalancerNodePorts|internalTrafficPolicy)'}
+    - {aspect: object, kind: Service, section: patch|update, place: 'metadata.managedFields.*f:spec.f:(clusterIPs?|ipFamil\w+|healthCheckNodePort)'}
+    - {aspect: object, kind: CertificateSigningRequest, section: patch, place: metadata.managedFields.*, kubernetes: <absent>}
+    - {aspect: object, section: request, field: custom resources.*, place: .*/status.fieldsV1.f:metadata, capstan: <absent>}
+    - {aspect: object, kind: HorizontalPodAutoscaler, place: .*/status.fieldsV1.f:metadata, kubernetes: .*current-metrics.*}
+    - {aspect: object, section: request, place: .*/status.fieldsV1.f:metadata, kubernetes: .*current-metrics.*}
     - {aspect: object, section: request, place: description, change: ".*priorityclasses/system-.*"}
 
 - what: "`metadata.selfLink`"
@@ -239,12 +247,13 @@
     - {aspect: object, section: request, field: "bindings?", place: 'metadata.labels.\w+', kubernetes: <absent>}
 
 - what: discovery
-  here: always has metrics.k8s.io, and has no `proxy` subresources; an unknown path gets a Status instead of plain text
+  here: always has metrics.k8s.io, and has no `proxy` subresources; every kind is stored in its newest version; an unknown path gets a Status instead of plain text
   why: the apiserver serves metrics itself, and forwards no requests
   excuses:
     - {aspect: object, kind: discovery, place: 'groups.metrics.k8s.io|resources.\w+/proxy'}
     - {aspect: object, section: request, place: 'resources.\w+.verbs\[\d\]'}
     - {aspect: code, section: request, kubernetes: "404", capstan: 404 NotFound}
+    - {aspect: object, kind: discovery, place: 'resources.(volumeattributesclasses|customresourcedefinitions|deviceclasses|resource(claim|slice)\w+).storageVersionHash'}
     - {aspect: object, kind: IPAddress, change: table, place: 'rows\[0\].cells'}
 
 - what: the effect `None` of a device's taint
@@ -302,3 +311,20 @@
 - what: a finalizer without a domain in a workload's template, or a key both in its `matchLabelKeys` and in its selector
   here: the pods and claims are created; Kubernetes accepts the workload and refuses those
   why: workloads that an earlier release stored must go on running
+
+- what: the metadata of a few answers
+  here: a Namespace that is being deleted has `deletionGracePeriodSeconds`; kubectl's last-applied annotation always names the namespace; a DaemonSet's bare metadata has its annotation; an empty owner reference in a template stays empty
+  why: all kinds take the same path here, where Kubernetes has one for each
+  excuses:
+    - {aspect: object, kind: Namespace, place: metadata.deletionGracePeriodSeconds, capstan: "0"}
+    - {aspect: object, section: request, place: .*last-applied-configuration, capstan: '.*"name":"a","namespace":.*'}
+    - {aspect: object, place: '.*template.metadata.ownerReferences\[\d+\].(apiVersion|kind|name|uid)', kubernetes: "", capstan: <absent>}
+    - {aspect: object, kind: DaemonSet, change: metadata, place: metadata.annotations, kubernetes: <absent>}
+    - {aspect: object, kind: CustomResourceDefinition, change: delete.*, place: 'status.conditions\[\d\].message'}
+
+- what: a request with two faults
+  here: a Service whose name and node port are both taken gets 409; a custom resource whose `spec` is no map gets no second error about its replicas
+  why: either answer names a fault that has to be mended
+  excuses:
+    - {aspect: code, kind: Service, change: create again, message: ".*already allocated.*already exists.*"}
+    - {aspect: field, section: request, capstan: <absent>, message: ".*accessor error.*"}

@@ -33,6 +33,11 @@ OTHER_VERSION_MANAGER = "\0"
 """Stands for a manager that writes in another version: the managers of this version lose the fields that it changes,
 and it owns none of them here."""
 _MOST_CACHED_BYTES = 16_000
+_DERIVED = {
+    "Service": ("clusterIPs", "ipFamilies", "ipFamilyPolicy"),
+    "PersistentVolumeClaim": ("dataSource", "dataSourceRef"),
+}
+"""Fields of spec that are defaults here, but that Kubernetes fills in after it has recorded the owners."""
 _OWNER = ("manager", "operation", "subresource", "apiVersion")
 
 
@@ -195,12 +200,9 @@ def _as_sent(kind: Kind, given: Object) -> Object:
         sent.pop("spec", None)  # it never changes, and has no owner
     if kind.status:
         sent.pop("status", None)
-    if kind.key == "CertificateSigningRequest":  # no update can change it
-        sent.pop("spec", None)
-    if kind.key == "Service":  # Kubernetes sets these when it allocates the address
-        for name in ("clusterIPs", "ipFamilies", "ipFamilyPolicy"):
-            if not (given.get("spec") or {}).get(name):
-                sent.get("spec", {}).pop(name, None)
+    for name in _DERIVED.get(kind.key, ()):
+        if not (given.get("spec") or {}).get(name):
+            sent.get("spec", {}).pop(name, None)
     return sent
 
 
@@ -260,6 +262,7 @@ def apply_configuration(kind: Kind, old: Object, config: Object, manager: Manage
     """Apply `config` to `old`. Conflict, as `merge_applied_configuration`."""
     meta = config["metadata"]
     strategy._require_same_uid(kind, config, old)
+    strategy._refuse_deletion_marks(kind, config, old)
     strategy.check_preconditions(kind, old, "", meta.get("resourceVersion") or "")
     new = merge_applied_configuration(old, config, manager, force=force)
     if new is old:

@@ -5,7 +5,7 @@ Source: Kubernetes' registry/rest package (BeforeCreate, BeforeUpdate, BeforeDel
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from random import Random
 from typing import Any
@@ -63,6 +63,16 @@ class PreparedWrite:
 
 
 NO_CHANGE = PreparedWrite(None)
+
+
+class _InvalidUpdate(StatusError):
+    """The error of an update that mutating admission may still make valid. `obj` is the object to give to it."""
+
+    def __init__(self, error: StatusError, obj: Object) -> None:
+        super().__init__(error.reason, error.message, error.details)
+        self.obj = obj
+        self.with_owners: Callable[[], Object] = lambda: obj
+        """Returns `obj` with its owners. Few refused updates are mutated, so these are computed only then."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -209,7 +219,13 @@ def prepare_update(kind: Kind, old: Object, given: Object) -> PreparedWrite:
         new["spec"] = old["spec"]
     elif kind.kind == "CustomResourceDefinition":
         _store_version(new)
-    new = default_and_validate(kind, new, old)
+    try:
+        new = default_and_validate(kind, new, old)
+    except StatusError as error:
+        if error.reason != "Invalid" or any(each["reason"] == UNDECODABLE for each in error.details["causes"]):
+            raise
+        defaulted = default(new) if kind.model is None else kind.model.apply_defaults(kind.model.prune(new))
+        raise _InvalidUpdate(error, defaulted) from None
     if (kind.generation or kind.key == "CSIDriver") and _changes_generation(kind, old, new):
         new["metadata"]["generation"] = m.generation_of(old) + 1
     return finish_update(old, new)
@@ -300,6 +316,8 @@ def _changes_generation(kind: Kind, old: Object, new: Object) -> bool:
         return False  # all that matters in it is immutable
     if kind.key == "Deployment" and m.annotations_of(new) != m.annotations_of(old):
         return True  # its controller copies them to the ReplicaSet
+    if kind.key == "EndpointSlice" and m.labels_of(new) != m.labels_of(old):
+        return True  # they name its Service
     wanted = _generation_fields(kind, new)
     if wanted == _generation_fields(kind, old):
         return False

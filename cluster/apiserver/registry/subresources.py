@@ -244,7 +244,7 @@ def set_scale(kind: Kind, old: Object, given: Object) -> PreparedWrite:
         raise StatusError("MethodNotAllowed", f"{kind.group_resource} have no scale subresource")
     spec = given.get("spec") or {}
     replicas = spec.get("replicas", 0) if type(spec) is dict else None  # Go omits a 0
-    if type(replicas) is not int or not 0 <= replicas < 2**31:
+    if type(replicas) is not int or replicas >= 2**31 or (replicas < 0 and not kind.custom):
         message = f"Invalid value: {replicas!r}: must be greater than or equal to 0, and fit in 32 bits"
         reason = "FieldValueInvalid" if type(replicas) is int and replicas < 0 else UNDECODABLE
         raise errors.invalid(kind, m.name_of(old), [FieldError("spec.replicas", reason, message)])

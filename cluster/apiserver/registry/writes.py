@@ -20,6 +20,7 @@ from cluster.api.kinds import KINDS, Kind
 from cluster.api.managed_fields import Manager
 from cluster.api.meta import Object, deleting, dict_or_empty, key_of, name_of, namespace_of, revision_of, timestamp
 from cluster.api.patch import apply
+from cluster.api.warnings import warnings_about
 from cluster.api.wire.zero_values import with_zero_values
 from cluster.apiserver import errors
 from cluster.apiserver.admission import namespacelifecycle
@@ -233,8 +234,13 @@ class WriteVerbs:
         if review is not None:
             review.obj = obj
             await self._admission.validate(review, call)
-        async with self._admission.quotas.lock(review):
-            return await self._write_new(kind, obj, call, within, review)
+        try:
+            async with self._admission.quotas.lock(review):
+                return await self._write_new(kind, obj, call, within, review)
+        except StatusError as error:
+            if error.reason == "AlreadyExists":
+                call.warn(warnings_about(kind.key, obj))
+            raise
 
     async def _validated(self, kind: Kind, obj: Object, call: Call) -> Object:
         """Returns a new object with its defaults. Raises Invalid for errors that it does not have from its owner."""
@@ -312,8 +318,12 @@ class WriteVerbs:
                 if current is None:
                     raise errors.not_found(kind, key.rpartition("/")[2])
                 call._replaced = current.obj
-                changed = await self._offload.run(call.size + current.size if validates else 0, change, current.obj)
-                outcome, charges = await self._admit(kind, operation, call, changed, current.obj)
+                size = call.size + current.size if validates else 0
+                try:
+                    changed, refusal = await self._offload.run(size, change, current.obj), None
+                except strategy._InvalidUpdate as error:
+                    changed, refusal = PreparedWrite(error.obj), error
+                outcome, charges = await self._admit(kind, operation, call, changed, current.obj, refusal)
                 outcome = self._allocator.allocate(kind, outcome, current.obj, taken)
             except StatusError:
                 if live:
@@ -353,17 +363,33 @@ class WriteVerbs:
             current, live = written.current, True
 
     async def _admit(
-        self, kind: Kind, asked: AdmissionOperation, call: Call, outcome: PreparedWrite, old: Object
+        self,
+        kind: Kind,
+        asked: AdmissionOperation,
+        call: Call,
+        outcome: PreparedWrite,
+        old: Object,
+        refusal: strategy._InvalidUpdate | None,
     ) -> tuple[PreparedWrite, tuple[QuotaUpdate, ...]]:
-        """The change after admission, and its charges to quotas. StatusError if it is refused."""
+        """Returns the change after admission, and its charges to quotas. Raises StatusError if it is refused.
+
+        `refusal` is what validation has found. It is raised unless mutating admission changes the object, which is
+        then validated again: in Kubernetes a webhook may fill in a required field that an update leaves out."""
         if outcome.obj is None:
             return outcome, ()
         new = None if asked[0] == DELETE else outcome.obj
         review = self._admission.review(conversion.storage_version(kind), asked, call, new, old)
+        if review is not None:
+            await self._admission.mutate(review, call)
+        is_mutated = review is not None and review.obj is not None and review.obj is not outcome.obj
+        if refusal is not None and (asked[1] or not is_mutated):
+            raise refusal
         if review is None:
             return outcome, ()
-        await self._admission.mutate(review, call)
-        if review.obj is not None and review.obj is not outcome.obj:
+        if is_mutated and review.obj is not None:
+            if refusal is not None:
+                owners = refusal.with_owners()["metadata"].get("managedFields") or ()
+                review.obj = managed_fields.with_entries(review.obj, owners)
             outcome = subresources.reapply_after_admission(kind, old, review.obj, asked[1]) or outcome
             if outcome.obj is None:
                 return outcome, ()
@@ -417,7 +443,15 @@ class WriteVerbs:
 
     def _owning(self, kind: Kind, call: Call, change: PrepareChange, subresource: str) -> PrepareChange:
         manager = field_manager.manager_of_call(kind, call, self._host.clock.now(), subresource)
-        return lambda old: field_manager.carry_owners(old, change(old), manager)
+
+        def owning(old: Object) -> PreparedWrite:
+            try:
+                return field_manager.carry_owners(old, change(old), manager)
+            except strategy._InvalidUpdate as error:
+                error.with_owners = partial(field_manager.update_owners, old, error.obj, manager)
+                raise
+
+        return owning
 
     async def _apply(self, kind: Kind, call: Call, subresource: str = "") -> Object:
         """Server-side apply, which creates an object that does not exist."""
@@ -486,6 +520,8 @@ class WriteVerbs:
                 shown = {**shown, "spec": {}}  # it would be copied only to be dropped
             patched = apply(shown, patch, type)
             new = decode(kind, patched, call, patch)
+            if not (kind.namespaced and new["metadata"].get("namespace")):  # it is the URL's, or there is none
+                new = {**new, "metadata": {**new["metadata"], "namespace": old["metadata"].get("namespace")}}
             if _key(kind, new) != key_of(old):
                 raise errors.bad_request("a patch may not change name or namespace")
             if _over_https(call):

@@ -251,7 +251,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         self.audit.set_response_object(answer)
         if call.verb.startswith(("create", "update", "patch")):
             call.warn(warnings_about(info.kind.key, answer, info.subresource, call._replaced))
-        elif call.verb == "delete" and info.kind.key == "Job" and call.args.flag("orphansByDefault"):
+        elif call.verb.startswith("delete") and info.kind.key == "Job" and call.args.flag("orphansByDefault"):
             call.warn([_ORPHANED_PODS])
         now = self._server.host.clock.now()
         return await self._server.offload.run(call.size, self._object_response, info.kind, call, answer, now)

@@ -307,7 +307,7 @@ def _patch_args(resource: ResourceInfo, query: Query, body: Any, content_type: s
     if type != "apply":
         return {"patch": body, "type": type}
     meta = _map(_map(body, "the body of the request is an object").get("metadata"), "metadata is a map")
-    named = {**body, "metadata": {**meta, "name": meta.get("name") or resource.name}}
+    named = {**body, "metadata": {"name": resource.name, **meta}}
     config = object_for_url(resource, named, typed=False)
     if not config.get("kind") or not config.get("apiVersion"):
         raise bad_request("Object 'Kind' is missing" if not config.get("kind") else "apiVersion is missing")

@@ -118,10 +118,10 @@ def test_merge_applies_the_configuration_and_keeps_other_fields(live: Object, co
 @given(DEPLOYMENTS, DEPLOYMENTS)
 def test_remove_fields_removes_exactly_these(one: Object, other: Object) -> None:
     gone, whole = set(claims(other)), claims(one)
-    left = claims(remove_fields(DEPLOYMENT, one, gone))
+    left = field_set(DEPLOYMENT, remove_fields(DEPLOYMENT, one, gone))
     assert not left & gone
     assert {path for path in whole if not field_sets.is_within(path, gone)} <= left
-    assert all(any(path[: len(hull)] == hull for path in whole) for hull in left - whole)  # emptied structs stay
+    assert all(any(path[: len(hull)] == hull for path in whole) for hull in left - whole)  # the parents of structs stay
     assert remove_fields(DEPLOYMENT, one, set()) == one
 
 

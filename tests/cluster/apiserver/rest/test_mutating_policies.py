@@ -52,6 +52,22 @@ def test_a_sidecar_is_merged_in_and_an_earlier_policy_runs_again():
     browse(scenario)
 
 
+def test_an_update_is_mutated_before_it_is_validated():
+    image = 'Object{spec: Object.spec{containers: [Object.spec.containers{name: "main", image: "filled-in"}]}}'
+    without_image = {"spec": {"containers": [{"name": "main", "image": None}]}}
+
+    async def scenario(browser):
+        await browser.ask(
+            "POST", PODS, {"metadata": {"name": "a"}, "spec": {"containers": [{"name": "main", "image": "a"}]}}
+        )
+        await check_cases(browser, [(f"PATCH {PODS}/a", without_image, 422, "spec.containers[0].image")])
+        await enforce(browser, policy("a", image))
+        await check_cases(browser, [(f"PATCH {PODS}/a", without_image, 200, '"image":"filled-in"')])
+        await check_cases(browser, [(f"PATCH {PODS}/a", {"spec": {"hostPID": True}}, 422, "may not change")])
+
+    browse(scenario)
+
+
 def test_mutations_that_fail():
     async def scenario(browser):
         for expression, text in (("Object{", "Syntax"), ("1", "must evaluate to Object"), ("Objet{}", "undeclared")):

@@ -127,9 +127,8 @@ async def furnished(browser: Browser) -> None:
 
 async def unharmed(browser: Browser) -> None:
     assert [obj["metadata"]["name"] for obj in (await browser.ask("GET", MAPS))["items"]] == ["y"]
-    assert (await browser.ask("POST", "/api/v1/namespaces/kube-public/configmaps", config_map("z", "kube-public")))[
-        "data"
-    ] == {}
+    made = await browser.ask("POST", "/api/v1/namespaces/kube-public/configmaps", config_map("z", "kube-public", a="b"))
+    assert made["data"] == {"a": "b"}
 
 
 @pytest.mark.parametrize("name", CASES)
