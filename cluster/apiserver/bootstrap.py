@@ -11,7 +11,8 @@ from typing import Any
 
 from cluster.api.core.volume_views import IS_DEFAULT, LOCAL_DRIVER, NETWORK_DRIVER
 from cluster.api.kinds import KINDS
-from cluster.api.meta import key_of
+from cluster.api.meta import dict_or_empty, key_of
+from cluster.apiserver.admission.podsecurity import _TEMPLATES
 from cluster.apiserver.admission.priority import SYSTEM_PRIORITIES
 from cluster.apiserver.arguments import Arguments
 from cluster.apiserver.call import Call
@@ -101,6 +102,19 @@ def _priority_classes() -> list[Object]:
     ]
 
 
+def _named_runtime_classes(cache: WatchCache) -> list[Object]:
+    """Returns a RuntimeClass for each name that a stored template has, so that its pods are still admitted."""
+    names = set()
+    for kind, path in _TEMPLATES.items():
+        for stored in cache.objects(kind):
+            template = stored.obj
+            for key in path:
+                template = dict_or_empty(template.get(key))
+            names.add(dict_or_empty(template.get("spec")).get("runtimeClassName"))
+    common = {"apiVersion": "node.k8s.io/v1", "kind": "RuntimeClass", "handler": "capstan"}
+    return [{**common, "metadata": {"name": name}} for name in sorted(filter(None, names))]
+
+
 async def bootstrap(
     writes: WriteVerbs, cache: WatchCache, ranges: ServiceRanges, timeout: float, advertise: str = ""
 ) -> None:
@@ -115,6 +129,10 @@ async def bootstrap(
             while not created:
                 await asyncio.sleep(PAUSE)
                 created = await _create(writes, obj, timeout)
+
+    # Releases that stored no PriorityClass of the system also ran pods whose RuntimeClass did not exist.
+    if any(cache.get("PriorityClass", name) is None for name in SYSTEM_PRIORITIES):
+        await ensure(_named_runtime_classes(cache))
 
     # The classes need none of the others, and must not make a boot longer.
     classes = (*storage_classes(), *_priority_classes())

@@ -6,9 +6,10 @@ from pathlib import Path
 
 from cluster.api.kinds import KINDS
 from cluster.api.meta import deleting, generation_of, name_of, uid_of
+from cluster.apiserver.admission.priority import SYSTEM_PRIORITIES
 from cluster.apiserver.storage.objects import encode
 from cluster.controllers.rollout import revision_number
-from store.mvcc.values import Put
+from store.mvcc.values import Delete, Put
 from tests.releases.record_workloads import EMPTY_VALUES, WORKLOADS, workload
 from tests.scenarios.clusters import run_scenario
 
@@ -55,3 +56,24 @@ def test_stored_workloads_keep_their_pods_when_they_are_applied_again_and_scaled
         await c.until(lambda: pods.isdisjoint(map(uid_of, c.event_log.kind("Pod"))), "all pods are replaced")
 
     run_scenario(scenario, seed=1, masters=1, workers=1)  # the recording's seed would draw the same uids again
+
+
+def test_a_stored_workload_gets_the_runtime_class_that_it_names():
+    stored = next(obj for obj in json.loads(RECORDED.read_text()) if obj["kind"] == "Deployment")
+    stored["spec"]["template"]["spec"]["runtimeClassName"] = "gvisor"
+
+    async def classes_after_a_restart(c):
+        await c.world.restart("apiserver-0")
+        await asyncio.sleep(5)
+        return [name_of(obj) for obj in (await c.client.list("RuntimeClass"))["items"]]
+
+    async def scenario(c):
+        key = KINDS["Deployment"].storage_key("default", name_of(stored)).encode()
+        await c._store_client.txn((), [Put(key, encode(stored))])
+        assert (await classes_after_a_restart(c), c.event_log.kind("Pod")) == ([], [])
+        keys = [KINDS["PriorityClass"].storage_key("", name).encode() for name in SYSTEM_PRIORITIES]
+        await c._store_client.txn((), [Delete(key) for key in keys])  # earlier releases did not store them
+        assert await classes_after_a_restart(c) == ["gvisor"]
+        await c.until(lambda: c.event_log.kind("Pod"), "its pod is admitted")
+
+    run_scenario(scenario, seed=1, masters=1, workers=1)
