@@ -287,9 +287,10 @@ def _write_status(plan: PlanBuilder, state: _SyncState, collisions: int) -> None
                 since = (meta.condition(ready, "Ready") or {}).get("lastTransitionTime")
                 state.wait.append(max(0.0, meta.parse_time(since) + state.min_ready - state.ctx.now) if since else 1.0)
     counts["numberUnavailable"] = counts["desiredNumberScheduled"] - counts["numberAvailable"]
-    always = ("currentNumberScheduled", "numberMisscheduled", "desiredNumberScheduled", "numberReady")
-    status: dict[str, Any] = {name: n for name, n in counts.items() if n or name in always}
     old = state.daemonset.get("status") or {}
+    always = {"currentNumberScheduled", "numberMisscheduled", "desiredNumberScheduled", "numberReady"}
+    always |= old.keys() & {"collisionCount"}  # the API takes the removal of a 0 for a decrement
+    status: dict[str, Any] = {name: n for name, n in counts.items() if n or name in always}
     if {name: value for name, value in old.items() if value or name in always} != status:
         plan.add(Update({**state.daemonset, "status": status}, "status"))
 

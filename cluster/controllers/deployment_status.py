@@ -62,9 +62,9 @@ def counters(deployment: Object, sets: Sequence[Object], new: Object | None) -> 
         "availableReplicas": available,
         "unavailableReplicas": max(0, total_replicas(sets) - available),
         "terminatingReplicas": added("terminatingReplicas", sets),
-        "collisionCount": int((deployment.get("status") or {}).get("collisionCount") or 0),
     }
-    return {name: n for name, n in counts.items() if n or name == "terminatingReplicas"}
+    kept = {name: n for name, n in (deployment.get("status") or {}).items() if name == "collisionCount"}
+    return {name: n for name, n in counts.items() if n or name == "terminatingReplicas"} | kept
 
 
 def is_complete(deployment: Object, counts: dict[str, int]) -> bool:

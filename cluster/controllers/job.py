@@ -351,6 +351,7 @@ def _status(sync: _Sync, refused: bool) -> tuple[Object, list[Action]]:
         elif events:
             status["startTime"] = now  # activeDeadlineSeconds begin anew
     elif sync.outcome is not None:
+        status.setdefault("startTime", now)  # a Job can end while it is suspended, and the API demands a start then
         conditions = _with_condition(conditions, sync.outcome.type, sync.outcome, now)
         if sync.tally.settled and not terminating and not active:
             conditions = _with_condition(conditions, sync.outcome.final_type, sync.outcome, now)

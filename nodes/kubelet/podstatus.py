@@ -62,7 +62,7 @@ def render(pod: Object, facts: PodFacts, outcome: PodActions, place: NodeAddress
                 {**_container(pod, c, facts, outcome), "ready": False} for c in spec["ephemeralContainers"]
             ]
     status["conditions"] = _conditions(pod, facts, outcome, init, mains, meta.timestamp(now.wall))
-    if init and spec.get("restartPolicy", "Always") != "Always" and facts.rejected is None:
+    if init and facts.rejected is None:
         # After a reboot init containers run again, but the apiserver refuses a status that shows it.
         before = {entry["name"]: entry for entry in old.get("initContainerStatuses") or ()}
         status["initContainerStatuses"] = [
