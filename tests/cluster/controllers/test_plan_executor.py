@@ -44,6 +44,14 @@ def test_creates_are_sent_in_batches_that_double() -> None:
     assert [len(batch) for batch in batch_actions(actions)] == [1, 2, 4, 2, 1, 1, 2]
 
 
+def test_an_update_that_differs_only_in_empty_values_is_not_sent() -> None:
+    setup = Setup(workload("ReplicaSet"))
+    (stored,) = setup.server.all("ReplicaSet")
+    setup.server.broken = [StatusError("Forbidden", "it was sent")]
+    assert setup.execute(Update({**stored, "spec": {**stored["spec"], "minReadySeconds": 0}})) is None
+    assert setup.execute(Update({**stored, "spec": {**stored["spec"], "minReadySeconds": 1}})) is not None
+
+
 def test_events_follow_their_action() -> None:
     setup = Setup()
     actions: list[Action] = []
