@@ -89,20 +89,22 @@
   here: get a warning
   why: Kubernetes deprecated them after 1.34
   excuses:
-    - {aspect: warning, kind: Service, kubernetes: "0|1", message: "(?s).*(externalIPs|PreferClose.) is deprecated.*"}
+    - {aspect: warning, kind: Service, place: "", kubernetes: "0", capstan: "1", message: .*externalIPs is deprecated.*}
+    - {aspect: warning, kind: Service, place: "", kubernetes: "1", capstan: "2", message: .*externalIPs is deprecated.*}
+    - {aspect: warning, kind: Service, place: spec.trafficDistribution, kubernetes: "0", message: .*PreferClose. is deprecated.*}
 
 - what: an Ingress or a LoadBalancer Service without its add-on
   here: gets a warning that names the option of `up`
   why: it would stay without an address, and without an explanation
   excuses:
-    - {aspect: warning, kind: Ingress|Service, kubernetes: "0", message: "(?s).*`capstan down`, then.*"}
-    - {aspect: warning, field: "service: from .*", place: "", change: ".*LoadBalancer.*", message: ".*up --cloud.*"}
+    - {aspect: warning, kind: Ingress|Service, place: "", kubernetes: "0", capstan: "1|2", message: "(?s).*`capstan down`, then.*"}
+    - {aspect: warning, field: "service: from .*", place: "", capstan: "1|2", change: ".*LoadBalancer.*", message: ".*up --cloud.*"}
 
 - what: VolumeAttributesClass
   here: has no finalizer, so it can be deleted while a claim names it
   why: no driver of this cluster changes a volume's attributes
   excuses:
-    - {aspect: object, kind: VolumeAttributesClass, place: "metadata\\.finalizers.*"}
+    - {aspect: object, kind: VolumeAttributesClass, place: '(items\[0\].)?metadata.finalizers', kubernetes: .*vac-protection.*}
 
 - what: the answer to a review
   here: has no managedFields and no creationTimestamp
@@ -111,10 +113,9 @@
     - {aspect: object, kind: .*Review, place: "metadata\\.(managedFields|creationTimestamp).*"}
 
 - what: the details of a review
-  here: "it names the reason also for an administrator and for a refused token, which has `authenticated: false`; a SelfSubjectRulesReview repeats its spec, and lists the rules of every authorizer"
+  here: "a refused token gets its reason and `authenticated: false`; a SelfSubjectRulesReview repeats its spec, and lists the rules of every authorizer"
   why: a review is how a user finds out why a request is allowed or refused
   excuses:
-    - {aspect: object, kind: .*AccessReview, place: status.reason, kubernetes: <absent>, capstan: ".*system:masters.*"}
     - {aspect: object, kind: TokenReview, place: status.authenticated, kubernetes: <absent>, capstan: "false"}
     - {aspect: object, kind: TokenReview, place: status.error, kubernetes: .*invalid bearer token.*}
     - {aspect: object, kind: SelfSubjectRulesReview, place: spec.namespace|status.(nonR|r)esourceRules.*}
@@ -141,7 +142,7 @@
   here: validated and stored, but none is built in, and they get no conditions
   why: the priority levels of this apiserver are fixed
   excuses:
-    - {aspect: object, kind: FlowSchema, place: "status\\.conditions.*|.*api-priority-and-fairness.*"}
+    - {aspect: object, kind: FlowSchema, place: '(items\[0\].)?status.conditions|.*api-priority-and-fairness.*'}
     - {aspect: accepted, kind: FlowSchema|PriorityLevelConfiguration, kubernetes: 409 AlreadyExists}
 
 - what: the status of a CSINode, and `devices` and counters of a ResourceSlice
@@ -149,7 +150,7 @@
   why: Kubernetes changed them after 1.34
   excuses:
     - {aspect: object, kind: CSINode, place: status, capstan: "\\{\\}"}
-    - {aspect: object, kind: ResourceSlice, place: spec.devices, kubernetes: "null"}
+    - {aspect: object, kind: ResourceSlice, place: spec.devices, kubernetes: "null", capstan: <absent>}
     - {aspect: accepted|field, kind: ResourceSlice, place: ".*\\.counterSet", kubernetes: FieldValueInvalid}
 
 - what: "`strategy` and `preferredHolder` of a Lease"
@@ -162,22 +163,23 @@
   here: its annotations hold the other metrics in the form of v2, and without the one for cpu
   why: they only have to survive reading and writing in v1
   excuses:
-    - {aspect: object, kind: HorizontalPodAutoscaler, place: "metadata\\.annotations.*"}
-    - {aspect: object, kind: HorizontalPodAutoscaler, place: ".*f:metadata", kubernetes: ".*autoscaling.alpha.*"}
+    - {aspect: object, kind: HorizontalPodAutoscaler, origin: first-version, place: '(items\[0\].)?metadata.annotations', kubernetes: '\{"autoscaling.alpha.*'}
+    - {aspect: object, kind: HorizontalPodAutoscaler, origin: first-version, place: ".*f:metadata", kubernetes: ".*autoscaling.alpha.*"}
 
 - what: "`policies: []` of an autoscaler, and empty keywords such as `allOf: []` in a definition"
   here: count as absent; Kubernetes refuses them
   why: an empty list is never stored, so it is dropped before validation
   excuses:
-    - {aspect: accepted, kind: HorizontalPodAutoscaler, place: ".*\\.policies"}
-    - {aspect: accepted|field, kind: CustomResourceDefinition|ResourceClaimTemplate, change: ".* (\\[\\]|\\{\\})"}
+    - {aspect: accepted, kind: HorizontalPodAutoscaler, place: ".*\\.policies", change: ".*(absent|empty \\[\\])"}
+    - {aspect: accepted, kind: CustomResourceDefinition, field: '.*\.(allOf|anyOf|oneOf|dependencies|x-kubernetes-list-map-keys)', change: '.* (\[\]|\{\})'}
 
 - what: a wrong value in a field that cannot change
   here: both errors are reported; Kubernetes sometimes reports only that the field is immutable
   why: every object that is written is validated as a whole
   excuses:
-    - {section: update|status, aspect: field, kubernetes: <absent>|FieldValueInvalid, message: "(?s).*field is immutable.*",
+    - {section: update|status, aspect: field, kubernetes: <absent>, message: .*field is immutable.*,
        kind: EndpointSlice|PriorityClass|ResourceClaim.*|ServiceCIDR|VolumeAttachment}
+    - {section: update, aspect: field, kind: ServiceCIDR, place: spec.cidrs, kubernetes: FieldValueInvalid, capstan: FieldValueInvalid\+FieldValueRequired}
 
 - what: "`selectableFields` that differ between versions with the same schema"
   here: accepted
@@ -225,9 +227,7 @@
     - {aspect: object, kind: Service, section: patch|update, place: 'metadata.managedFields.*f:spec.f:(clusterIPs?|ipFamil\w+|healthCheckNodePort)'}
     - {aspect: object, kind: CertificateSigningRequest, section: patch, place: metadata.managedFields.*, kubernetes: <absent>}
     - {aspect: object, section: request, field: custom resources.*, place: .*/status.fieldsV1.f:metadata, capstan: <absent>}
-    - {aspect: object, kind: HorizontalPodAutoscaler, place: .*/status.fieldsV1.f:metadata, kubernetes: .*current-metrics.*}
     - {aspect: object, section: request, place: .*/status.fieldsV1.f:metadata, kubernetes: .*current-metrics.*}
-    - {aspect: object, section: request, place: description, change: ".*priorityclasses/system-.*"}
 
 - what: "`metadata.selfLink`"
   here: never stored; Kubernetes keeps what an update sends
@@ -251,10 +251,8 @@
   why: the apiserver serves metrics itself, and forwards no requests
   excuses:
     - {aspect: object, kind: discovery, place: 'groups.metrics.k8s.io|resources.\w+/proxy'}
-    - {aspect: object, section: request, place: 'resources.\w+.verbs\[\d\]'}
     - {aspect: code, section: request, kubernetes: "404", capstan: 404 NotFound}
     - {aspect: object, kind: discovery, place: 'resources.(volumeattributesclasses|customresourcedefinitions|deviceclasses|resource(claim|slice)\w+).storageVersionHash'}
-    - {aspect: object, kind: IPAddress, change: table, place: 'rows\[0\].cells'}
 
 - what: the effect `None` of a device's taint
   here: accepted
@@ -328,3 +326,11 @@
   excuses:
     - {aspect: code, kind: Service, change: create again, message: ".*already allocated.*already exists.*"}
     - {aspect: field, section: request, capstan: <absent>, message: ".*accessor error.*"}
+
+- what: texts and orders without a meaning
+  here: the system's PriorityClasses have other descriptions, discovery sorts the verbs of a custom kind, and the table of IPAddresses has no third cell
+  why: no client depends on them, and Kubernetes has no column for that cell
+  excuses:
+    - {aspect: object, section: request, place: description, change: ".*priorityclasses/system-.*"}
+    - {aspect: object, section: request, field: custom resources, place: 'resources.widgets.verbs\[\d\]'}
+    - {aspect: object, kind: IPAddress, change: table, place: 'rows\[0\].cells', kubernetes: '\["[^"]*", "[^"]*", "\d+\w+"\]'}
