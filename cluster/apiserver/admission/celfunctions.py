@@ -11,6 +11,7 @@ import re
 from collections.abc import Callable, Mapping
 from fractions import Fraction
 from functools import partial, reduce
+from itertools import islice
 from typing import Any
 from urllib.parse import parse_qs, quote, urlsplit
 
@@ -137,8 +138,11 @@ def _format(text: str, values: list[Any]) -> str:
 
 
 def _find_all(text: str, pattern: str, most: int = -1) -> list[str]:
-    found = [match[0] for match in regex(pattern).finditer(text)]
-    return found if most < 0 else found[:most]
+    found: list[str] = []
+    for match in islice(regex(pattern).finditer(text), most if most >= 0 else None):
+        found.append(match[0])
+        _limit(len(found) * len(text) // 40)  # the search for each match may read the whole text
+    return found
 
 
 def _ascii(change: Callable[[bytes], bytes], text: str) -> str:

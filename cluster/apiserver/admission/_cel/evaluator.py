@@ -53,9 +53,9 @@ class Evaluator:
     def _entries(self, keys: Iterable[Any], nodes: Iterable[Node], scope: Scope) -> Iterator[tuple[Any, Any]]:
         for key, node in zip(keys, nodes, strict=True):
             if node.form != "maybe":
-                yield key, self.value(node, scope)
+                yield key, self._charged(self.value(node, scope))
             elif (found := _typed(self.value(node.args[0], scope), Optional)).present:
-                yield key, found.value
+                yield key, self._charged(found.value)
 
     def _holds(self, node: Node, scope: Scope) -> bool:
         return bool(_typed(self.value(node, scope), bool))
@@ -76,6 +76,8 @@ class Evaluator:
         times = len(args[-1]) if name in _PAIRWISE and args and isinstance(args[-1], list) else 1
         self._spend(1 + times * sum(map(weight, args)) // _CHARACTERS_PER_STEP)
         result = _call(name, node.form == "method", *args)
+        if name == "findAll":  # the search for each match may read the whole text, though twenty times as fast
+            self._spend(len(result) * len(args[0]) // (20 * _CHARACTERS_PER_STEP))
         return result if isinstance(result, int) else self._charged(result)
 
     def _decided(self, deciding: bool, operands: Iterable[Callable[[], bool]]) -> bool:
@@ -108,7 +110,7 @@ class Evaluator:
             kept = [inner[variables[0]] for inner in rounds if self._holds(last, inner)]
             return kept if macro == "filter" else len(kept) == 1
         results = [
-            (inner[variables[0]], self.value(last, inner))
+            (inner[variables[0]], self._charged(self.value(last, inner)))
             for inner in rounds
             if len(node.args) == 2 or self._holds(node.args[1], inner)
         ]

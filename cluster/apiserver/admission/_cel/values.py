@@ -144,10 +144,12 @@ def weight(value: Any) -> int:
     """Returns the size of a value in characters. An item of a list or map counts as ten more."""
     if isinstance(value, str | bytes):
         return len(value)
-    if isinstance(value, list):
+    if isinstance(value, list | tuple):
         return 10 * len(value) + sum(map(weight, value))
     if isinstance(value, dict):
-        return 10 * len(value) + sum(map(weight, value.values()))
+        return 10 * len(value) + sum(map(weight, value)) + sum(map(weight, value.values()))
+    if isinstance(value, Opaque) and isinstance(value.value, tuple):  # the parts of a URL or a version
+        return weight(value.value)
     return weight(value.value) if isinstance(value, Optional) else 0
 
 

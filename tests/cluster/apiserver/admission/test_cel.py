@@ -121,6 +121,26 @@ def test_a_value_cannot_grow_faster_than_the_steps(step):
         compile_program("['abcdefghij']" + f".map(x, {step})" * 60).evaluate({}, CostBudget(1000))
 
 
+@pytest.mark.parametrize(
+    "text",
+    [
+        "lists.range(50).map(i, {s: 1}).size()",
+        "[url('https://' + s)].all(u, lists.range(50).all(i, u.getPort() == ''))",
+        "s.findAll('a*b|a', 2000).size()",
+    ],
+)
+def test_a_long_text_is_charged_wherever_it_is_used(text):
+    program = compile_program(text)
+    assert program.evaluate({"s": "a"}, CostBudget(3000))
+    with pytest.raises(BudgetExceeded):
+        program.evaluate({"s": "a" * 10_000}, CostBudget(3000))
+
+
+def test_a_search_whose_time_is_quadratic_ends_early():
+    with pytest.raises(CelError, match="too large"):
+        compile_program("s.findAll('a')").evaluate({"s": "a" * 1_000_000}, CostBudget())
+
+
 def test_a_policy_asks_the_authorizers():
     text = "authorizer.requestResource.check('bless').allowed() && !authorizer.path('/a').check('get').allowed()"
     found, asked = sources(policy({"expression": text}), binding()), []
