@@ -11,6 +11,7 @@ from itertools import islice
 from typing import Any
 
 from cluster.api import _addresses, _pod_warnings, formats
+from cluster.api._pod_templates import TEMPLATES
 from cluster.api._pod_warnings import of_claim_spec, of_node_label, of_node_labels, of_node_term
 from cluster.api.core._service_validation import TOPOLOGY_HINTS, TOPOLOGY_MODE
 from cluster.api.kinds import KINDS
@@ -27,13 +28,6 @@ _ORPHANED_PODS = (
 )
 _MOST = 100
 """The warnings about one object. More would not fit into the headers of a response."""
-_TEMPLATES = {
-    "PodTemplate": "template",
-    "CronJob": "spec.jobTemplate.spec.template",
-    **dict.fromkeys(
-        ("Deployment", "ReplicaSet", "DaemonSet", "StatefulSet", "Job", "ReplicationController"), "spec.template"
-    ),
-}
 _NAMES_PODS = ("Pod", "Deployment", "ReplicaSet", "ReplicationController", "Job", "CronJob")
 _ADDRESSES = {
     "Pod": ("spec.dnsConfig.nameservers[]", "spec.hostAliases[].ip"),
@@ -77,11 +71,11 @@ def _all(key: str, obj: Object, subresource: str, old: Object | None) -> Iterato
         text = "which can result in surprising behavior; a DNS label is recommended"
         why = wrong if len(name_of(obj)) > 63 else "must not contain dots"
         yield f"metadata.name: this is used in {where}, {text}: [{why}]"
-    if old is not None and (key == "Pod" or (key in _TEMPLATES and generation_of(obj) == generation_of(old))):
+    if old is not None and (key == "Pod" or (key in TEMPLATES and generation_of(obj) == generation_of(old))):
         return
     if key == "Pod":
         yield from _pod_warnings.of_pod(obj)
-    for path, template in _at(obj, _TEMPLATES[key]) if key in _TEMPLATES else ():
+    for path, template in _at(obj, ".".join(TEMPLATES[key])) if key in TEMPLATES else ():
         yield from _pod_warnings.of_pod(template, f"{path}.")
         yield from _spellings(obj, (f"{path}.{field}" for field in _ADDRESSES["Pod"]))
     yield from _spellings(obj, _ADDRESSES.get(key, ()))

@@ -9,10 +9,10 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+from cluster.api._pod_templates import TEMPLATES
 from cluster.api.core.volume_views import IS_DEFAULT, LOCAL_DRIVER, NETWORK_DRIVER
 from cluster.api.kinds import KINDS
 from cluster.api.meta import dict_or_empty, key_of
-from cluster.apiserver.admission.podsecurity import _TEMPLATES
 from cluster.apiserver.admission.priority import SYSTEM_PRIORITIES
 from cluster.apiserver.arguments import Arguments
 from cluster.apiserver.call import Call
@@ -105,7 +105,7 @@ def _priority_classes() -> list[Object]:
 def _named_runtime_classes(cache: WatchCache) -> list[Object]:
     """Returns a RuntimeClass for each name that a stored template has, so that its pods are still admitted."""
     names = set()
-    for kind, path in _TEMPLATES.items():
+    for kind, path in TEMPLATES.items():
         for stored in cache.objects(kind):
             template = stored.obj
             for key in path:

@@ -9,6 +9,7 @@ import re
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from cluster.api._pod_templates import TEMPLATES
 from cluster.api.field_errors import FieldError
 from cluster.api.meta import labels_of, name_of
 from cluster.api.validate import invalid_error
@@ -19,14 +20,6 @@ PREFIX = "pod-security.kubernetes.io/"
 MODES = ("enforce", "audit", "warn")
 LEVELS = ("privileged", "baseline", "restricted")
 _VERSION = re.compile(r"latest|v1\.\d+")
-_TEMPLATES: Mapping[str, tuple[str, ...]] = {
-    "PodTemplate": ("template",),
-    "CronJob": ("spec", "jobTemplate", "spec", "template"),
-    **{
-        kind: ("spec", "template")
-        for kind in ("ReplicationController", "ReplicaSet", "Deployment", "DaemonSet", "StatefulSet", "Job")
-    },
-}
 MAX_PODS_TO_CHECK = 3000
 """In a namespace whose level is raised (Kubernetes: namespaceMaxPodsToCheck)."""
 
@@ -74,7 +67,7 @@ def check(review: Review, sources: Sources) -> None:
     pod = review.current
     if review.operation == UPDATE and is_pod and not _affects_policy(pod, review.old or {}):
         return
-    for step in () if is_pod else _TEMPLATES[review.kind.kind]:
+    for step in () if is_pod else TEMPLATES[review.kind.kind]:
         inner = pod.get(step)
         if type(inner) is not dict:
             return
@@ -151,7 +144,7 @@ def _wrong(label: str, value: str, why: str) -> FieldError:
     return FieldError(f"metadata.labels[{label}]", "FieldValueInvalid", f'Invalid value: "{value}": {why}')
 
 
-_KINDS = ("Pod", *_TEMPLATES)
+_KINDS = ("Pod", *TEMPLATES)
 PLUGIN = Plugin(
     "PodSecurity", {CREATE: _KINDS, UPDATE: _KINDS}, validate=check, subresources=("", "ephemeralcontainers")
 )
