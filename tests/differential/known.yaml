@@ -281,15 +281,17 @@
 
 - what: "`status.qosClass` in a new pod"
   here: always computed from the pod's resources
-  why: Kubernetes 1.34 keeps a class that the request names, even a wrong one
+  why: Kubernetes 1.34 keeps a class that the request names, even a wrong one, and takes an empty `spec.resources` for BestEffort
   excuses:
-    - {section: create, kind: Pod, aspect: object, place: status.qosClass, field: 'status.*'}
+    - {kind: Pod, aspect: object, place: status.qosClass, section: create, field: 'status.*'}
+    - {kind: Pod, aspect: object, place: status.qosClass, kubernetes: BestEffort, field: 'spec\.resources.*'}
 
-- what: an empty list where the field is forbidden, such as `supplementalGroups` of a Windows pod
+- what: an empty list or map where the field is forbidden, such as `supplementalGroups` of a Windows pod
   here: accepted, like an absent field
   why: Kubernetes refuses it although it would not store it
   excuses:
     - {aspect: accepted, kubernetes: FieldValueForbidden, change: '.*\[\]', field: '.*(supplementalGroups|claims|volumeClaimTemplate\.metadata\.\w+)'}
+    - {aspect: accepted, kind: Pod, field: spec.overhead, change: 'empty \{\}'}
 
 - what: the list of errors in a refused pod, Job or StatefulSet
   here: also has the errors inside a StatefulSet's field that cannot change, and those of a Job's newer labels; it has no internal errors
@@ -334,3 +336,21 @@
     - {aspect: object, section: request, place: description, change: ".*priorityclasses/system-.*"}
     - {aspect: object, section: request, field: custom resources, place: 'resources.widgets.verbs\[\d\]'}
     - {aspect: object, kind: IPAddress, change: table, place: 'rows\[0\].cells', kubernetes: '\["[^"]*", "[^"]*", "\d+\w+"\]'}
+
+- what: "`metadata.generation` in a new object of a kind that counts none, such as a PersistentVolume"
+  here: dropped; Kubernetes stores what the request names
+  why: the field belongs to the server
+  excuses:
+    - {aspect: object|accepted, section: create, field: metadata.generation, place: metadata.generation}
+
+- what: managedFields of an entry in `imagePullSecrets` that has no name
+  here: the list has one owner as a whole
+  why: the entry lacks the key that would identify it
+  excuses:
+    - {aspect: object, place: 'metadata.managedFields.*f:imagePullSecrets\.(\.|k:\{"name":""\})', capstan: <absent>}
+
+- what: "`preemptionPolicy: Never` in a pod without a PriorityClass"
+  here: accepted; Kubernetes demands a class with that policy
+  why: workloads that an earlier release stored must go on getting pods
+  excuses:
+    - {aspect: accepted, kind: Pod, message: "(?s).*PreemptionPolicy \\(Never\\) must not be provided.*"}

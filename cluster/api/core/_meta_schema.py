@@ -30,11 +30,11 @@ ObjectMeta
                                                        apply. Set by the server.
   selfLink                       text                  No longer used.
 OwnerReference atomic
-  apiVersion!                    ruled                 The group and version of the owner.
-  kind!                          text                  The kind of the owner.
-  name!                          text                  The name of the owner, in the same namespace or of a cluster-wide
+  apiVersion!                    ruled = ""            The group and version of the owner.
+  kind!                          text = ""             The kind of the owner.
+  name!                          text = ""             The name of the owner, in the same namespace or of a cluster-wide
                                                        kind.
-  uid!                           text                  The uid of the owner. An object of the same name with another uid
+  uid!                           text = ""             The uid of the owner. An object of the same name with another uid
                                                        does not count.
   controller                     bool                  True for the one owner that manages this object.
   blockOwnerDeletion             bool                  A foreground deletion of the owner waits until this object is

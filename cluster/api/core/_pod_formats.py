@@ -108,7 +108,6 @@ FORMATS: Mapping[str, Format] = {
     "absolute-path": absolute_path,
     "subdomain-prefix": lambda text: formats.dns_subdomain(as_prefix(text)),
     "prefixed-path": prefixed_path,
-    "not-empty": lambda text: None if text else "must not be empty",
     "search-domain": _search_domain,
     "sysctl-name": _sysctl_name,
     "iscsi-name": _iscsi_name,

@@ -28,7 +28,7 @@ AzureFilePersistentVolumeSource
   secretName!                    text                  The Secret with the name and the key of the storage account.
   shareName!                     text                  The name of the share.
   readOnly                       bool                  Mount the volume for reading only.
-  secretNamespace*               not-empty             The namespace of the Secret; that of the pod if it is missing.
+  secretNamespace                ruled                 The namespace of the Secret; that of the pod if it is missing.
 GlusterfsVolumeSource
   endpoints!                     text                  The Endpoints that list the Gluster servers.
   path!                          text                  The name of the Gluster volume.

@@ -225,6 +225,11 @@ def _azure_disk(source: Map, path: Path, errors: Errors) -> None:
         errors.unsupported((path, "diskURI"), source["diskURI"], [f"{start}..."])
 
 
+def _azure_file(source: Map, path: Path, errors: Errors) -> None:
+    if source.get("secretNamespace") == "":
+        errors.required((path, "secretNamespace"))
+
+
 def _claim_template(template: Map, path: Path, errors: Errors) -> None:
     for name, value in (template.get("metadata") or {}).items():
         if name not in ("labels", "annotations") and value not in ("", 0):
@@ -250,5 +255,6 @@ RULES: Mapping[str, Check] = {
     "FCVolumeSource": _fibre_channel,
     "FlockerVolumeSource": _flocker,
     "AzureDiskVolumeSource": _azure_disk,
+    "AzureFilePersistentVolumeSource": _azure_file,
     "PersistentVolumeClaimTemplate": _claim_template,
 }

@@ -569,12 +569,12 @@ ServiceAccountTokenProjection
 ClusterTrustBundleProjection
   path!                          file-path             The name of the file, relative to the volume.
   name*                          path-segment          One ClusterTrustBundle. Cannot be combined with signerName.
-  signerName*                    prefixed-path         Selects the bundles of this signer.
+  signerName*                    signer-name           Selects the bundles of this signer.
   labelSelector                  LabelSelector         Labels that the signer's bundles must have.
   optional                       bool                  If true, the container also starts when there is no such bundle.
   user                           int64(0..)            The owner of the file, instead of defaultUser.
 PodCertificateProjection
-  signerName!                    prefixed-path         The signer that issues the certificate.
+  signerName!                    signer-name           The signer that issues the certificate.
   keyType!0                      ECDSAP256|ECDSAP384|ECDSAP521|ED25519|RSA3072|RSA4096  The type of the key.
   maxExpirationSeconds           int32(3600..7862400)  The longest time for which the certificate may be valid.
   credentialBundlePath           file-path             A file for the key and the certificates together.

@@ -36,6 +36,7 @@ _NOT_EPHEMERAL = (
 def containers_and_volumes(spec: Map, path: Path, errors: Errors) -> None:
     """Checks a pod spec's containers of all three sorts against each other and against its volumes."""
     volumes = _usable_volumes(spec, path == _SPEC, errors)
+    declared = {volume["name"]: volume for volume in spec.get("volumes") or ()} if errors.found else volumes
     names: set[str] = set()
     host_ports: set[str] = set()
     claims = {claim["name"] for claim in spec["resourceClaims"]} if "resourceClaims" in spec else set()
@@ -48,6 +49,8 @@ def containers_and_volumes(spec: Map, path: Path, errors: Errors) -> None:
                 errors.duplicate((place, "name"), container["name"])
             names.add(container["name"])
             _container(container, spec, volumes, place, errors)
+            if "env" in container:
+                containers.variables(container, declared, place, errors)
             if "claims" in container.get("resources", ()):
                 containers.claims(container["resources"], claims, (place, "resources"), errors)
             has_windows_options = has_windows_options or "windowsOptions" in container.get("securityContext", ())
@@ -96,8 +99,6 @@ def _container(container: Map, spec: Map, volumes: Map, path: Path, errors: Erro
         errors.required((path, "image"))
     elif container["image"] != container["image"].strip() and path[0][0] == _SPEC:  # templates may have it
         errors.invalid((path, "image"), container["image"], "must not have leading or trailing whitespace")
-    if "env" in container:
-        containers.variables(container, volumes, path, errors)
     if "volumeMounts" in container:
         containers.mounts(container, volumes, path, errors)
     if "volumeDevices" in container:
@@ -140,6 +141,9 @@ def pod_spec(spec: Map, path: Path, errors: Errors) -> None:
         _hostname_override(spec, (path, "hostnameOverride"), errors)
     if "dnsConfig" in spec or spec.get("dnsPolicy") == "None":
         _dns(spec, (path, "dnsConfig"), errors)
+    if spec.get("preemptionPolicy") == "":
+        errors.discard((path, "preemptionPolicy"))
+        errors.required((path, "preemptionPolicy"))
     if "overhead" in spec:
         containers.resources({"limits": spec["overhead"]}, (path, "overhead"), errors)
     if "topologySpreadConstraints" in spec:

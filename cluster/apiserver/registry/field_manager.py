@@ -32,6 +32,7 @@ from cluster.apiserver.registry.strategy import NO_CHANGE, PreparedWrite
 OTHER_VERSION_MANAGER = "\0"
 """Stands for a manager that writes in another version: the managers of this version lose the fields that it changes,
 and it owns none of them here."""
+_FREE_TEXTS = frozenset(("image", "command", "args", "value"))
 _MOST_CACHED_BYTES = 16_000
 _DERIVED = {
     "Service": ("clusterIPs", "ipFamilies", "ipFamilyPolicy"),
@@ -163,9 +164,29 @@ def _with_creator(kind: Kind, obj: Object, given: Object, call: Call, manager: M
     """Returns a new object whose creator owns what it sent, which is `given`."""
     if kind.custom or call.size > _MOST_CACHED_BYTES:
         return managed_fields.with_entries(obj, _managed_fields(add_owner(_as_sent(kind, given), call, manager)))
+    if kind.key == "Pod":
+        given = _without_free_texts(given)
     nameless = orjson.dumps({**given, "metadata": {**given["metadata"], "name": "any"}})
     rows = _entries_of_creator(manager.version, nameless)
     return managed_fields.with_entries(obj, [{**row, "manager": manager.name, "time": manager.time} for row in rows])
+
+
+def _without_free_texts(pod: Object) -> Object:
+    """Returns a pod that has the same fields, with one word for the texts in which pods mostly differ."""
+
+    def plain(value: Any) -> Any:
+        if type(value) is not dict:
+            return value
+        found = {name: "any" if name in _FREE_TEXTS and item else item for name, item in value.items()}
+        return {**found, "env": list(map(plain, found["env"]))} if type(found.get("env")) is list else found
+
+    spec, metadata = pod.get("spec"), dict(pod["metadata"])
+    for name in ("labels", "annotations"):
+        if type(metadata.get(name)) is dict:
+            metadata[name] = dict.fromkeys(metadata[name], "any")
+    if type(spec) is dict and type(spec.get("containers")) is list:
+        spec = {**spec, "containers": list(map(plain, spec["containers"]))}
+    return {**pod, "metadata": metadata, "spec": spec}
 
 
 @lru_cache(maxsize=256)
@@ -201,7 +222,7 @@ def _as_sent(kind: Kind, given: Object) -> Object:
     if kind.status:
         sent.pop("status", None)
     for name in _DERIVED.get(kind.key, ()):
-        if not (given.get("spec") or {}).get(name):
+        if (given.get("spec") or {}).get(name) in (None, "", []):
             sent.get("spec", {}).pop(name, None)
     return sent
 

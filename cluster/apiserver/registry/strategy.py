@@ -152,7 +152,8 @@ def _new_pod_status(pod: Object) -> Object:
 
 def _qos_class(pod: Object) -> str:
     try:
-        return qos_class(pod)
+        # Requests of the pod as a whole are defaulted from those of its containers.
+        return qos_class(default(pod) if "resources" in pod["spec"] else pod)
     except (TypeError, ValueError, AttributeError, KeyError, StatusError, UsageError):
         return "BestEffort"  # malformed: refused by validation
 
