@@ -139,6 +139,7 @@ def _projected_paths(source: Map) -> Iterator[str]:
 def _trust_bundle(source: Map, path: Path, errors: Errors) -> None:
     for name in ("name", "signerName"):
         if source.get(name) == "" and not ("name" in source and "signerName" in source):
+            errors.discard((path, name))
             errors.required((path, name))
     if "name" in source and "signerName" in source:
         errors.invalid(path, source, "only one of name and signerName may be used")

@@ -224,6 +224,8 @@ def _as_sent(kind: Kind, given: Object) -> Object:
     for name in _DERIVED.get(kind.key, ()):
         if (given.get("spec") or {}).get(name) in (None, "", []):
             sent.get("spec", {}).pop(name, None)
+        elif name == "dataSource":  # it is owned even if it is of a kind that is then dropped
+            sent["spec"].setdefault(name, given["spec"][name])
     return sent
 
 
