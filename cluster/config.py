@@ -165,7 +165,7 @@ _ETCD_OPTIONS = ("heartbeat", "election", "snapshot_entries", "quota_bytes", "ma
 
 @dataclass(frozen=True, slots=True)
 class Etcd:
-    """Where a real etcd cluster is, and how to sign in. For engine `etcd` only."""
+    """The addresses of a real etcd cluster and the credentials for it. Only the engine `etcd` uses them."""
 
     endpoints: tuple[str, ...]
     """A member's client URL each, or MACHINE=URL: then a partition of that machine cuts it off from the others."""
@@ -230,7 +230,7 @@ class ClusterSpec:
     cloud: bool = False
     """There is a pretend cloud, and a cloud-controller-manager on each master."""
     replace: Mapping[str, str] = field(default_factory=dict)
-    """By component or host: the user's "FOLDER/module:function" that runs in its place, or "upstream"."""
+    """Maps a component or host to the user's "FOLDER/module:function" that runs in its place, or to "upstream"."""
     without: tuple[str, ...] = ()
     """Components that are not started."""
     pack: int = 0
@@ -285,7 +285,7 @@ class ClusterSpec:
 
     @property
     def members(self) -> int:
-        """How many members of the store the cluster runs: none with an etcd outside of it."""
+        """Returns how many members of the store the cluster runs, which is none with an etcd outside of it."""
         if self.etcd is not None:
             return 0
         if self.stores:

@@ -71,7 +71,7 @@ UNINITIALIZED = {"key": "node.cloudprovider.kubernetes.io/uninitialized", "value
 """The taint with which a kubelet registers its node in a cloud."""
 
 MEMBER_TARGETS = {name: engine.target for name, engine in ENGINES.items()}
-"""What each member of the store runs, by engine. "": no component of this project."""
+"""Maps each engine to the component that its members run, or to "" if that is not one of Capstan's."""
 GLOBAL_REVISION_ENGINES = tuple(name for name, engine in ENGINES.items() if "shared" in engine.promises)
 """Engines whose revisions mean the same on every member. With the others an apiserver stays with one member."""
 

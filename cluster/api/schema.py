@@ -89,7 +89,7 @@ class Type:
     steps: tuple[str, ...] = ()
     """The way from a value's own path to the one at which its errors are reported."""
     declared: str = ""
-    """For a scalar, its word in the table without bounds: "dns-label", "int32"."""
+    """The word that declares a scalar in the table, without its bounds, such as "dns-label" or "int32"."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

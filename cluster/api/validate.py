@@ -51,7 +51,7 @@ def validate(obj: Object, old: Object | None = None, *, subresource: str = "") -
 def _validate(
     obj: Object, old: Object | None, subresource: str, excused: Callable[[], list[FieldError]]
 ) -> list[FieldError]:
-    """`excused` is called only if there are errors, and returns those that do not count."""
+    """Returns the errors of an object. `excused` is called only if there are any, and gives those that do not count."""
     errors = Errors()
     name = obj.get("kind")
     kind = KINDS.get(name) if isinstance(name, str) else None

@@ -166,7 +166,7 @@ class NodeInfo:
     used_memory: int = 0
     used_other: dict[str, int] = field(default_factory=dict)
     scored_cpu: int = 0
-    """As used_cpu, with DEFAULT_CPU for containers that request none."""
+    """The requested CPU, in which a container without a request counts as DEFAULT_CPU."""
     scored_memory: int = 0
     owners: dict[str, int] = field(default_factory=dict)
     """Pods that are not being deleted, by the uid of their controller."""

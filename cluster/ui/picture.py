@@ -98,7 +98,8 @@ class Picture:
             self.put(key, None)
 
     def host(self, now: float, name: str, machine: str, state: str, program: str = "") -> None:
-        """`state`: running, paused or down. `program` names the program of Kubernetes' own that the host runs."""
+        """Records a host as running, paused or down. `program` names the program of Kubernetes' own that the host
+        runs."""
         before = self.values.get(f"host/{name}")
         state = _HIDDEN if self.concealed else state
         if before and before["state"] not in (state, _HIDDEN):

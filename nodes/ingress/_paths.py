@@ -8,7 +8,7 @@ from typing import Any
 from urllib.parse import quote, unquote_to_bytes
 
 _IN_PATH = "/!$&'()*+,;=:@[]"
-"""What nginx leaves unescaped in a path, besides letters, digits and -._~."""
+"""nginx leaves these characters unescaped in a path, besides letters, digits and -._~."""
 _IN_QUERY = "/!$'()*,=:@[]"
 _BAD_ESCAPE = re.compile(r"%(?![0-9A-Fa-f]{2})|%00")
 _GROUP = re.compile(r"\$([1-9])")

@@ -40,7 +40,7 @@ WATCHED = {
 }
 _COLLECTIONS = WATCHED | {kind: f"/apis/{GROUP}/v1/{plural}" for kind, plural in _OPTIONAL_KINDS.items()}
 _DISCOVERY_SECONDS = 5.0
-"""How often the controller looks whether further kinds of the Gateway API have been installed."""
+"""The controller looks for newly installed kinds of the Gateway API at this interval, in seconds."""
 FIELDS = {"Secret": "type=kubernetes.io/tls"}
 REPORT_SECONDS = 0.5
 DRAIN_SECONDS = 10.0

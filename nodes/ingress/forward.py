@@ -27,8 +27,8 @@ MAX_BODY = 16 * 1024 * 1024
 MAX_PROXIES = 10
 CONNECT_SECONDS = 5.0
 _IDLE_SECONDS = 1.5
-"""How long an unused connection to a backend is kept. A request that crosses the backend's own closing of it would get
-502, and common servers wait at least 2 s."""
+"""An unused connection to a backend is kept for this many seconds. A request that crosses the backend's own closing of
+it would get 502, and common servers wait at least 2 s."""
 
 
 class Refusal(Exception):

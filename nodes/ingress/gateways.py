@@ -1,4 +1,4 @@
-"""From Gateways and their routes to rules and Services, and to the conditions that say what is served and why not."""
+"""Turns Gateways and their routes into rules, Services and the conditions that say what is served and why not."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""From Ingresses to rules, as ingress-nginx reads them. An annotation that has no effect becomes a problem."""
+"""Turns Ingresses into rules, as ingress-nginx reads them. An annotation that has no effect becomes a problem."""
 
 from __future__ import annotations
 

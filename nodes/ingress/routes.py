@@ -23,8 +23,8 @@ _STARTS, _SEARCH = "StartsWith", "Search"
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """What rules look at in a request. The host has no port, and it and the names of headers are in lower case. The
-    path is as the client sent it. `entrance` is None for a request to the Service kube-ingress."""
+    """The parts of a request that rules look at. The host has no port, and it and the names of headers are in lower
+    case. The path is as the client sent it. `entrance` is None for a request to the Service kube-ingress."""
 
     host: str
     path: str = "/"

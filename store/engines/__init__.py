@@ -122,8 +122,8 @@ them."""
 
 
 class Engine(Protocol):
-    """`target`: the component that each member runs, as in `Spec`, and `config` its configuration. With target "" the
-    members are no components of this project."""
+    """An implementation of the store. `target` is the component that each member runs, as in `Spec`, and `config` is
+    its configuration. The target "" means that the members are not Capstan's components."""
 
     @property
     def name(self) -> str: ...

@@ -41,7 +41,8 @@ class Plane(Kubernetes):
         return {"config": "scheduler.json", "bind-address": "127.0.0.1", "secure-port": 0}
 
     def accepts(self, configuration):
-        """With --write-config-to, kube-scheduler sets up its plugins and then ends."""
+        """Returns whether kube-scheduler accepts the file. With --write-config-to, kube-scheduler sets up its plugins
+        and then ends."""
         flags = self.flags(configuration) | {"write-config-to": "written.yaml"}
         command = ["kube-scheduler", *(f"--{name}={value}" for name, value in flags.items())]
         return subprocess.run(command, cwd=self.folder, capture_output=True, timeout=PATIENCE).returncode == 0

@@ -69,7 +69,8 @@ class Player:
         return self._server
 
     def answers(self, case, is_expected=None):
-        """`is_expected(index, answer)` lets a scenario go on early, if a state is the one that the other side has."""
+        """Returns the answers to a case. `is_expected(index, answer)` lets a scenario go on early, if a state is the
+        one that the other side has."""
         if case.fixture is not self._fixture:
             play(self.server, self._fixture.teardown)
             self._fixture = case.fixture

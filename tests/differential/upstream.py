@@ -45,7 +45,7 @@ class Kubernetes:
     """A context in which etcd and kube-apiserver run."""
 
     def __init__(self, quiet):
-        """`quiet` is the number of seconds without a change after which an unexpected state counts as settled."""
+        """An unexpected state counts as settled after `quiet` seconds without a change."""
         self._quiet = quiet
 
     def __enter__(self):

@@ -1,4 +1,4 @@
-"""etcd, kube-scheduler and kube-controller-manager as hosts of a cluster, and `run-on` beside them."""
+"""Runs etcd, kube-scheduler and kube-controller-manager as hosts of a cluster, and `run-on` beside them."""
 
 import os
 import sys

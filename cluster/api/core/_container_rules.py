@@ -100,7 +100,7 @@ def claims(found: Map, known: Collection[str], path: Path, errors: Errors) -> No
 
 
 def pod_level_resources(spec: Map, known_claims: Collection[str], path: Path, errors: Errors) -> None:
-    """cpu, memory and huge pages of the pod as a whole must cover those of its containers."""
+    """Checks that the pod's own cpu, memory and huge pages cover those of its containers."""
     whole = spec["resources"]
     limits, requests = whole.get("limits") or {}, whole.get("requests") or {}
     if whole.get("claims"):
@@ -206,7 +206,7 @@ def resize_policies(container: Map, spec: Map, path: Path, errors: Errors) -> No
 
 
 def ports(container: Map, taken: set[str], path: Path, errors: Errors) -> None:
-    """`taken` holds the host ports of the containers that run at the same time."""
+    """Checks a container's ports. `taken` holds the host ports of the containers that run at the same time."""
     names = set()
     for index, port in enumerate(container["ports"]):
         if name := port.get("name"):

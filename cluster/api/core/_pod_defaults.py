@@ -105,7 +105,7 @@ def _like_containers(spec: Object, name: str, amount: int) -> str:
 
 
 def _pod_status(status: Object) -> None:
-    """podIP is the first of podIPs. If the two disagree, podIP counts."""
+    """Makes podIP the first of podIPs. If the two disagree, podIP counts."""
     address, found = status.get("podIP"), list_or_empty(status.get("podIPs"))
     first = dict_or_empty(found[0]).get("ip") if found else None
     if address and address != first and (found or "podIPs" not in status):
@@ -139,7 +139,7 @@ def _replication_controller(obj: Object) -> None:
 
 
 def _claim(claim: Object) -> None:
-    """dataSource and dataSourceRef say the same. Alone, dataSource counts only for a claim or a snapshot."""
+    """Makes dataSource and dataSourceRef agree. Alone, dataSource counts only for a claim or a snapshot."""
     status, spec = claim.setdefault("status", {}), dict_or_empty(claim["spec"])
     if type(status) is dict:
         status.setdefault("phase", "Pending")

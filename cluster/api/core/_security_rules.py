@@ -95,7 +95,7 @@ def own_users(spec: Map, path: Path, errors: Errors) -> None:
 
 
 def host_processes(spec: Map, path: Path, errors: Errors) -> None:
-    """On Windows either all containers are processes of the node, and then on its network, or none is."""
+    """Checks that either no container is a Windows host process, or that all are and use the node's network."""
     of_pod, found = _host_process(spec), []
     for container, place in all_containers(spec, path):
         own = _host_process(container)
@@ -163,7 +163,7 @@ def profile_annotations(annotations: Map, spec: Map, path: Path, errors: Errors)
 
 
 def profiles_match_annotations(annotations: Map, spec: Map, path: Path, errors: Errors) -> None:
-    """Where a field and an annotation both name a profile, it must be the same one."""
+    """Checks that a field and an annotation that both name a profile name the same one."""
     of_pod = spec.get("securityContext") or {}
     if _SECCOMP in annotations:
         _same_profile(of_pod, "seccompProfile", _seccomp_profile(annotations[_SECCOMP]), path, errors)

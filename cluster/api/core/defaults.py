@@ -86,7 +86,7 @@ def _service_account(account: Object) -> None:
 
 
 def _node_spec(spec: Object) -> None:
-    """podCIDR is the first of podCIDRs, and decides where the two differ. configSource is no longer stored."""
+    """Makes podCIDR the first of podCIDRs, and drops configSource. If the two disagree, podCIDR counts."""
     _drop(spec, "configSource")
     first, ranges = spec.get("podCIDR"), spec.get("podCIDRs", [])
     if not isinstance(ranges, list) or not all(isinstance(each, str) for each in ranges):

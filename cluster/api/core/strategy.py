@@ -1,4 +1,4 @@
-"""What the server completes in new pods, PersistentVolumes and claims, before admission and defaults."""
+"""Completes new pods, PersistentVolumes and claims before admission and defaults."""
 
 from __future__ import annotations
 

@@ -112,7 +112,8 @@ def claim_spec(spec: Object, path: Path, errors: Errors) -> None:
 
 
 def claim_update(new: Object, old: Object, errors: Errors) -> None:
-    """Only the volume, a missing class and, once bound, the size and the class of attributes can be set."""
+    """Checks that an update sets only the volume, a missing class and, once the claim is bound, the size and the class
+    of attributes."""
     spec, was = new.get("spec") or {}, old.get("spec") or {}
     is_bound = (old.get("status") or {}).get("phase") == "Bound"
     free = [] if was.get("volumeName") else ["volumeName"]

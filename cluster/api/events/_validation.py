@@ -28,7 +28,7 @@ def create(obj: Object, errors: Errors) -> None:
 
 
 def update(new: Object, old: Object, errors: Errors) -> None:
-    """Only the series and the metadata can change."""
+    """Checks that only the series and the metadata have changed."""
     _rename(errors)
     if new.get("series") != old.get("series"):
         _series(new, errors)
@@ -40,7 +40,7 @@ def update(new: Object, old: Object, errors: Errors) -> None:
 
 
 def _rename(errors: Errors) -> None:
-    """Of the renamed fields, Kubernetes reports only this one under its name in this version."""
+    """Reports reportingComponent under its name in this version. Kubernetes does that for no other renamed field."""
     for index, error in enumerate(errors.found):
         if error.path == "reportingComponent":
             errors.found[index] = replace(error, path="reportingController")

@@ -58,7 +58,7 @@ def _class_of(field: MessageField) -> type | None:
 
 
 class _Plans(dict[str, tuple[dict[str, type | None], dict[str, MessageField]]]):
-    """For each message, the classes of the empty values that are left out, and the fields that hold messages."""
+    """Each message maps to the classes of the empty values that are left out, and to the fields that hold messages."""
 
     def __missing__(self, message: str) -> tuple[dict[str, type | None], dict[str, MessageField]]:
         if message not in messages.rows():

@@ -20,7 +20,7 @@ _REQUEST_BYTES = 3 * 1024 * 1024 - 2
 _MAX_RULE_COST, _MAX_SCHEMA_COST = 10_000_000, 100_000_000
 _SCALARS = {"boolean": (BOOL, 4), "integer": (INT, 1), "number": (Type("double"), 1)}
 _TIMES = {"duration": ("duration", 32, 3), "date": ("timestamp", 12, 12), "date-time": ("timestamp", 37, 21)}
-"""For each format: the type, and the most and the least characters."""
+"""Each format maps to its type, and to the most and the least characters that a value can have."""
 _TEXT = StructuralSchema("string")
 _METADATA = StructuralSchema("object", {"name": _TEXT, "generateName": _TEXT})
 
@@ -106,8 +106,8 @@ class RuleCompiler:
     def _node(
         self, node: StructuralSchema, path: Path, count: int | None, unkeyed: Path | None, whole: bool = False
     ) -> None:
-        """`count` is how often the node can occur, None without a bound. `unkeyed` is a list above it whose items
-        cannot be matched with their old values."""
+        """Checks the rules of a node and of those below it. `count` is how often the node can occur, None without a
+        bound. `unkeyed` is a list above it whose items cannot be matched with their old values."""
         if not node.has_rules:
             return
         if node.rules:

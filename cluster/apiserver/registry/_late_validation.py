@@ -35,7 +35,8 @@ def with_errors(kind: Kind, obj: Object, old: Object | None, found: list[FieldEr
 
 
 def _of_expressions(kind: Kind, obj: Object, tolerant: bool) -> list[FieldError]:
-    """If the object is invalid otherwise, a check may fail on a wrong value; what it found until then counts."""
+    """Returns the errors of an object's expressions. If the object is invalid otherwise, a check may fail on a wrong
+    value; what it found until then counts."""
     errors = Errors()
     with suppress(*(_RULE_FAILURES if tolerant else ())):
         if kind.key == "CustomResourceDefinition":

@@ -31,7 +31,8 @@ REMEDY = "kill, pause, poweroff and network faults of the kinds tcp.* reach it"
 
 @dataclass(frozen=True, slots=True)
 class Reach:
-    """`programs` has the program of each host that runs one, and `machines` the machine of every host."""
+    """Tells which faults reach Kubernetes' own programs. `programs` has the program of each host that runs one, and
+    `machines` the machine of every host."""
 
     programs: Mapping[str, str]
     machines: Mapping[str, str]

@@ -20,7 +20,7 @@ MODULES = ("objects", "get", "workloads", "top", "placement")
 
 
 class _Session:
-    """What a command needs of `cluster._admin.session.Session`: an API client, and the spec."""
+    """Gives a command what it needs of `cluster._admin.session.Session`: an API client and the spec."""
 
     spec = ClusterSpec()
 

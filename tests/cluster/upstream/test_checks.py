@@ -1,4 +1,4 @@
-"""What checks make of a run with Kubernetes' own programs, which use HTTPS and whose insides the journal lacks."""
+"""Tests the checks on runs with Kubernetes' own programs, which use HTTPS and write nothing to the journal."""
 
 from dataclasses import replace
 

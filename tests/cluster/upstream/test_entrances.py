@@ -1,4 +1,4 @@
-"""What commands and scenarios accept and refuse about Kubernetes' own programs. Nothing is started."""
+"""Tests what commands and scenarios accept and refuse about Kubernetes' own programs. Nothing is started."""
 
 import pytest
 

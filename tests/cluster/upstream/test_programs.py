@@ -1,4 +1,4 @@
-"""Where Kubernetes' own programs are placed, what they are started with, and what their logs mean."""
+"""Tests where Kubernetes' own programs are placed, what they are started with, and what their logs mean."""
 
 import json
 from dataclasses import replace

@@ -53,8 +53,8 @@ class Checked(NamedTuple):
 
 
 class Checker:
-    """`structs` are the types that an expression may construct. A type without fields takes any field, and so do the
-    types below it, such as Object.spec."""
+    """Checks the types of an expression. `structs` are the types that an expression may construct. A type without
+    fields takes any field, and so do the types below it, such as Object.spec."""
 
     def __init__(self, structs: Scope) -> None:
         self._structs = structs

@@ -18,8 +18,9 @@ _PAIRWISE = frozenset(("sets.contains", "sets.equivalent", "sets.intersects", "d
 
 
 class Evaluator:
-    """`spend(steps)` raises when the budget is used up. Values are charged by their size when they are made and when
-    they are passed, so that neither memory nor time can grow faster than the steps."""
+    """Evaluates expressions within a budget. `spend(steps)` raises when the budget is used up. Values are charged by
+    their size when they are made and when they are passed, so that neither memory nor time can grow faster than the
+    steps."""
 
     def __init__(self, spend: Callable[[int], None]) -> None:
         self._spend = spend

@@ -12,7 +12,7 @@ from cluster.world.proc.supervisor.os_process import descendants
 from cluster.world.proc.supervisor.registry import Registry
 
 ROUNDS = 10
-"""How often the processes are looked up again, since one may fork while the others get the signal."""
+"""The processes are looked up this many times, since one may fork while the others get the signal."""
 
 
 @dataclass(slots=True)

@@ -1,4 +1,4 @@
-"""What the shipped definitions of the Gateway API refuse, and how they give way to others."""
+"""Tests what the shipped definitions of the Gateway API refuse, and how they give way to others."""
 
 import asyncio
 
