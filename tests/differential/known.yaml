@@ -143,6 +143,7 @@
   why: the priority levels of this apiserver are fixed
   excuses:
     - {aspect: object, kind: FlowSchema, place: '(items\[0\].)?status.conditions|.*api-priority-and-fairness.*'}
+    - {aspect: object, kind: FlowSchema, section: read, place: 'items\[\d+\].status.conditions|rows\[0\].cells\[5\]'}
     - {aspect: accepted, kind: FlowSchema|PriorityLevelConfiguration, kubernetes: 409 AlreadyExists}
 
 - what: the status of a CSINode, and `devices` and counters of a ResourceSlice
