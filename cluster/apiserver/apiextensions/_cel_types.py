@@ -6,6 +6,7 @@ Source: Kubernetes, "CRD validation rules", sections on type checking and on res
 from __future__ import annotations
 
 import base64
+import re
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -21,6 +22,8 @@ _MAX_RULE_COST, _MAX_SCHEMA_COST = 10_000_000, 100_000_000
 _SCALARS = {"boolean": (BOOL, 4), "integer": (INT, 1), "number": (Type("double"), 1)}
 _TIMES = {"duration": ("duration", 32, 3), "date": ("timestamp", 12, 12), "date-time": ("timestamp", 37, 21)}
 """Each format maps to its type, and to the most and the least characters that a value can have."""
+_DAYS = re.compile(r"^([+-]?[0-9]{1,9})([dw])")
+"""The format `duration` allows days and weeks, which CEL's own durations lack."""
 _TEXT = StructuralSchema("string")
 _METADATA = StructuralSchema("object", {"name": _TEXT, "generateName": _TEXT})
 
@@ -40,12 +43,16 @@ def typed(node: StructuralSchema, value: Any) -> Any:
             case "byte":
                 return base64.b64decode(value)
             case "duration":
-                return Duration.parse(value)
+                return Duration.parse(_DAYS.sub(_as_hours, "".join(value.split())))
             case "date" | "date-time":
                 return Timestamp.parse(value.upper() if len(value) > 10 else f"{value}T00:00:00Z")
     except (Failure, ValueError):
         pass  # it stays a string, so only the rules that compute with it fail
     return value
+
+
+def _as_hours(match: re.Match[str]) -> str:
+    return f"{int(match[1]) * (24 if match[2] == 'd' else 168)}h"
 
 
 def _type_of(node: StructuralSchema, name: str, whole: bool = False) -> tuple[Type | None, int]:

@@ -159,6 +159,7 @@ TEXT = {"type": "string"}
 PROPERTIES = {
     **{"count": {"type": "integer", "maximum": 5}, "share": {"type": "number"}, "namespace": TEXT, "a-b": TEXT},
     "since": {**TEXT, "format": "date-time"},
+    "ttl": {**TEXT, "format": "duration"},
     "words": {"type": "array", "items": TEXT, "x-kubernetes-list-type": "set"},
     "few": {"type": "array", "maxItems": 10, "items": {**TEXT, "maxLength": 10}},
 }
@@ -220,6 +221,8 @@ def judge(defined, spec, before=None):
 def test_rules_see_values_in_their_types():
     typed = with_rule("self.share / 2.0 == 0.5 && self.since.getFullYear() == 2026 && self.words == ['b', 'a']")
     assert not judge(typed, {"share": 1, "since": "2026-01-01T00:00:00Z", "words": ["a", "b"]})
+    for ttl, hours in (("1d", 24), ("2 w", 336), ("1d2h", 26), ("120m", 2)):
+        assert not judge(with_rule(f"self.ttl == duration('{hours}h')"), {"ttl": ttl})
     escaped = with_rule("self.__namespace__ == self.a__dash__b", fieldPath="['a-b']", reason="FieldValueForbidden")
     assert not judge(escaped, {"namespace": "a", "a-b": "a"})
     assert "spec.a-b: Forbidden: failed rule" in judge(escaped, {"namespace": "a", "a-b": "b"})
