@@ -49,6 +49,8 @@ def add_ingresses(routes: Routes, objects: Objects, address: str) -> None:
     builder = _Builder(routes)
     for ingress in sorted(oldest_first(objects["Ingress"].values()), key=_is_canary):
         taken = (ingress_class(ingress) or default) in classes and builder.add(ingress)
+        if taken:
+            routes.problems += [(ingress, text) for text in dict.fromkeys(_missing(ingress, objects))]
         if taken or ingress.get("status") == served:
             routes.statuses.append(("Ingress", ingress, served if taken else {"loadBalancer": {}}))
     routes.rules += builder.rules()
@@ -158,6 +160,24 @@ def _without_effect(ingress: Object, options: Mapping[str, str]) -> Iterator[str
             yield f"{said} without canary-by-header"
         elif name == "proxy-next-upstream-tries" and not value.strip("0"):
             yield f"{said}: there is no unlimited number of tries, so give 1 to 10"
+
+
+def _missing(ingress: Object, objects: Objects) -> Iterator[str]:
+    """Yields a sentence for each Service, port and Secret that the Ingress names and that does not exist."""
+    for _, location in _locations(ingress, {}):
+        backend = location.rules[0].backends[0]
+        if backend.invalid:
+            continue
+        if (service := objects["Service"].get(backend.service)) is None:
+            yield f"there is no Service {backend.service}"
+        elif service["spec"].get("type") != "ExternalName" and not any(
+            backend.port in (port["port"], port.get("name")) for port in service["spec"].get("ports") or ()
+        ):
+            yield f"the Service {backend.service} has no port {backend.port}"
+    for tls in ingress["spec"].get("tls") or ():
+        key = f"{meta.namespace_of(ingress)}/{tls.get('secretName')}"
+        if tls.get("secretName") and key not in objects["Secret"]:
+            yield f"there is no Secret {key} of the type kubernetes.io/tls"
 
 
 def _backend(backend: Object, namespace: str) -> Backend:

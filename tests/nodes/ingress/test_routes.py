@@ -18,7 +18,9 @@ BASE = [*addon.objects(ClusterSpec()), *manifest("blue-and-green")]
 
 def routes_of(*objects, now="now"):
     table = IngressTable()
-    for age, obj in enumerate((*BASE, *objects)):
+    names = [obj["metadata"]["name"] for obj in objects if obj["kind"] == "Ingress"]
+    services = [made("Service", name, "{ports: [{name: web, port: 80}]}") for name in names]
+    for age, obj in enumerate((*services, *BASE, *objects)):
         table.changed(obj["kind"], None, {**obj, "metadata": {**obj["metadata"], "creationTimestamp": f"{age:03}"}})
     table.rebuild(now)
     return table.routes
@@ -40,6 +42,19 @@ def ingress(name, host, path, type="Prefix", more="{}", **options):
     obj["spec"]["rules"] = [{"host": host, "http": {"paths": [entry]}}]
     obj["metadata"]["annotations"] = {ANNOTATION + key.replace("_", "-"): value for key, value in options.items()}
     return obj
+
+
+@pytest.mark.parametrize(
+    ("more", "said"),
+    [
+        ("{defaultBackend: {service: {name: a, port: {name: web}}}, tls: [{hosts: [h]}]}", []),
+        ("{defaultBackend: {service: {name: b, port: {number: 80}}}}", ["there is no Service default/b"]),
+        ("{defaultBackend: {service: {name: a, port: {number: 81}}}}", ["the Service default/a has no port 81"]),
+        ("{tls: [{secretName: s}]}", ["there is no Secret default/s of the type kubernetes.io/tls"]),
+    ],
+)
+def test_what_an_ingress_names_and_does_not_exist_is_said(more, said):
+    assert [text for _, text in routes_of(ingress("a", "h", "/", more=more)).problems] == said
 
 
 def test_hosts_and_paths_of_ingresses():
