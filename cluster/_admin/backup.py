@@ -27,7 +27,7 @@ from cluster._admin.store_clients import raft_only
 from cluster._admin.stored_objects import AddressMove, apply_writes, plan_move, plan_root_ca, service_subnets
 from cluster._admin.subnets import free_subnet
 from cluster.checkers.numbers import counted
-from cluster.config import ClusterSpec
+from cluster.config import _UPSTREAM, ClusterSpec
 from cluster.durable import sync_folder
 from cluster.errors import StatusError, UsageError
 from cluster.pki import encryption_at_rest
@@ -53,6 +53,18 @@ MOST_NAMED = 20
 """Objects that one warning names."""
 
 
+def _replacements_left_out(where: Path, left_out: Mapping[str, str]) -> str:
+    words = " ".join(f"--replace {name}={target}" for name, target in left_out.items())
+    # The user's own code is not suggested by its path, since a backup may come from anywhere.
+    again = {f"{name}={by}" if by == _UPSTREAM else "NAME=MODULE:FUNCTION" for name, by in left_out.items()}
+    command = suggest(where, " --replace ".join(["up", *sorted(again)]))
+    return f"the old cluster ran with {words}, which is left out; {command} runs such code"
+
+
+_BOLT_MAGIC = (0xED0CDAED).to_bytes(4, "little")
+"""A snapshot of etcd is a bbolt database, which has these bytes at offset 16."""
+
+
 @contextmanager
 def backup_file(path: Path) -> Iterator[BackupFile]:
     try:
@@ -63,6 +75,10 @@ def backup_file(path: Path) -> Iterator[BackupFile]:
         if not stat.S_ISREG(os.fstat(fd).st_mode):
             remedy = "name a file that `store backup` has made"
             raise UsageError("this is not a file", place=str(path), remedy=remedy, status=1)
+        if os.pread(fd, 4, 16) == _BOLT_MAGIC:
+            text = "this is a snapshot of etcd, and Capstan reads only the backups of its own store"
+            remedy = "`etcdctl snapshot restore` makes an etcd of your own from it"
+            raise UsageError(text, place=str(path), remedy=remedy, status=1)
         yield BackupFile(str(path), os.fstat(fd).st_size, lambda offset, size: os.pread(fd, size, offset))
     except BackupError as error:
         raise UsageError(str(error), status=1) from error
@@ -284,9 +300,8 @@ async def restore_cluster(
         os.close(lock)
     warnings = [] if setup else [_inferred(old)]
     warnings += _moved(move, spec.subnet)
-    if left_out := [f"--replace {name}={target}" for name, target in old.replace.items() if name not in spec.replace]:
-        again = suggest(where, "up --replace NAME=MODULE:FUNCTION")
-        warnings.append(f"the old cluster ran with {' '.join(left_out)}, which is left out; {again} runs such code")
+    if left_out := {name: target for name, target in old.replace.items() if name not in spec.replace}:
+        warnings.append(_replacements_left_out(where, left_out))
     if claims:
         kept = (
             "the disks that are in the folder, or to empty ones" if (where / "containers").exists() else "empty disks"

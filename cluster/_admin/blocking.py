@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Mapping
 from pathlib import Path
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
@@ -23,9 +23,9 @@ class Fault:
     """A fault that is in force until `heal`, the end of its `with` block, or the end of the cluster's block."""
 
     def __init__(self, cluster: Cluster, result: AsyncFault | ActionResult) -> None:
-        self.name, self.targets = result.name, result.targets
         self._cluster = cluster
         self._fault = result if isinstance(result, AsyncFault) else AsyncFault(cluster._async, result)
+        self.name, self.targets = self._fault.name, self._fault.targets
 
     def __repr__(self) -> str:
         return repr(self._fault)
@@ -34,6 +34,12 @@ class Fault:
     def hits(self) -> int:
         """The number of messages, requests or processes that it has changed: without any it has shown nothing."""
         return self._fault._last_hits if self._cluster._loop is None else self._cluster._call(self._fault.hits())
+
+    @property
+    def out_of_reach(self) -> Mapping[str, str]:
+        """The reason for each host or container that the fault names and cannot act on."""
+        self.hits  # noqa: B018  (containers report it with their counts)
+        return self._fault.out_of_reach
 
     def heal(self) -> None:
         if self._cluster._loop is not None:

@@ -53,7 +53,10 @@ async def survey_disks(layout: Layout, spec: ClusterSpec) -> Survey:
 
 async def take_census(layout: Layout, spec: ClusterSpec) -> Census:
     if spec.engine != "raft":
-        raise UsageError(f"not possible with engine {spec.engine}", remedy="a cluster of `up --store raft`")
+        remedy = "it needs a cluster that was started with `up --store raft`"
+        if spec.engine == "etcd":
+            remedy = "while a member runs, `etcdctl snapshot save` copies its data, as docs/upstream.md shows"
+        raise UsageError(f"not possible with engine {spec.engine}, whose files Capstan cannot read", remedy=remedy)
     listed = members(spec)
     disks = {name: await _read(layout, name) for name in by_number({*listed, *member_folders(layout)})}
     related = _related(disks, listed)

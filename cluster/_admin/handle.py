@@ -16,6 +16,7 @@ from cluster._admin import boot, changes, options, startup, waiting
 from cluster._admin.certificates import KUBECONFIG
 from cluster._admin.context import LiveContext, SimulatedContext
 from cluster._admin.keeper import Keeper
+from cluster._admin.notices import notice
 from cluster._admin.objects import access
 from cluster._admin.results import Result, Status
 from cluster._admin.session import Session, folder
@@ -23,7 +24,7 @@ from cluster.api.kinds import kind_key
 from cluster.client.client import Client, Object
 from cluster.config import ClusterSpec
 from cluster.errors import StatusError, UsageError
-from cluster.experiments._injector import Entry, Injector, undo
+from cluster.experiments._injector import Entry, Injector, describe_missed, out_of_reach, undo
 from cluster.experiments.cluster_setup import wait_nodes_ready
 from cluster.experiments.context import RunContext
 from cluster.experiments.nemesis.action import ActionResult
@@ -50,9 +51,15 @@ class AsyncFault:
     """A fault that is in force until `heal`, the end of its `async with` block, or the end of the cluster's block."""
 
     def __init__(self, cluster: AsyncCluster, result: ActionResult) -> None:
-        self.name, self.targets = result.name, result.targets
+        self._missed = out_of_reach(result.hits)
+        self.name, self.targets = result.name, tuple(name for name in result.targets if name not in self._missed)
         self._cluster, self._result = cluster, result
         self._last_hits = 0
+
+    @property
+    def out_of_reach(self) -> Mapping[str, str]:
+        """The reason for each host or container that the fault names and cannot act on, as of the latest `hits`."""
+        return dict(self._missed)
 
     def __repr__(self) -> str:
         return f"<fault {self.name}>"
@@ -60,7 +67,11 @@ class AsyncFault:
     async def hits(self) -> int:
         """Counts the messages, requests or processes that it has changed: without any it has shown nothing."""
         if not self._cluster._closed and not self._cluster._was_stopped():
-            self._last_hits = await self._cluster._injector.hits(self._result)
+            links = await self._cluster._injector.links(self._result)
+            self._last_hits = sum(link.hit for link in links)
+            missed = out_of_reach((link.src, link.dst) for link in links)
+            _warn_of(self._result, {name: why for name, why in missed.items() if name not in self._missed})
+            self._missed |= missed
         return self._last_hits
 
     async def heal(self) -> None:
@@ -102,7 +113,6 @@ class AsyncCluster:
     ) -> Self:
         """Starts the cluster that a backup was taken of. `keys` is its file `pki/encryption.yaml`, for Secrets."""
         from cluster._admin.backup import restore_cluster
-        from cluster._admin.notices import notice
 
         async def restored(where: Path) -> boot.Boot:
             done = await restore_cluster(Path(file), where, keys=None if keys is None else Path(keys))
@@ -346,7 +356,9 @@ class AsyncCluster:
     async def _inject(self, entry: Entry, place: str) -> ActionResult:
         """Carries out an entry, and leaves its fault in force even when this object is closed."""
         self._live  # noqa: B018  (UsageError if it is closed)
-        return await self._injector.inject(entry, place)
+        result = await self._injector.inject(entry, place)
+        _warn_of(result, out_of_reach(result.hits))
+        return result
 
     async def heal(self) -> None:
         """Heals the faults that this object has injected, the latest first, even if healing one of them fails."""
@@ -480,6 +492,11 @@ async def opened(name: str, seed: int = 0) -> AsyncIterator[AsyncCluster]:
     """Gives a command the cluster of that name in the current folder. What the command injects stays in force."""
     async with Session(name, observer=True) as session:
         yield AsyncCluster(LiveContext(session, seed))
+
+
+def _warn_of(result: ActionResult, missed: Mapping[str, str]) -> None:
+    for line in describe_missed(missed):
+        notice(f"warning: {result.name}: {line}")
 
 
 def _place(name: str | None, directory: PathLike | None) -> tuple[Path, Keeper | None]:

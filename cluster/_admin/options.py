@@ -210,6 +210,14 @@ def from_words(words: Sequence[str]) -> dict[str, Any]:
         raise UsageError(error.format_message(), place="up") from None
 
 
+_FORMS: Mapping[str, tuple[tuple[type, ...], str]] = {
+    "store": ((str,), 'a name, such as store="etcd"'),
+    "replace": ((Mapping, str, list, tuple), 'a dict, such as replace={"scheduler": "upstream"}'),
+    "scheduler_config": ((Mapping, str, os.PathLike), "the path of a file, or a KubeSchedulerConfiguration as a dict"),
+}
+"""The types that these keywords take, and the remedy for any other."""
+
+
 def from_keywords(keywords: Mapping[str, Any]) -> dict[str, Any]:
     """Reads options as Python gives them: `zones=["a", "b"]` is `--zones a,b`. Raises UsageError."""
     known = {option.opts[0][2:].replace("-", "_"): option for option in _declared.params}
@@ -219,6 +227,8 @@ def from_keywords(keywords: Mapping[str, Any]) -> dict[str, Any]:
             near = difflib.get_close_matches({"engine": "store"}.get(name, name), known, n=1)
             remedy = f"did you mean {near[0]!r}?" if near else f"one of {', '.join(known)}"
             raise UsageError(f"there is no option {name!r}", place="up", remedy=remedy)
+        if name in _FORMS and not isinstance(value, _FORMS[name][0]):
+            raise UsageError(f"{name}={value!r} is not possible", place="up", remedy=_FORMS[name][1])
         if isinstance(value, bool) != bool(option.secondary_opts) or value is None:
             remedy = "True or False" if option.secondary_opts else "a value, or leave it out"
             raise UsageError(f"{name}={value!r} is not possible", place="up", remedy=remedy)
@@ -241,5 +251,7 @@ def simulated_spec(keywords: Mapping[str, Any]) -> ClusterSpec:
         if name not in SIMULATED:
             remedy = f"one of {', '.join(SIMULATED)}"
             raise UsageError(f"{name} is for a cluster of processes", place="simulated", remedy=remedy)
+    if given.get("engine") == "etcd":
+        raise UsageError("the simulator cannot run etcd", place="simulated", remedy='Cluster.up(store="etcd")')
     nowhere, flags = Path(os.devnull), defaults() | given | {"runtime": "simulated", "subnet": ClusterSpec().subnet}
     return make_spec(nowhere, **with_saved_flags(nowhere, flags, [*given, "runtime"]))

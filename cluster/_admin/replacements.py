@@ -27,7 +27,9 @@ def parse_replace(words: Sequence[str]) -> dict[str, str]:
             upstream = word == f"{name}={_UPSTREAM}" and not os.path.isfile(f"{_UPSTREAM}.py")
             found[name] = _UPSTREAM if upstream else f"{os.path.abspath(folder or '.')}/{module}:{function or 'run'}"
         elif word != NONE:
-            raise UsageError(f"what is {word!r}?", place="--replace", remedy="such as scheduler=mine:run")
+            raise UsageError(
+                f"what is {word!r}?", place="--replace", remedy="such as scheduler=mine:run or scheduler=upstream"
+            )
     return found
 
 

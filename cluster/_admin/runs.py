@@ -198,6 +198,11 @@ def run(
     `store="etcd"` and `replace={"scheduler": "upstream"}` run it on Kubernetes' own programs."""
     from cluster._admin.loops import ThreadLoop
 
+    if not isinstance(store, str | None):
+        raise UsageError(f"store={store!r} is not possible", place="run", remedy='a name, such as store="etcd"')
+    if not isinstance(replace, Mapping | None):
+        remedy = 'a dict, such as replace={"scheduler": "upstream"}'
+        raise UsageError(f"replace={replace!r} is not possible", place="run", remedy=remedy)
     loaded, file = _load(scenario)
     loaded = with_components(loaded, store, replace or {})
     chosen, place = world_for(loaded, world, "world"), None if out is None else Path(out)

@@ -6,6 +6,7 @@ from typing import Protocol, cast
 
 from cluster._admin.session import Session
 from cluster.errors import UsageError
+from cluster.experiments._membership import needs_raft
 from store.client.admin import AdminClient
 from store.client.client import LeaseInfo, StoreClient
 
@@ -14,8 +15,7 @@ async def raft_only(session: Session, place: str) -> tuple[StoreClient, AdminCli
     """Clients for engine raft. UsageError for another engine: its members cannot be changed here."""
     store = await session.store()
     if session.spec.engine != "raft" or not isinstance(store, StoreClient):
-        remedy = "etcdctl does it" if session.spec.engine == "etcd" else "a cluster of `up --store raft`"
-        raise UsageError(f"not possible with engine {session.spec.engine}", place=place, remedy=remedy)
+        raise needs_raft(session.spec.engine, place)
     return store, AdminClient(await session.rpc(), store.router)
 
 

@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, replace
+from pathlib import Path
 from random import Random
 from typing import Any
 
@@ -355,7 +356,7 @@ async def loss_command(share: str, **flags: Any) -> None:
 async def faults_command(output: str, cluster: str) -> None:
     """List the faults in force, with the number of messages, connections or calls that each hit and let through.
 
-    Faults on containers have a table of their own.
+    Faults on containers have a table of their own. Hosts that are powered off, killed or paused are named below.
     KINDS: of messages, files or objects.
     CONNECTIONS: of the TCP and UDP connections that it met, how many it hit."""
     async with Session(cluster) as session:
@@ -371,7 +372,17 @@ async def faults_command(output: str, cluster: str) -> None:
     if output == "json":
         print(out.to_json(rules))
     else:
-        print(_tables(rules, status["now"]) or "No faults in force.")
+        stopped = _stopped_lines(session.folder, status)
+        nothing = "No fault that `heal` ends is in force." if stopped else "No faults in force."
+        print(_tables(rules, status["now"]) or nothing, *stopped, sep="\n")
+
+
+def _stopped_lines(where: Path, status: Mapping[str, Any]) -> list[str]:
+    """Returns lines that name the hosts that are down or paused, which `heal` does not bring back."""
+    from cluster._admin.doctor.running import stopped_hosts
+
+    found = () if hides_faults(where) else stopped_hosts(where, status)
+    return [f"{each.problem}; to undo that, run {each.remedy}" for each in found]
 
 
 _COUNTED = {VolumeFault.TYPE: "call", ContainerClock.TYPE: "reading"}
@@ -431,14 +442,17 @@ def _totals(counts: Sequence[Count]) -> dict[str, int]:
 @click.argument("rule_id", required=False, metavar="[ID]")
 @command
 async def heal_command(rule_id: str | None, cluster: str) -> None:
-    """Remove the fault with this ID (see `faults`), or all of them.
+    """Remove the fault with this ID, or all that have an ID in `faults`.
 
-    Hosts that were killed or paused come back with `restart` and `resume`."""
+    It does not bring back hosts that were powered off, killed or paused. Use `poweron`, `restart` and `resume`."""
     async with Session(cluster) as session:
-        before = [r["id"] for r in (await session.world.status())["rules"]]
+        status = await session.world.status()
+        before = [r["id"] for r in status["rules"]]
         if rule_id and rule_id not in before:
             raise UsageError(
                 f"no fault {rule_id!r} is in force", remedy=f"one of {', '.join(before) or 'none'}", status=1
             )
         await session.world.heal(rule_id)
         print(f"healed: {rule_id or ', '.join(before) or 'nothing to heal'}")
+        for line in _stopped_lines(session.folder, status):
+            print(f"still {line}")

@@ -67,7 +67,7 @@ SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
         "delay": ("faults", "Deliver messages later."),
         "loss": ("faults", "Lose messages."),
         "faults": ("faults", "List the faults in force, with what each has hit."),
-        "heal": ("faults", "End one fault that `faults` lists, or all."),
+        "heal": ("faults", "End faults; hosts need `restart`, `resume` or `poweron`."),
         "strike": ("strike", "Carry out any action of scenarios, and undo it when it is over."),
     },
     "Traffic": {

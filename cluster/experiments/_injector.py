@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Awaitable, Mapping
+from collections.abc import Awaitable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from random import Random
 from typing import Any
@@ -22,6 +22,7 @@ from cluster.experiments.nemesis.action import ActionContext, ActionResult
 from cluster.experiments.nemesis.registry import ACTION_FUNCTIONS
 from cluster.experiments.observer import Observer
 from cluster.experiments.targets import TargetResolver
+from cluster.history.run import LinkCount
 from cluster.scenario import reader
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import ClusterShape, Scenario, Step
@@ -75,6 +76,15 @@ async def act(action: ActionContext) -> ActionResult:
     return result
 
 
+def out_of_reach(rows: Iterable[Sequence[Any]]) -> dict[str, str]:
+    """Returns the reason for each host or container that these rows of evidence show to be out of reach."""
+    return {src: dst.removeprefix(OUT_OF_REACH) for src, dst, *_ in rows if dst.startswith(OUT_OF_REACH)}
+
+
+def describe_missed(missed: Mapping[str, str]) -> list[str]:
+    return [f"{name} {OUT_OF_REACH}{why}" for name, why in missed.items()]
+
+
 async def _finish_if_cancelled(action: ActionContext, acting: Awaitable[ActionResult]) -> ActionResult:
     """Awaits an action. The supervisor carries out a request even if Ctrl-C ends the wait for its answer, and only
     that answer says what to undo."""
@@ -119,10 +129,9 @@ class Injector:
         """Carries out a step that `read` has returned."""
         return await act(ActionContext(self.context, self.resolver, self.observer, step, rng))
 
-    async def hits(self, result: ActionResult) -> int:
-        """Counts the messages, requests, processes or objects that an action has changed so far."""
-        links = _rule_links(result, await self.context.world.fault_counts() if result.rules else {})
-        return sum(link.hit for link in links)
+    async def links(self, result: ActionResult) -> list[LinkCount]:
+        """Returns the counts of the messages, requests, processes or objects that an action has met so far."""
+        return _rule_links(result, await self.context.world.fault_counts() if result.rules else {})
 
     async def find(self, target: str) -> tuple[str, ...]:
         """Returns the hosts, machines or pods that a target means now. Raises UsageError if it means none."""

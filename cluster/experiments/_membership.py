@@ -21,6 +21,20 @@ if TYPE_CHECKING:
     from store.client.admin import AdminClient
 
 
+_WITH_ETCD = {
+    "store quota": "etcd reads its quota when it starts, so use `down`, then `up --store-option quotaBytes=BYTES`",
+    "store backup": "use `etcdctl snapshot save`, as docs/upstream.md shows",
+}
+
+
+def needs_raft(engine: str, place: str) -> UsageError:
+    """Returns the error for a command that only the engine raft has."""
+    remedy = "it needs a cluster that was started with `up --store raft`"
+    if engine == "etcd":
+        remedy = _WITH_ETCD.get(place, "use etcdctl, as docs/upstream.md shows")
+    return UsageError(f"not possible with engine {engine}", place=place, remedy=remedy)
+
+
 async def admin_of(context: RunContext, place: str) -> AdminClient:
     """Returns a client that changes the store's members. Raises UsageError for engines other than raft."""
     from store.client.admin import AdminClient  # a slow import that few commands need
@@ -28,8 +42,7 @@ async def admin_of(context: RunContext, place: str) -> AdminClient:
 
     engine, store = context.spec.engine, await context.store()
     if engine != "raft" or not isinstance(store, StoreClient):
-        remedy = "etcdctl does it" if engine == "etcd" else "a cluster of `up --store raft`"
-        raise UsageError(f"not possible with engine {engine}", place=place, remedy=remedy)
+        raise needs_raft(engine, place)
     return AdminClient(await context.connect(OBSERVER, OBSERVER), store.router)
 
 

@@ -24,7 +24,7 @@ from cluster.experiments.observer import Observer, leader_of
 from cluster.experiments.workloads.objects import KIND, LABEL, NAMESPACE
 from cluster.experiments.workloads.register import PREFIX
 from cluster.rpc import Rpc
-from cluster.scenario._upstream import programs_of
+from cluster.scenario._upstream import check_wipe, programs_of
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import ClusterShape, Scenario, Step
 from cluster.scenario.semantics import _NO_COMMANDS, POD_ADDONS, _misfits, _queries
@@ -111,6 +111,7 @@ def _check_step(step: Step, scenario: Scenario, world: str, joined: bool) -> Non
     if action.group == "membership" and scenario.shape.engine != "raft":
         text = f"{step.action} is not possible with engine {scenario.shape.engine}"
         raise UsageError(text, place=step.place, remedy="cluster: {engine: raft}")
+    check_wipe(step, scenario.shape)
     if scenario.shape.only == "store" and (action.group in ("api", "objects") or step.action in WORKER_ACTIONS):
         text = f"{step.action} needs a whole cluster, and this one is the store alone"
         raise UsageError(text, place=step.place, remedy="cluster: {only: cluster}")

@@ -9,7 +9,7 @@ from typing import Any
 
 from cluster.config import _ETCD_OPTIONS, _UPSTREAM, _UPSTREAM_COMPONENTS, ENGINES, PROFILES, Timing
 from cluster.errors import UsageError
-from cluster.scenario.model import ClusterShape, Scenario
+from cluster.scenario.model import ClusterShape, Scenario, Step, TargetTerm
 
 LONGEST_ELECTION = 50.0
 """Seconds. etcd refuses a longer election timeout."""
@@ -39,13 +39,42 @@ def check_etcd_options(options: Mapping[str, Any], timing: Timing, place: str) -
     """Raises UsageError for an option of the store's members that etcd lacks, or a value that it refuses."""
     for name, value in options.items():
         if name not in _ETCD_OPTIONS:
-            raise UsageError(f"etcd has no option {name!r}", place=place, remedy=f"one of {', '.join(_ETCD_OPTIONS)}")
+            remedy = f"one of {', '.join(map(_camel_case, _ETCD_OPTIONS))}"
+            raise UsageError(f"etcd has no option {_camel_case(name)!r}", place=place, remedy=remedy)
         if value <= 0:
-            raise UsageError(f"{name} is {value:g}", place=place, remedy="more than 0")
+            raise UsageError(f"{_camel_case(name)} is {value:g}", place=place, remedy="more than 0")
     heartbeat = options.get("heartbeat", timing.raft_heartbeat)
     if not 5 * heartbeat <= options.get("election", 10 * heartbeat) <= LONGEST_ELECTION:
         remedy = f"an election of at least five heartbeats, and at most {LONGEST_ELECTION:g}s"
         raise UsageError("etcd refuses this heartbeat and election timeout", place=place, remedy=remedy)
+
+
+def _camel_case(name: str) -> str:
+    first, *others = name.split("_")
+    return first + "".join(map(str.capitalize, others))
+
+
+def wipe_refusal(member: str, place: str = "") -> UsageError:
+    """Returns the error for an entry that would wipe the disk of a member of etcd."""
+    text = f"the disk of {member} cannot be wiped, because a member of etcd that forgets its log and votes is unsafe"
+    return UsageError(text, place=place, remedy="leave out `disk: wipe`, or use the engine raft")
+
+
+def check_wipe(step: Step, shape: ClusterShape) -> None:
+    """Raises UsageError if the step's targets show that it would wipe a member of etcd.
+
+    Targets that only the running cluster can resolve are checked when the step is carried out."""
+    if shape.engine == "etcd" and step.args.get("disk") == "wipe":
+        for target in step.args.get("targets") or ():
+            plain = not (target.excluded or target.on)
+            if shape.only == "store" or (plain and any(map(_means_members, target.included))):
+                raise wipe_refusal(target.text, step.place)
+
+
+def _means_members(term: TargetTerm) -> bool:
+    if term.role in ("leader", "follower", "followers", "minority-with-leader", "kind"):
+        return term.arg in ("store", "")
+    return term.role in ("members", "masters") or (term.role == "name" and term.arg.startswith(("store-", "master-")))
 
 
 def with_components(scenario: Scenario, store: str, replaced: Mapping[str, str]) -> Scenario:

@@ -17,6 +17,7 @@ from cluster._admin.objects.pods import container_of, kubelet_of
 from cluster._admin.session import Session, folder
 from cluster.documents.dumper import Dumper
 from cluster.errors import StatusError, UsageError
+from cluster.experiments._injector import describe_missed, out_of_reach
 from cluster.scenario.model import Step
 from cluster.ui import clicks, objects
 from cluster.ui.connection import Connection
@@ -132,7 +133,7 @@ class Live:
         if result.undo is not None and connection.clients.wanted is None:
             connection.clients.switch(True)
         self.draft_changed()
-        return {"text": result.name, "command": command}
+        return {"text": "; ".join([result.name, *describe_missed(out_of_reach(result.hits))]), "command": command}
 
     def _pod_hit_by(self, step: Step) -> objects.Object | None:
         cache, args = self.connection.watches.cache, step.args

@@ -11,7 +11,7 @@ from random import Random
 from typing import Any
 
 from cluster.errors import StatusError, UsageError
-from cluster.experiments._injector import Injector, undo
+from cluster.experiments._injector import Injector, describe_missed, out_of_reach, undo
 from cluster.experiments.context import RunContext
 from cluster.experiments.nemesis.action import ActionResult, abridged
 from cluster.scenario.model import Step
@@ -141,6 +141,7 @@ class Strikes:
             else:
                 self._end(id)
                 continue
+            hit = "; ".join([hit, *describe_missed(out_of_reach(strike.result.hits))])
             effect = EFFECTS.get(strike.action, "")
             faults.append(Fault(id, strike.result.name, effect, tuple(map(_rule, own)), hit, strike.until, OWN))
         for id, data in rules.items():

@@ -15,7 +15,7 @@ from cluster._admin.doctor._runtime import check_namespaces, check_runtime
 from cluster._admin.doctor.finding import Finding
 from cluster._admin.doctor.folder import check_audit_policy, check_leftovers, check_private, check_spec, check_writable
 from cluster._admin.doctor.keys import check_issued, check_keys
-from cluster._admin.doctor.machine import check_limits, check_ports
+from cluster._admin.doctor.machine import check_limits, check_on_path, check_ports
 from cluster._admin.doctor.members import check_disks, check_objects
 from cluster._admin.doctor.membership import check_membership
 from cluster._admin.session import SPEC, Session, has_run, load_spec, suggest
@@ -75,7 +75,7 @@ async def examine(layout: Layout) -> list[Finding]:
         if is_running(layout):
             await _examine_running(where, found, lost)
         else:
-            found += [*check_ports(spec), *check_limits(spec), *check_leftovers(layout)]
+            found += [*check_ports(spec), *check_limits(spec), *check_leftovers(layout), *check_on_path(spec)]
             found += check_interception() if spec.runtime != "simulated" and spec.workers else []
     return sorted(found, key=lambda finding: finding.level)
 

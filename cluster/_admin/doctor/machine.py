@@ -1,4 +1,4 @@
-"""What the cluster needs of the machine: ports, memory, open files and processes."""
+"""What the cluster needs of the machine: ports, programs, memory, open files and processes."""
 
 from __future__ import annotations
 
@@ -13,7 +13,9 @@ from cluster._admin.doctor.finding import Finding
 from cluster._admin.packs import count_processes
 from cluster.addresses import _ETCD_CLIENT_PORT, _ETCD_PEER_PORT, _host_ip, machine_ip
 from cluster.config import ClusterSpec
-from cluster.topology import API_PORT, PORTS, ClusterPaths, Placement, placements
+from cluster.errors import UsageError
+from cluster.topology import API_PORT, PORTS, ClusterPaths, Placement, _programs, placements
+from cluster.world.proc._programs import find_program
 from cluster.world.proc.process_table import listener, name_of
 from cluster.world.proc.supervisor.registry import is_free
 
@@ -46,6 +48,15 @@ def check_ports(spec: ClusterSpec, running: Collection[str] = ()) -> Iterator[Fi
             yield Finding("error", "ports", f"{ip}:{port}: the port of {name} is in use by {owner}", remedy)
             if len(seen) == 3:  # another cluster has the subnet
                 return
+
+
+def check_on_path(spec: ClusterSpec) -> Iterator[Finding]:
+    """Yields an error for each of Kubernetes' own programs that `up` would not find."""
+    for name in dict.fromkeys(_programs(spec).values()):
+        try:
+            find_program(name)
+        except UsageError as error:
+            yield Finding.of("machine", error)
 
 
 def check_limits(spec: ClusterSpec) -> Iterator[Finding]:

@@ -14,6 +14,7 @@ from typing import Any
 
 from cluster._admin.doctor.finding import Finding, some
 from cluster._admin.session import Session, hides_faults, suggest
+from cluster.config import ClusterSpec
 from cluster.errors import StatusError
 from cluster.topology import apiservers, members
 from cluster.world.proc.layout import Layout
@@ -74,6 +75,13 @@ def check_faults(where: Path, status: Status) -> Iterator[Finding]:
     if hides_faults(where):
         yield Finding("warning", "faults", "hidden during a round of the gym", suggest(where, "gym check"))
         return
+    yield from stopped_hosts(where, status)
+    if rules := [f"{rule['id']} ({rule['type']})" for rule in status["rules"]]:
+        yield Finding("warning", "faults", f"in force: {some(rules)}", suggest(where, "heal"))
+
+
+def stopped_hosts(where: Path, status: Status) -> Iterator[Finding]:
+    """Yields the machines that are off and the hosts that are killed or paused, each with its remedy."""
     on = {host["machine"] for host in status["hosts"].values() if host["state"] != "dead"}
     hosts = {name: host for name, host in status["hosts"].items() if host["machine"] in on}
     if off := sorted({host["machine"] for host in status["hosts"].values()} - on):
@@ -81,8 +89,6 @@ def check_faults(where: Path, status: Status) -> Iterator[Finding]:
     for state, done, verb in (("dead", "killed", "restart"), ("stopped", "paused", "resume")):
         if names := [name for name, host in hosts.items() if host["state"] == state]:
             yield Finding("warning", "faults", f"{done}: {some(names)}", suggest(where, f"{verb} {' '.join(names)}"))
-    if rules := [f"{rule['id']} ({rule['type']})" for rule in status["rules"]]:
-        yield Finding("warning", "faults", f"in force: {some(rules)}", suggest(where, "heal"))
 
 
 async def store_leader(session: Session, status: Status, timeout: float) -> str:
@@ -121,9 +127,18 @@ async def check_store(session: Session, status: Status) -> list[Finding]:
         await asyncio.sleep(0.2)
     with suppress(StatusError):
         if spec.engine in SAME_REVISIONS and await (await maintenance_client(session)).alarm(timeout=PATIENCE):
-            steps = f"{suggest(where, 'store compact')} or a larger `store quota`, then `store alarm clear`"
+            steps = _more_space(where, spec)
             return [Finding("error", "store", "the store's quota is used up, and it refuses writes (NOSPACE)", steps)]
     return []
+
+
+def _more_space(where: Path, spec: ClusterSpec) -> str:
+    if spec.engine != "etcd":
+        return f"{suggest(where, 'store compact')} or a larger `store quota`, then `store alarm clear`"
+    larger = "start etcd with a larger --quota-backend-bytes"
+    if spec._runs_etcd:
+        larger = f"{suggest(where, 'down')} and {suggest(where, 'up --store-option quotaBytes=BYTES')} with more bytes"
+    return f"{larger}, or `store compact` and `etcdctl defrag` on each member; then `store alarm clear`"
 
 
 async def check_unreadable(session: Session, status: Status, timeout: float) -> list[Finding]:

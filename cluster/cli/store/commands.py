@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
@@ -192,6 +193,15 @@ def describe(one: MemberReport, leader: MemberStatus | None, disks: Mapping[str,
     return {**data, "role": role, "lag": lag}
 
 
+def _of_etcd(data: dict[str, Any]) -> dict[str, Any]:
+    """Returns a member's description with None for each value that etcd's status lacks."""
+    return data | dict.fromkeys(_NOT_FROM_ETCD) if data["answers"] else data
+
+
+_NOT_FROM_ETCD = (
+    *("compacted", "learners", "last", "disk_id", "quota", "alarms"),
+    *("snapshot", "snapshot_bytes", "wal_bytes", "wal_segments"),
+)
 OTHER_DISK = "other disk"
 """Shown instead of a role: the member has lost its vote and log with its old disk, so it may not vote."""
 COLUMNS = ("MEMBER", "ROLE", "TERM", "LEADER", "APPLIED", "LAG", "REVISION", "COMPACTED", "SIZE", "SNAPSHOT", "WAL")
@@ -211,10 +221,18 @@ def row(data: dict[str, Any]) -> list[str]:
     quota = f" of {octets(data['quota'])}" if data["quota"] else ""
     snapshot = f"{data['snapshot']} ({octets(data['snapshot_bytes'])})" if data["snapshot"] else "-"
     log = f"{octets(data['wal_bytes'])} in {data['wal_segments']}" if data["wal_segments"] else "-"
-    size = f"{octets(data['size'])}{quota}" if data["disk_id"] else "-"
+    size = f"{octets(data['size'])}{quota}" if data["disk_id"] != 0 else "-"
     numbers = (data["term"], data["leader"] or "-", data["applied"], "-" if data["lag"] is None else data["lag"])
     disk = f"{data['disk_id']:x}" if data["disk_id"] else "-"
-    words = (*numbers, data["revision"], data["compacted"], size, snapshot, log, disk)
+    words = (
+        *numbers,
+        data["revision"],
+        "-" if data["compacted"] is None else data["compacted"],
+        size,
+        snapshot,
+        log,
+        disk,
+    )
     return [data["name"], data["role"], *[str(word) for word in words]]
 
 
@@ -225,10 +243,14 @@ async def status_command(output: str, cluster: str) -> int:
     """Show each member: role, term, applied entries, lag behind the leader, sizes. Exit status 1 without a leader."""
     async with Session(cluster) as session:
         found, known_disks = await member_reports(session), await disks(session)
-        log = Layout.of(session.folder).log
-    leader = leader_among(found)
-    rows = [describe(one, leader, known_disks) for one in found]
-    alarms = sorted({alarm for one in found if one.status is not None for alarm in one.status.alarms})
+        log, leader = Layout.of(session.folder).log, leader_among(found)
+        rows = [describe(one, leader, known_disks) for one in found]
+        alarms: list[str] | None = sorted({alarm for one in found if one.status for alarm in one.status.alarms})
+        if session.spec.engine == "etcd":  # its alarms take a request of their own, which needs a leader
+            rows, alarms = [_of_etcd(data) for data in rows], None
+            if leader is not None:
+                with suppress(StatusError):
+                    alarms = sorted(await (await maintenance_client(session)).alarm(timeout=ANSWER))
     table = out.render_table([*COLUMNS, "DISK"], [row(data) for data in rows])
     led = leader is not None or any(data.get("role") == "replica" for data in rows)
     notes = [f"alarms: {', '.join(alarms)}; `store alarm --help`"] if alarms else []

@@ -8,12 +8,22 @@ from collections.abc import Sequence
 
 from cluster.experiments.context import RunContext
 from cluster.experiments.nemesis.action import ActionContext, ActionResult, change, join_names
+from cluster.scenario._upstream import wipe_refusal
 from cluster.topology import _programs
 from cluster.world.faults import KillAfter
 
 
-async def kill(act: ActionContext) -> ActionResult:
+async def _targets_and_wipe(act: ActionContext) -> tuple[tuple[str, ...], bool]:
+    """Returns the hosts, and whether their disks are to be wiped. Raises UsageError if one of those is etcd's."""
     targets, wipe = await act.targets("hosts"), act.arg("disk") == "wipe"
+    for host in targets if wipe else ():
+        if _programs(act.context.spec).get(host) == "etcd":
+            raise wipe_refusal(host, act.step.place)
+    return targets, wipe
+
+
+async def kill(act: ActionContext) -> ActionResult:
+    targets, wipe = await _targets_and_wipe(act)
     hits = await act.hosts_in(targets, ("running", "paused"), "ended")
     act.context._holds.forget(host for host, _, was_up, _ in hits if was_up)
     hold = act.context._holds.take(targets)
@@ -68,7 +78,7 @@ async def resume(act: ActionContext) -> ActionResult:
 
 
 async def restart(act: ActionContext) -> ActionResult:
-    targets, wipe = await act.targets("hosts"), act.arg("disk") == "wipe"
+    targets, wipe = await _targets_and_wipe(act)
     act.context._holds.forget(targets)
     for host in targets:
         await act.context.world.restart(host, wipe=wipe)

@@ -83,7 +83,7 @@ async def _run_component(network: NetworkState, settings: Mapping[str, Any], log
             logger.error("ended: %s", failure_reason(error))
         else:
             logger.exception("ended by an error that it does not handle")
-        handle.host.note("exit", {"error": repr(error)})
+        handle.host.note("exit", {"error": failure_reason(error)})
         _exit(handle, 1)
     logger.info("ended: its work is done")
     handle.host.note("exit", {"error": ""})
@@ -117,7 +117,7 @@ def _callback_failed(handle: HostHandle) -> Any:
         error = context.get("exception")
         if error is not None and "handle" in context:
             handle.network.send({"op": "ended", "error": failure_reason(error)})
-            handle.host.note("exit", {"error": repr(error)})
+            handle.host.note("exit", {"error": failure_reason(error)})
             _exit(handle, 1)
 
     return handler

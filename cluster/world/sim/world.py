@@ -303,7 +303,7 @@ class SimWorld:
             if boot.dead:
                 return  # killed in the middle of a turn: what the rest of it raises does not count
             self.exits[host.name] = failure
-        self.network.note(host, boot, "exit", {"error": repr(error) if error else ""})
+        self.network.note(host, boot, "exit", {"error": f"{type(error).__name__}: {error}" if error else ""})
         self._kill(host, "")
         if isinstance(error, InvariantViolation) or (error is not None and not self.tolerate_exits):
             self.loop.fail(error)

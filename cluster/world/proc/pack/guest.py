@@ -135,7 +135,7 @@ class Guest:
         if not self._ended:
             self._log.error("ended: %s", failure_reason(error), exc_info=error)
             self._pack.report(self.host.name, {"op": "ended", "error": failure_reason(error)})
-            self._note("exit", {"error": repr(error)})
+            self._note("exit", {"error": failure_reason(error)})
             self._end(1, 0)
 
     def _end(self, code: int, number: int) -> None:
