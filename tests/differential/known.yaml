@@ -14,11 +14,11 @@
   here: read for every built-in kind; answers are JSON or YAML
   why: client-go accepts JSON too
 
-- what: empty values
-  here: a list that Go writes as `null` is `[]`
-  why: the Python client refuses `null`
+- what: the `conditions` of a new CustomResourceDefinition, and a missing list that the schema requires, such as `endpoints`
+  here: "`[]`; Kubernetes writes `null`"
+  why: "`kubectl wait` fails on the first `null`, and releases of the Python client on the others"
   excuses:
-    - {aspect: object, kubernetes: "null", capstan: '\[\]'}
+    - {aspect: object, place: '(.*\.)?(conditions|endpoints|drivers|limits|verbs|resourceRules|nonResourceRules)', kubernetes: "null", capstan: '\[\]'}
     - {aspect: object, place: 'metadata.managedFields.*fieldsV1.f:(ports|endpoints|rules)', change: '.*(\[\]|absent|null)'}
 
 - what: PUT without resourceVersion

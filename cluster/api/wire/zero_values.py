@@ -17,6 +17,20 @@ _STRUCTS = {"Quantity": "0", "IntOrString": 0, "Time": None, "MicroTime": None, 
 """Scalars in JSON but structs in Go, on which omitempty has no effect."""
 _OPAQUE = SCALAR_TYPES | {"apiextensions.JSONSchemaProps", "meta.ObjectMeta"}
 """A valid value of these lacks nothing."""
+_NULL_LISTS = {
+    "autoscaling-v2.HorizontalPodAutoscalerStatus": "currentMetrics",
+    "core.ContainerImage": "names",
+    "core.ProjectedVolumeSource": "sources",
+    "discovery.EndpointSlice": "ports",
+    "flowcontrol.ResourcePolicyRule": "namespaces",
+    "rbac.ClusterRole": "rules",
+    "rbac.Role": "rules",
+    "resource.AllocatedDeviceStatus": "conditions",
+    "resource.DeviceClaim": "requests",
+    "storage.CSINodeDriver": "topologyKeys",
+}
+"""These lists are null when they are missing, as in Go. The others are [], because a client fails on their null: the
+Python client on those that its schema requires, and `kubectl wait` on the conditions of a new definition."""
 
 
 def with_zero_values(obj: Object) -> Object:
@@ -43,14 +57,13 @@ def _plan(message: str) -> tuple[Object, dict[str, str]]:
     if message not in _OPAQUE:
         for name, field in messages.json_fields(message).items():
             if not field.omit_empty or not (field.pointer or field.repeated or field.map or field.type in _PLAIN):
-                zeros[name] = _zero(field)
+                zeros[name] = None if _NULL_LISTS.get(message) == name else _zero(field)
             if not field.map and any(_plan(field.type)):
                 below[name] = field.type
     return zeros, below
 
 
 def _zero(field: MessageField) -> Any:
-    """Go writes a missing list as null, which the Python client refuses; every client reads []."""
     if field.pointer:
         return None
     if field.repeated or field.map:
