@@ -167,7 +167,7 @@ def count_idle_time_only(loop) -> None:
     def select(timeout):
         nonlocal now
         events = real(timeout)
-        now += 0 if events else timeout
+        now += 1e-6 + (0 if events else timeout)  # or a timer for the rounding error of a sum would repeat for ever
         return events
 
     loop.time, loop._selector.select = lambda: now, select
