@@ -32,7 +32,7 @@ def empty_folder_and_path(tmp_path, monkeypatch):
         ("up --store etcd", "the program etcd is not on PATH; put it into a folder on PATH"),
         ("up --replace scheduler-1=upstream", "the program kube-scheduler is not on PATH"),
         ("up --replace kubelet=upstream", "cannot replace kubelet; scheduler or controller-manager"),
-        ("up --replace scheduler=upsteam", "did you mean 'upstream'"),
+        pytest.param("up --replace scheduler=upsteam", "did you mean 'upstream'", marks=pytest.mark.plain),
         ("up --store etcd --store-option keepSeconds=1h", "snapshotEntries, quotaBytes"),
         ("up --replace store=upstream", "--store etcd"),
         ("up --replace scheduler-3=upstream", "this cluster has no scheduler-3"),
