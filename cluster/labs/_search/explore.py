@@ -30,6 +30,8 @@ RULES = {
 CALL_COST = 6
 """A call of the solution takes about as long as this many steps whose calls are known already."""
 MAX_ORDER = 100
+_TOO_SLOW = ": too slow: all runs together "
+"""The guards' words for the end of the CPU time, which says nothing about the order that was being played."""
 
 Order = tuple[Step, ...]
 
@@ -60,6 +62,8 @@ def search(solution: Solution, factor: float) -> Outcome:
         broken = explorer.run(factor, exact)
         # Without a failure, the last order is replayed to see that the copies have behaved as the hosts do.
         sim, _, views = _play(solution, explorer.order)
+        if _TOO_SLOW in sim.error:
+            raise SolutionError(sim.error)
         if found := next(iter(sim.failures.values()), None):
             return Outcome(explorer.covered, found)
         if not broken and views == explorer.views:
@@ -92,7 +96,7 @@ class _Explorer:
         except BrokenRule:
             return True
         except SolutionError as error:
-            if ": too slow: " in str(error):
+            if _TOO_SLOW in str(error):
                 raise
             return True
         self.order, self.views = self._kept[1], self._kept[0].views()
@@ -145,8 +149,9 @@ def _is_judged(solution: Solution, rule: str) -> bool:
 
 
 def replay(solution: Solution, text: str) -> tuple[Simulation, list[str]]:
-    """Plays an order that `lab check` has printed, as far as its steps are possible. Returns the traced run, and the
-    steps as numbered sentences. Raises UsageError if the text is no order."""
+    """Plays an order that `lab check` has printed, and returns the traced run and the steps as numbered sentences.
+
+    The run has an error if a step is not possible. Raises UsageError if the text is no order."""
     if not solution.lab.search:
         raise UsageError(f"lab {solution.lab.name} has no search", place="--order")
     parts = [] if text == "start" else text.split(",")
@@ -168,7 +173,10 @@ def _play(solution: Solution, order: Sequence[Step]) -> tuple[Simulation, list[s
         views = world.views()
         for number, step in enumerate(order, 1):
             if step not in world.steps(None):
-                steps.append(f"{number}. This step is not possible with this solution, so the order ends here.")
+                sim.error = (
+                    f"step {number}, {_text_of([step])}, is not possible with this solution, so the order is not "
+                    "judged: copy it again, or run the whole check if you have changed your code"
+                )
                 break
             hosts.pass_time(4)
             steps.append(one_line(f"{number}. {world.describe(step)}"))
@@ -182,8 +190,14 @@ def _play(solution: Solution, order: Sequence[Step]) -> tuple[Simulation, list[s
     except BrokenRule as broken:
         sim.require(False, broken.rule, broken.sentence, broken.saw)
     except SolutionError as error:
-        sim.require(False, NO_EXCEPTION, str(error), "a host stops")
-    text = ",".join(".".join([kind, *map(str, numbers)]) for kind, numbers in order) or "start"
+        if _TOO_SLOW in str(error):
+            sim.error = str(error)
+        else:
+            sim.require(False, NO_EXCEPTION, str(error), "a host stops")
     for rule, failure in sim.failures.items():
-        sim.failures[rule] = replace(failure, after="", _order=text, _steps=tuple(steps))
+        sim.failures[rule] = replace(failure, after="", _order=_text_of(order), _steps=tuple(steps))
     return sim, steps, views
+
+
+def _text_of(order: Sequence[Step]) -> str:
+    return ",".join(".".join([kind, *map(str, numbers)]) for kind, numbers in order) or "start"

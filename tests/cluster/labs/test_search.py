@@ -10,7 +10,7 @@ import pytest
 from cluster.labs import explain, grading
 from cluster.labs._search import explore
 from cluster.labs.definition import edited, shipped_lab
-from cluster.labs.process.client import SolutionProcess
+from cluster.labs.process.client import SolutionError, SolutionProcess
 from cluster.labs.simulation import Solution
 from tests.cluster.labs.folders import change, solve
 from tests.cluster.labs.test_raft_labs import RAFTS
@@ -126,9 +126,23 @@ def test_the_again_line_replays_the_order(lab, monkeypatch):
         assert "3. A copy of the request" in Path("mine", file).read_text()
     solve("mine", "1", "ada")
     assert "no rule is broken in this order" in lab(again)
-    assert "2. This step is not possible" in lab("check mine --order ask.0,arrive.7")
+    for step in ("arrive.7", "arive.0", "arrive"):
+        text = lab(f"check mine --order ask.0,{step}", 2)
+        assert f"step 2, {step}, is not possible" in text
+        assert "no rule is broken" not in text
     assert re.search(r"search: no rule is broken within \d+ states.*\n.*up to \d steps", lab("check mine --seeds 1", 1))
     assert "search:" not in lab("check mine --seeds 1 --search 0", 1)
+
+
+def test_the_end_of_the_cpu_time_in_the_last_replay_is_no_exception_of_the_student(solution, monkeypatch):
+    def call(*args):
+        raise SolutionError("once.py:3: too slow: all runs together may take 70 s of CPU")
+
+    monkeypatch.setattr(explore.ReplayedHosts, "call", call)
+    with pytest.raises(SolutionError, match="too slow"):
+        explore.search(solution("1", {}), 0.01)
+    sim, _ = explore.replay(solution("1", {}), "ask.0")
+    assert (sim.failures, "too slow" in sim.error) == ({}, True)
 
 
 @pytest.mark.parametrize(
