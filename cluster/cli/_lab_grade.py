@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -11,11 +12,14 @@ from cluster.cli._lab_options import (
     HAND_IN,
     INPUT,
     OUTPUT,
+    build_option,
+    challenge_option,
     checked_lab,
     junit_option,
     key_option,
     lab_option,
     require_folders,
+    run_option,
     student_option,
 )
 from cluster.cli.lab_run import _split, _wrapper
@@ -42,9 +46,9 @@ _ROSTER_BYTES = 16 << 20
 @click.argument("folders", metavar="HAND-IN...", type=HAND_IN, nargs=-1, required=True)
 @key_option
 @lab_option
-@click.option("--challenge", type=click.Choice(list(CHALLENGES)), help="Grade programs in any language on this one.")
-@click.option("--run", "start", default="", metavar="CMD", help="With --challenge: start a node in a hand-in with it.")
-@click.option("--build", default="", metavar="CMD", help="With --challenge: run it once in each hand-in first.")
+@challenge_option
+@run_option
+@build_option
 @student_option
 @click.option("--roster", type=INPUT, help="A CSV file of the class, such as the gradebook of Canvas or Moodle.")
 @click.option("--wrap", default="", metavar="CMD", help="Start solutions with it, in a container or another account.")
@@ -122,7 +126,15 @@ def _roster_text(file: Path) -> str:
         data = stream.read(_ROSTER_BYTES + 1)
     if len(data) > _ROSTER_BYTES:
         raise UsageError(f"larger than {_ROSTER_BYTES >> 20} MiB", place=str(file), remedy="keep the names alone")
-    return encoding.decode(data, str(file))
+    text = encoding.decode(data, str(file), "surrogateescape")
+    # Excel's plain "CSV" has the code page of Windows. The guess is announced, and its names are in the results.
+    try:
+        guessed = re.sub("[\udc80-\udcff]", lambda byte: bytes([ord(byte[0]) & 0xFF]).decode("cp1252"), text)
+    except UnicodeDecodeError:
+        raise encoding.not_unicode("it is neither UTF-8 nor Windows-1252", str(file)) from None
+    if guessed != text:
+        click.echo(f"{file} is not UTF-8, so it is read as Windows-1252. Check the names in the results.", err=True)
+    return guessed
 
 
 def _hand_ins(paths: Sequence[Path], *, alone: bool, roster: Roster | None) -> list[HandIn]:

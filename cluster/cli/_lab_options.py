@@ -11,6 +11,7 @@ from cluster.labs.definition import Lab, find_lab
 from cluster.labs.process.client import one_line
 from cluster.labs.submission import IDENTITY
 from cluster.labs.trials.registry import validate
+from cluster.maelstrom._challenges import CHALLENGES
 
 KEY_BYTES = 16
 HAND_IN = click.Path(exists=True, path_type=Path)
@@ -38,6 +39,15 @@ student_option = click.option("--student", default="", callback=_name, help="The
 lab_option = click.option("--lab", "name", default="", help=f"Number or folder; by default the one in {IDENTITY}.")
 key_option = click.option("--key", type=INPUT, required=True, callback=_key, help="A file with the teacher's secret.")
 junit_option = click.option("--junit", type=OUTPUT, help="Write JUnit XML.")
+challenge_option = click.option(
+    "--challenge", type=click.Choice(list(CHALLENGES)), help="Grade programs in any language on this one."
+)
+run_option = click.option(
+    "--run", "start", default="", metavar="CMD", help="With --challenge: start a node in a hand-in with it."
+)
+build_option = click.option(
+    "--build", default="", metavar="CMD", help="With --challenge: run it once in each hand-in first."
+)
 
 
 def checked_lab(name: str) -> Lab:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import getpass
 import math
 import os
+import re
 import webbrowser
 from collections.abc import Sequence
 from dataclasses import replace
@@ -19,23 +20,26 @@ from cluster.cli._lab_options import (
     COUNT,
     HAND_IN,
     OUTPUT,
+    build_option,
+    challenge_option,
     checked_lab,
     junit_option,
     key_option,
     lab_option,
     require_folders,
+    run_option,
     student_option,
 )
 from cluster.cli._lab_up import up_command
 from cluster.cli._lab_verify import verify_command
-from cluster.cli.lab_run import run_command
+from cluster.cli.lab_run import _split, run_command
 from cluster.cli.output import render_table
 from cluster.durable import replace_file
 from cluster.errors import UsageError
 from cluster.labs import explain, grading, handout, results
 from cluster.labs._handins import exports
 from cluster.labs._search import explore
-from cluster.labs.autograder import autograder_zip
+from cluster.labs.autograder import _zip, autograder_zip
 from cluster.labs.definition import Lab, load_lab, shipped_folders
 from cluster.labs.process.client import SolutionProcess
 from cluster.labs.simulation import Solution
@@ -179,13 +183,14 @@ def _replay(lab: Lab, submission: Submission, student: str, seed: int, rule: str
     parameters = submission._parameters(lab, student)
     if problem := submission._problem(lab, parameters):
         raise UsageError(problem)
+    steps: list[str] = []
     with SolutionProcess(grading.cpu_seconds(lab.effort)) as process:
         solution = Solution(lab, submission.files, parameters, process)
         if order is None:
             sims, clean = list(grading.play(solution, seed, traced=True)), f"no rule is broken under seed {seed}"
         else:
             played, steps = explore.replay(solution, order)
-            sims, clean = [played], "\n".join([*steps, "no rule is broken in this order"])
+            sims, clean = [played], "no rule is broken in this order"
     found = [(sim, failure) for sim in sims for failure in grading.failures_of(sim)]
     sim, failure = min(found, key=lambda pair: pair[1].rule != rule, default=(sims[-1], None))
     assert sim.trace is not None
@@ -195,7 +200,7 @@ def _replay(lab: Lab, submission: Submission, student: str, seed: int, rule: str
     if failure:
         click.echo(explain.five_lines(failure, str(folder), options))
     if sims[-1].error or not failure:
-        click.echo(sims[-1].error or clean)
+        click.echo("\n".join([*steps, sims[-1].error or clean]))
     trace, page = (folder / n if folder.is_dir() else Path(f"{folder}.{n}") for n in ("trace.txt", "report.html"))
     lines = [line for each in sims if each.trace for line in (f"== {each.trial}", *each.trace.lines, "")]
     replace_file(trace, "\n".join(lines).encode(), sync=False)
@@ -209,14 +214,50 @@ def _replay(lab: Lab, submission: Submission, student: str, seed: int, rule: str
 
 
 @lab_command.command("gradescope")
-@click.argument("name", metavar="LAB")
-@click.argument("file", type=OUTPUT, default="autograder.zip")
+@click.argument("name", metavar="[LAB]", default="")
+@click.argument("file", type=OUTPUT, required=False)
 @key_option
-def gradescope_command(name: str, file: Path, key: bytes) -> None:
-    """Write the zip that Gradescope builds its autograder from."""
+@challenge_option
+@run_option
+@build_option
+@click.option("--install", "packages", metavar="PACKAGE", multiple=True, help="With --challenge: install it with apt.")
+def gradescope_command(
+    name: str,
+    file: Path | None,
+    key: bytes,
+    challenge: str | None = None,
+    start: str = "",
+    build: str = "",
+    packages: Sequence[str] = (),
+) -> None:
+    """Write the zip that Gradescope builds its autograder from, by default autograder.zip.
+
+    It grades a lab, or with --challenge programs in any language."""
+    if challenge and name.lower().endswith(".zip") and not file:
+        name, file = "", OUTPUT.convert(name, None, None)
+    if bool(name) == bool(challenge):
+        raise UsageError("give a lab or --challenge", remedy="with --challenge, the only argument is a name.zip")
+    if not challenge and (start or build or packages):
+        raise UsageError("--run, --build and --install go with --challenge")
+    file = file or Path("autograder.zip")
     require_folders(file)
-    replace_file(file, autograder_zip(checked_lab(name), key), 0o600)
-    click.echo(f"{file} holds your key and the references: upload it, and give it to no student")
+    data = (
+        _challenge_zip(challenge, key, start, build, packages) if challenge else autograder_zip(checked_lab(name), key)
+    )
+    replace_file(file, data, 0o600)
+    click.echo(f"{file} holds your key{' and the references' * (not challenge)}: upload it, and give it to no student")
+
+
+def _challenge_zip(challenge: str, key: bytes, start: str, build: str, packages: Sequence[str]) -> bytes:
+    """Returns the autograder of a challenge. Raises UsageError for an option that would only fail at Gradescope."""
+    for package in packages:
+        if not re.fullmatch(r"[a-z0-9][a-z0-9+.-]+", package):
+            remedy = "give the option once for each, as in --install gcc --install make"
+            raise UsageError(f"{package!r} is not the name of a package", place="--install", remedy=remedy)
+    options = ["--challenge", challenge]
+    for option, command in (("--build", build), ("--run", start)):
+        options += [option, command] if _split(command, option) else []
+    return _zip(options, key, {}, packages)
 
 
 @lab_command.command("new")

@@ -1,11 +1,11 @@
-"""The zip from which Gradescope builds its grader: this very product, one lab, and the teacher's key."""
+"""The zip from which Gradescope builds its grader: this very product, a lab or a challenge, and the teacher's key."""
 
 from __future__ import annotations
 
 import io
 import shlex
 import zipfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from importlib import metadata
 from pathlib import Path
 
@@ -18,14 +18,14 @@ cd "$(dirname "$0")"
 python=python3
 $python -c 'import sys; sys.exit(sys.version_info < (3, 11))' || python=python3.11
 apt-get update
-apt-get install -y "$python" "$python-venv"
+DEBIAN_FRONTEND=noninteractive apt-get install -y "$python" "$python-venv" $(cat packages.txt)
 $python -m venv /opt/capstan
 /opt/capstan/bin/pip install -r requirements.txt
 /opt/capstan/bin/python -m compileall -q product
-useradd --system solution
+useradd --system --create-home solution
 chmod -R a+rX . /opt/capstan
 chmod a+x ..
-chmod -R go-rwx key lab product/cluster/labs/course
+for secret in key lab product/cluster/labs/course; do [ ! -e $secret ] || chmod -R go-rwx $secret; done
 """
 RUN = """\
 #!/bin/bash
@@ -34,27 +34,35 @@ cd "${{AUTOGRADER:-/autograder}}"
 python="${{PYTHON:-/opt/capstan/bin/python}}"
 chmod go-rwx results
 student=$("$python" -c 'import json; print(json.load(open("submission_metadata.json"))["users"][0]["email"])')
-"$python" source/product/capstan lab grade submission --lab {lab} --key source/key --student "$student" \\
-    --wrap "${{WRAP-setpriv --reuid solution --regid solution --clear-groups}}" \\
+# Compilers keep their caches in HOME, and the account of the solutions cannot write to root's.
+"$python" source/product/capstan lab grade submission {lab} --key source/key --student "$student" \\
+    --wrap "${{WRAP-env HOME=/home/solution setpriv --reuid solution --regid solution --clear-groups}}" \\
     --gradescope results/results.json || test -s results/results.json
 """
 
 
 def autograder_zip(lab: Lab, key: bytes) -> bytes:
+    labs = dict(_tree(lab.folder, f"lab/{lab.name}", "*"))
+    for folder in shipped_folders():
+        labs.update(_tree(folder, f"product/cluster/labs/course/{folder.relative_to(COURSE)}", "*"))
+    return _zip(["--lab", f"source/lab/{lab.name}"], key, labs)
+
+
+def _zip(options: Sequence[str], key: bytes, labs: Mapping[str, bytes], packages: Sequence[str] = ()) -> bytes:
+    """Returns a grader that runs `lab grade` with these options. Its setup installs the `packages` with apt."""
     root = Path(__file__).parents[2]
     requirements = [line for line in metadata.requires("capstan") or () if "extra ==" not in line]
     files = {
         "setup.sh": SETUP.encode(),
-        "run_autograder": RUN.format(lab=shlex.quote(f"source/lab/{lab.name}")).encode(),
+        "run_autograder": RUN.format(lab=shlex.join(options)).encode(),
         "requirements.txt": "\n".join([*requirements, ""]).encode(),
+        "packages.txt": "".join(f"{package}\n" for package in packages).encode(),
         "key": key,
         "product/capstan": (root / "launch.py").read_bytes(),
-        **dict(_tree(lab.folder, f"lab/{lab.name}", "*")),
+        **labs,
     }
     for package in ("cluster", "store", "nodes"):
         files.update(_tree(root / package, f"product/{package}", "*.py"))
-    for folder in shipped_folders():
-        files.update(_tree(folder, f"product/cluster/labs/course/{folder.relative_to(COURSE)}", "*"))
     data = io.BytesIO()
     with zipfile.ZipFile(data, "w") as archive:
         for name, content in files.items():

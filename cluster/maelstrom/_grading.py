@@ -20,7 +20,7 @@ from cluster.labs.grading import Grade, Score, hidden_seeds, ungraded
 from cluster.labs.process.client import one_line
 from cluster.maelstrom._bars import DELAYED, bars_of
 from cluster.maelstrom._challenges import Challenge
-from cluster.maelstrom._options import absolute_command, settings_of
+from cluster.maelstrom._options import INTERPRETERS, absolute_command, settings_of
 from cluster.maelstrom.judge import judge
 from cluster.maelstrom.runner import NodeRun
 from cluster.maelstrom.settings import Settings
@@ -34,7 +34,6 @@ NODE_SECONDS, RUN_SECONDS, BUILD_SECONDS = 60.0, 900.0, 600.0
 """These limits are generous, since a busy machine must not cost points."""
 EXPLAINED = 12
 """The number of sentences of a proof that a student gets."""
-_INTERPRETERS = {".py": "python3", ".js": "node", ".rb": "ruby", ".sh": "bash"}
 
 
 class _PostponedError(Exception):
@@ -99,6 +98,8 @@ def grade_challenge(
 def _workplace(folder: Path, *, shared: bool) -> Iterator[tuple[Path, Path]]:
     """Yields the folder of the solution and one for its runs. `shared` opens them to the account of a wrapper."""
     outer = Path(tempfile.mkdtemp(prefix="capstan-grade-"))
+    # That account writes to the folders that a run makes for its nodes, and ours removes what the build has made.
+    umask = os.umask(0) if shared else None
     try:
         # Other accounts cannot list the outer folder, so only a program that is given the inner name gets in.
         inner = Path(tempfile.mkdtemp(dir=outer))
@@ -110,12 +111,14 @@ def _workplace(folder: Path, *, shared: bool) -> Iterator[tuple[Path, Path]]:
             outer.chmod(0o711)
         yield folder.absolute(), inner
     finally:
+        if umask is not None:
+            os.umask(umask)
         remove_tree(outer)
 
 
 def _find_command(folder: Path) -> list[str]:
     """Returns the command for the program named `run` or `node`, or for the only program. Raises UsageError."""
-    programs = [p for p in sorted(folder.iterdir()) if p.is_file() and (p.suffix in _INTERPRETERS or _is_program(p))]
+    programs = [p for p in sorted(folder.iterdir()) if p.is_file() and (p.suffix in INTERPRETERS or _is_program(p))]
     choices = ([p for p in programs if p.stem == stem] for stem in ("run", "node", "main"))
     # A program with a `#!` line is meant to be started, and its helper modules have none.
     chosen = next(filter(None, choices), list(filter(_is_program, programs)) or programs)
@@ -124,7 +127,7 @@ def _find_command(folder: Path) -> list[str]:
             f"there are several programs: {', '.join(p.name for p in chosen)}" if chosen else "there is no program"
         )
         raise UsageError(problem, remedy="hand in one that is named `run`; the teacher can also give --build and --run")
-    interpreter = _INTERPRETERS.get(chosen[0].suffix)
+    interpreter = INTERPRETERS.get(chosen[0].suffix)
     return [*filter(None, [interpreter]), f"./{chosen[0].name}"]
 
 
@@ -147,7 +150,7 @@ def _resolve(words: Sequence[str], folder: Path, place: str) -> list[str]:
 
 def _build(words: Sequence[str], folder: Path, wrap: Sequence[str], logs: Path) -> list[str]:
     """Runs the build, and returns the lines that explain its failure, if it fails."""
-    argv = [*wrap, _resolve(words, folder, "--build")[0], *words[1:]]
+    argv = [*wrap, *_resolve(words[:1], folder, "--build"), *words[1:]]
     failure = _run(argv, folder, logs / "build.log", "the build")
     return [*failure, f"again:  {shlex.join(words)}"] if failure else []
 

@@ -19,6 +19,7 @@ from cluster.units import parse_share
 
 MAX_NODES, MAX_CLIENTS, MAX_REQUESTS = 100, 1000, 200_000
 _IN_MILLISECONDS = ("latency", "max_median_latency", "max_latency")
+INTERPRETERS = {".py": "python3", ".js": "node", ".rb": "ruby", ".sh": "bash"}
 
 
 def settings_of(argv: Sequence[str], options: Options) -> Settings:
@@ -43,7 +44,27 @@ def absolute_command(words: Sequence[str], folder: Path, place: str) -> list[str
 
     A node starts in a folder of its own. Raises UsageError if there is no such program."""
     arguments = [os.path.abspath(folder / word) if word and os.path.exists(folder / word) else word for word in words]
-    return [find_program(words[0], folder, place), *arguments[1:]]
+    return [*_program_command(words[0], folder, place), *arguments[1:]]
+
+
+def _program_command(word: str, folder: Path, place: str) -> list[str]:
+    """Returns the words that start a program. Raises UsageError if it is absent, or its interpreter is.
+
+    The system cannot start a script that lacks the right to execute or a `#!` line, or that has the line ends of
+    Windows. Such a script is given to its interpreter."""
+    program = find_program(word, folder, place)
+    try:
+        with open(program, "rb") as file:
+            line = file.readline(256)
+    except OSError:  # a binary can be started without being read
+        return [program]
+    if b"\0" in line or (line.startswith(b"#!") and b"\r" not in line and os.access(program, os.X_OK)):
+        return [program]
+    if line.startswith(b"#!"):
+        interpreter = os.fsdecode(line[2:]).strip().split(maxsplit=1)
+    else:
+        interpreter = INTERPRETERS.get(Path(program).suffix, "").split()
+    return [*(find_program(name, Path("/"), word) for name in interpreter[:1]), *interpreter[1:], program]
 
 
 def find_program(word: str, folder: Path, place: str) -> str:

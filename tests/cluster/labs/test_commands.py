@@ -97,6 +97,21 @@ def test_the_zip_grades_a_submission(lab):
     assert "again:  capstan lab check . --seed" in result["tests"][2]["output"]
 
 
+@pytest.mark.parametrize(
+    ("options", "text"),
+    [
+        ("", "give a lab or --challenge"),
+        ("2 --challenge 1", "give a lab or --challenge"),
+        ("2 --install gcc", "go with --challenge"),
+        ("--challenge 1 --install 'gcc make'", "not the name of a package"),
+        ('--challenge 1 --build "\'"', "--build: No closing quotation"),
+    ],
+)
+def test_no_zip_is_written_that_would_fail_at_gradescope(lab, options, text):
+    assert text in lab(f"gradescope --key key {options}", 2)
+    assert not Path("autograder.zip").exists()
+
+
 def test_classroom_50_takes_the_identity_from_its_runner(lab, monkeypatch):
     lab("start 6 mine --student ada")
     solve("mine", "6", "ada")

@@ -233,6 +233,18 @@ def test_a_roster_knows_a_student_by_each_name(text):
     assert roster.named("bo") is None
 
 
+@pytest.mark.usefixtures("short")
+@pytest.mark.parametrize("code", ["cp1252", "utf-8", "utf-8-sig", "utf-16"])
+def test_a_roster_may_have_the_code_page_of_windows(lab, code):
+    write({"Zoë Šimek/notes.txt": ""})
+    Path("class.csv").write_bytes("name;id\r\nZoë Šimek;7\r\n".encode(code))
+    text = lab("grade 'Zoë Šimek' --lab short --key key --roster class.csv --csv all.csv", 2)
+    assert ("read as Windows-1252" in text) == (code == "cp1252")
+    assert Path("all.csv").read_text().endswith(",Zoë Šimek,7\n")
+    Path("class.csv").write_bytes(b"name\n\x81\n")
+    assert "save it as UTF-8" in lab("grade 'Zoë Šimek' --lab short --key key --roster class.csv", 2)
+
+
 def test_without_student_yaml_the_parameters_are_those_of_the_file(lab):
     students = {str(LAB.parameters_of(name)): name for name in ("in", *"abcdefgh")}
     other = next(name for drawn, name in students.items() if drawn != str(LAB.parameters_of("in")))

@@ -3,9 +3,11 @@
 import csv
 import itertools
 import json
+import os
 import re
 import shlex
 import shutil
+import subprocess
 import sys
 import time
 import zipfile
@@ -15,7 +17,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster.cli.lab import grade_command
+from cluster.cli.lab import grade_command, gradescope_command
 from cluster.errors import UsageError
 from cluster.maelstrom import _grading, node, process, world
 from cluster.maelstrom._challenges import CHALLENGES
@@ -181,7 +183,7 @@ def test_a_stop_of_the_harness_does_not_use_up_the_time_of_a_node(monkeypatch):
 def grade(monkeypatch):
     monkeypatch.setattr(_grading, "SEEDS", 1)
     monkeypatch.setattr(_grading, "NODE_SECONDS", 120)
-    monkeypatch.setitem(_grading._INTERPRETERS, ".py", sys.executable)
+    monkeypatch.setitem(_grading.INTERPRETERS, ".py", sys.executable)
     Path("key").write_text("0123456789abcdef")
 
     def run(options):
@@ -245,6 +247,45 @@ def test_a_failed_build_costs_all_points_and_a_missing_tool_costs_none(grade):
     assert (row["points"], "--wrap ended with status 1" in row["remark"]) == ("", True)
     with pytest.raises(UsageError, match="go with --challenge"):
         grade("ada --lab 1 --run ./node")
+
+
+def test_the_zip_for_gradescope_builds_and_grades_a_submission():
+    Path("key").write_text("0123456789abcdef")
+    how = ["--build", "cp node.py 'my $HOME.py'", "--run", shlex.join([sys.executable, "-S", "my $HOME.py"])]
+    invoke(["echo.zip", "--challenge", "1", "--key", "key", "--install", "g++", *how], gradescope_command)
+    with zipfile.ZipFile("echo.zip") as archive:
+        archive.extractall("source")
+    assert (Path("source/packages.txt").read_text(), list(Path("source").rglob("reference"))) == ("g++\n", [])
+    hand_in("submission")
+    Path("submission_metadata.json").write_text('{"users": [{"email": "ada@example.org"}]}')
+    Path("results").mkdir()
+    env = {**os.environ, "AUTOGRADER": ".", "PYTHON": sys.executable, "WRAP": "env"}
+    subprocess.run(["bash", "source/run_autograder"], env=env, check=True)
+    assert json.loads(Path("results/results.json").read_text())["score"] == 100
+
+
+def test_the_account_of_a_wrapper_may_write_to_the_folders_of_its_node(grade):
+    Path("ada").mkdir()
+    Path("ada/run.sh").write_text('echo modes $(stat -c %a . "$TMPDIR") >&2; exit 1')
+    before = os.umask(0o027)
+    try:
+        assert "modes 777 777" in grade("ada --challenge 1 --wrap env")[1]
+    finally:
+        assert os.umask(before) == 0o027
+
+
+@pytest.mark.parametrize(
+    ("file", "first", "mode", "end"),
+    [("run", "#!{} -S", 0o644, "\n"), ("run", "#!{}", 0o755, "\r\n"), ("node.py", "", 0o644, "\n")],
+)
+def test_run_and_grade_start_the_same_scripts(file, first, mode, end, grade, monkeypatch):
+    shorten(monkeypatch, "1", time_limit=1)
+    Path("ada").mkdir()
+    Path("ada", file).write_text(f"{first.format(sys.executable)}\n{GLOMERS.read_text()}", newline=end)
+    Path("ada", file).chmod(mode)
+    expect(invoke(shlex.split(f"--challenge 1 --once --node-timeout 120 --bin ada/{file}")), 0)
+    assert grade(f"ada --challenge 1 --run ./{file}")[0] == 0
+    assert Path("ada", file).stat().st_mode & 0o777 == mode
 
 
 @pytest.mark.usefixtures("stalls")
