@@ -20,7 +20,7 @@ SHORTEST_LEASE = 2
 """The shortest Lease lasts this many seconds. A Lease counts whole seconds, and a program that misses a renewal ends,
 so one second is too little."""
 SHORTEST_RETRY = 0.25
-"""At least this many seconds pass between two renewals of a Lease."""
+"""The shortest time between two renewals of a Lease, in seconds."""
 TURNED_OFF = (
     "persistentvolume-attach-detach-controller",  # Capstan's runs instead, which is also the driver that attaches
     "legacy-serviceaccount-token-cleaner-controller",  # it needs an apiserver that notes when a token was last used

@@ -17,7 +17,7 @@ FILE = "harmless.yaml"
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """Some mutants, with the reason `why` they are harmless or the `labs` that judge them."""
+    """An entry that names some mutants, with the reason `why` they are harmless or the `labs` that judge them."""
 
     place: str
     old: str = ""

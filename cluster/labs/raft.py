@@ -53,7 +53,7 @@ class Snapshot:
 
 @dataclass(frozen=True, slots=True)
 class Stored:
-    """What the disk had at the start."""
+    """The contents of the disk at the start."""
 
     hard: HardState = HardState()
     entries: Sequence[Entry] = ()
@@ -62,26 +62,26 @@ class Stored:
 
 @dataclass(slots=True)
 class Ready:
-    """Work for the shell."""
+    """The work that a core hands to its shell."""
 
     hard: HardState | None = None
-    """To store."""
+    """The shell stores this term and vote."""
     entries: list[Entry] = field(default_factory=list)
-    """To store. They replace the log on the disk from the first one's index on."""
+    """The shell stores these entries. They replace the log on the disk from the first one's index on."""
     immediate: list[Message] = field(default_factory=list)
-    """To send at once."""
+    """The shell sends these messages at once."""
     messages: list[Message] = field(default_factory=list)
-    """To send when all that was written up to and with this Ready is durable."""
+    """The shell sends these messages once the writes of this Ready and of all earlier ones are durable."""
     committed: list[Entry] = field(default_factory=list)
-    """To apply."""
+    """The shell applies these entries to the state machine."""
     read_states: list[tuple[int | None, ...]] = field(default_factory=list)
-    """(context, index): serve that read when the index is applied; (context, None): refuse it."""
+    """For (context, index), the shell serves that read once the index is applied. It refuses (context, None)."""
     snapshot: Snapshot | None = None
-    """To store after `hard`. The state machine is restored from it if it is ahead of what is applied."""
+    """The shell stores it after `hard`, and restores the state machine from it if it is ahead of what is applied."""
     discard: int = 0
     """The stored entries up to this index are removed, after `snapshot` and before `entries` are stored."""
 
     @property
-    def writes(self) -> bool:
-        """Whether there is anything for the disk in it."""
+    def _writes(self) -> bool:
+        """Returns whether it has anything for the disk."""
         return bool(self.hard or self.entries or self.snapshot or self.discard)

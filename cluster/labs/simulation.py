@@ -108,7 +108,7 @@ class Simulation:
             problem = f"{self.max_steps:,} calls and messages by {self.now:.3f} s, the last of {host}"
             raise SolutionError(f"{problem}: messages answer each other without end, or a timer is far too short")
 
-    def reset_steps(self) -> None:
+    def _reset_steps(self) -> None:
         """Gives the next of several independent cases in a trial the whole limit of steps."""
         self._earlier_steps = self._steps
 
@@ -198,7 +198,7 @@ class _Remote:
     def __getattr__(self, name: str) -> Callable[..., Any]:
         sim, host, shell, handle = self._target
         process, path = sim.solution.process, f"{shell.__module__}:{shell.__name__}"
-        read = readers(getattr(shell, name))[1]
+        read, shown = readers(getattr(shell, name))[1], name.lstrip("_")
 
         def call(*args: Any) -> Any:
             sim.count_step(host)
@@ -206,12 +206,12 @@ class _Remote:
             try:
                 result = read(process.ask("call", handle, path, name, args))
             except NonsenseError as error:
-                raise SolutionError(f"answers nonsense: {error} ({host}, {name})") from None
+                raise SolutionError(f"answers nonsense: {error} ({host}, {shown})") from None
             except SolutionError as error:
-                raise SolutionError(f"{error} ({host}, {name})") from None
+                raise SolutionError(f"{error} ({host}, {shown})") from None
             finally:
                 if sim.trace:
-                    sim.trace.call(sim.now, host, name, args, result, process.printed)
+                    sim.trace.call(sim.now, host, shown, args, result, process.printed)
             return result
 
         setattr(self, name, call)

@@ -184,7 +184,7 @@ class _Program:
     def scores(self, lab: Lab, part: int, seeds: Sequence[int]) -> list[Score]:
         """Returns the scores of one part. A check has to hold in every seed, and a bar counts only if the part does."""
         settings = settings_of(self.argv, self.challenge.parts[part])
-        settings = replace(settings, node_timeout=NODE_SECONDS, wall_limit=RUN_SECONDS)
+        settings = replace(settings, node_timeout=NODE_SECONDS, _wall_limit=RUN_SECONDS)
         correct, bars = _check_name(settings), bars_of(settings)
         lost: dict[str, tuple[str, str]] = {}
         for seed in seeds:

@@ -41,7 +41,7 @@ class NodeRun:
 
     `messages` counts those among nodes and services, and `_requests` the steps of the clients before healing. `stderr`
     has the last lines of the node that ended the run. `_behind` is the number of seconds by which the machine fell
-    behind real time, or 0 if it kept pace. `_too_slow` says that the run was given up at its `wall_limit`. `_stray`
+    behind real time, or 0 if it kept pace. `_too_slow` says that the run was given up at its `_wall_limit`. `_stray`
     describes the first answer that named no request, and `_blamed` names the node that ended the run. `_delays`
     has the longest wait for the machine in each half second of a run in real time, sorted."""
 
@@ -80,7 +80,7 @@ def play(settings: Settings, folder: Path, replay: str = "") -> NodeRun:
         except NodeError as error:
             failure = error
         except _OvertimeError:
-            log.problem, too_slow = f"the run was given up after {settings.wall_limit:g} s of the machine's time", True
+            log.problem, too_slow = f"the run was given up after {settings._wall_limit:g} s of the machine's time", True
         behind = world._behind()
         if behind <= max(_TOLERATED_SECONDS, _TOLERATED_SHARE * world.time()):
             behind = 0.0

@@ -45,7 +45,7 @@ class NodeWorld(SimWorld):
         self._left_out = 0.0
         self._delays: dict[int, float] = {}
         """The longest that this process or a node was kept waiting by the machine, in each `_WINDOW` of the run."""
-        self._deadline = time.monotonic() + settings.wall_limit
+        self._deadline = time.monotonic() + settings._wall_limit
 
     async def boot(self, post: Post, setup: Sequence[Body]) -> None:
         """Start services and nodes; the first line of a node decides which time they run on."""

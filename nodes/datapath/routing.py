@@ -103,7 +103,7 @@ class Router:
         """Nodes whose proxies have yet to tell this process their policies. Nothing reaches or leaves their pods."""
         self._rng = rng
         self._bus: Bus | None = None
-        """Over it a student's balancer stops its proxy."""
+        """The bus over which a proxy is stopped when a student's balancer has made a mistake."""
         self._enforces = enforces
         self._outside = NodeState(OUTSIDE, EndpointBalancer("random", rng))
 

@@ -18,7 +18,7 @@ from cluster.labs.shells.lease import LeaseShell
 from cluster.world.host import Host
 
 LEAST_DURATION = 3.0
-"""Our own Lease gets longer under load, and the lab's does not. A shorter one would be lost on a busy machine."""
+"""The shortest Lease, in seconds. The lab's Lease does not grow under load, so a shorter one would be lost."""
 ROUNDING = 0.001
 """Seconds by which right solutions may differ."""
 

@@ -187,7 +187,7 @@ class StudentNode(Node):
         return first
 
     def read_index(self, context: int, now: float) -> None:
-        """Asks the core, or if its lab has no reads, waits until an empty entry that is newer than the read commits."""
+        """Starts a read. A core of a lab without reads is given an empty entry, whose commit confirms the read."""
         self._require_lead()
         if self._knows_reads:
             self._reads[context] = (self._commit, self._at(now))

@@ -45,7 +45,7 @@ async def run(host: Host, config: Config) -> None:
 
 
 class StudentSession(component.LeaderSession):
-    """One time of leading, with a new scheduler of the student's."""
+    """A period in which this host leads. Each period starts a new instance of the student's scheduler."""
 
     def __init__(self, seam: Seam, host: Host, config: component.Config, *rest: Any) -> None:
         super().__init__(host, config, *rest)

@@ -70,7 +70,7 @@ class ElectionWorld(World):
         self._sent: tuple[Packet, ...] = ()
         self._leaders: tuple[tuple[int, int], ...] = ()
         self._committed: tuple[tuple[Entry, int, int], ...] = ()
-        """Each entry with the member that applied it first, and that member's term."""
+        """The committed entries, each with the member that applied it first, and that member's term."""
         self._read_must_see = -1
         self._elections = self._writes = self._faults = 0
         for number in range(len(self._names)):

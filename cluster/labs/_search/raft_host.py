@@ -88,7 +88,7 @@ class Effect:
     wrote: bool = False
     broken: tuple[str, str] | None = None
     matters: bool = False
-    """It has more than a new state and messages, so the rules between members must be checked."""
+    """Whether the input did more than change the state and send messages, so that the rules between members apply."""
 
 
 class Members:

@@ -1,4 +1,4 @@
-"""Around one client and the server together, for more operations than a simulated network could carry in time."""
+"""A shell around one client and the server, for more operations than a simulated network could carry in time."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def _muted() -> Iterator[None]:
 
 
 class LongRunShell(Shell):
-    """Each message arrives at once, and is kept so that a copy of it can arrive much later."""
+    """A shell that delivers each message at once, and keeps it so that a copy of it can arrive much later."""
 
     def boot(self, files: dict[str, str], imports: list[str]) -> None:
         self._client = ClientShell(Modules(files, imports).load)

@@ -8,8 +8,9 @@ from cluster.labs.shells.raft import Node, RaftShell
 
 
 class _SameDraws(Random):
-    """Chance that starts over at each call of the core, so that it is no part of the core's state. The search chooses
-    which timer ends first, whatever was drawn."""
+    """A source of chance that starts over at each call of the core, so that it is no part of the core's state.
+
+    The search chooses which timer ends first, whatever was drawn."""
 
     def __reduce__(self) -> str:
         return "_CHANCE"

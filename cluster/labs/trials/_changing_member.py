@@ -68,14 +68,14 @@ class ChangingMember(SnapshotMember):
             self._due.setdefault(name, len(self.applied))
         self.take(self.shell.change_members(tuple(voters), self.now()))
 
-    def is_quorum(self, group: Iterable[str]) -> bool:
+    def _is_quorum(self, group: Iterable[str]) -> bool:
         # One call may count under one configuration, and then append the next.
         present = list(group)
         return any(has_quorum(configuration, present) for configuration in self._in_force)
 
     def _require_quorum(self, group: Sequence[str], rule: str, sentence: str) -> None:
         text = f"{sentence}; its log names {describe(self.configuration)}"
-        self.sim.require(self.is_quorum(group), "latest-quorum", text)
+        self.sim.require(self._is_quorum(group), "latest-quorum", text)
 
     def _start(self, module: str, config: Config) -> Node:
         node = super()._start(module, config)

@@ -89,7 +89,9 @@ def _await_campaign(c: Case, since: float, event: str, other: str = "") -> float
 
 
 def _require_drawn(c: Case, deadlines: set[float], since: float, event: str) -> None:
-    """Equal deadlines alone prove nothing, since a solution may wake up before its timer ends."""
+    """Requires that timeouts are drawn at random.
+
+    Equal deadlines alone prove nothing, since a solution may wake up before its timer ends."""
     if len(deadlines) == 1:
         wait = _await_campaign(c, since, event)
         same = abs(wait - min(deadlines)) < 1e-5

@@ -263,7 +263,7 @@ def kv_long_faults(sim: Simulation) -> None:
     store = Store(sim)
     store.similar_texts()
     store.absence()
-    sim.reset_steps()
+    sim._reset_steps()
     store.outage()
     store.finish()
 

@@ -295,7 +295,7 @@ def case(
 ) -> Iterator[Case]:
     """Plays a case on a new member. A `pace` other than 1 changes all times in its `Config`, each in another way."""
     sim.scene(text)
-    sim.reset_steps()
+    sim._reset_steps()
     stage = kind(sim, seating)
     member = stage.member
     member.election_seconds *= pace

@@ -109,7 +109,7 @@ class SnapshotMember(Member):
         self._owed = 0
         self._unwritten: deque[Ready] = deque()
         meta = SnapshotMeta(snapshot.index, snapshot.term)
-        self._duties = CoreDuties(self.hard, meta, self.log, self._broken, self.is_quorum)
+        self._duties = CoreDuties(self.hard, meta, self.log, self._broken, self._is_quorum)
         self.shell = self.sim.start(self.name, SnapshotShell)
         stored = Stored(self.hard, self.disk, snapshot)
         return self.shell.boot(module, config, stored, self.sim.rng.getrandbits(32), self.now())
@@ -137,7 +137,7 @@ class SnapshotMember(Member):
         for message in (*ready.immediate, *ready.messages):
             if type(message) is InstallSnapshot:
                 self._check_offer(message)
-        if ready.writes:
+        if ready._writes:
             self._unwritten.append(ready)
         super().take(replace(node, ready=whole))
         if self._owed and not self._unwritten:

@@ -29,7 +29,7 @@ _COUNTS = ("desiredNumberScheduled", "currentNumberScheduled")
 
 
 class DaemonCluster:
-    """One set and four nodes that change one at a time, so that a student can predict the figures of a run."""
+    """A cluster of one set and four nodes that change one at a time, so that a student can predict its figures."""
 
     _workers, _looks_to_settle = WORKERS, 12
 

@@ -165,7 +165,7 @@ class _Candidate:
 
 
 def _cases(sim: Simulation) -> None:
-    """All times are multiples of 1/8 s, which floats add without rounding."""
+    """Asks one candidate just before and after each limit. Times are multiples of 1/8 s, which floats add exactly."""
     candidate, rng = _Candidate(sim), sim.rng
     duration, deadline = candidate.duration, candidate.deadline
     for _ in range(20):

@@ -31,7 +31,7 @@ def _tolerates(pod: Object) -> float:
 
 
 class NodeCluster:
-    """Three nodes with two pods each, so that a student can predict the figures of a run.
+    """A cluster of three nodes with two pods each, so that a student can predict the figures of a run.
 
     Each limit in time leaves one period of room for `>` or `>=`, and one for acting on the status.
     """

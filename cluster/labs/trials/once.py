@@ -20,13 +20,13 @@ RULES = {
 }
 CLIENTS, OPERATIONS, PATIENCE = 3, 12, 60
 _LAST_OPERATIONS = (_PING, "pay 1", _PING)
-"""All clients ask for these texts, with the same numbers of operations behind them."""
+"""The texts that every client asks for last, each after the same number of earlier operations."""
 _LOST_IN_A_ROW = 120
 _EARLY, _LATE = (700, 950, 1100, 1200), (1800, 2150, 2400)
 """The operations after which memory is measured. It is measured often, since a bounded log may shrink and refill."""
 _LONG_EVERY = 10
-"""Other seeds make a tenth of those operations. A server that searches a growing list would else run out of CPU, and
-lose all points for a mistake that costs 14."""
+"""Only one in so many seeds makes all of those operations, and the others make a tenth. Otherwise a server that
+searches a growing list would run out of CPU, and lose all points for a mistake that costs 14."""
 _SLACK = 6
 """The values by which counters and texts of the same kind may differ in size."""
 

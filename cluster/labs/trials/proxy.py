@@ -34,7 +34,7 @@ def _address(service: Object, port: Object) -> str:
 
 
 class Proxy:
-    """Two Services, of which cart has affinity, so that a student can predict the figures of a run."""
+    """A cluster of two Services, of which cart has affinity, so that a student can predict the figures of a run."""
 
     def __init__(self, sim: Simulation) -> None:
         self.sim, self.affinity = sim, sim.parameters.get("affinity_seconds", 10_800)
@@ -214,7 +214,7 @@ class _VariedProxy(Proxy):
     def _deliver(self, objects: Objects) -> None:
         before, self._owners = self._owners, {}
         super()._deliver(objects)
-        earlier, self._labels = self._labels, self.shell.labels()
+        earlier, self._labels = self._labels, self.shell._labels()
         changed = {labels_of(obj).get(LABEL, name_of(obj)) for obj in objects.changes[-1] if obj}
         for name, service in self.services.now.items():
             for port in service["spec"]["ports"]:
@@ -287,7 +287,7 @@ class _VariedProxy(Proxy):
             self.connect(rng.choice(addresses), rng.choice(_CLIENTS) if rng.random() < 0.7 else next(self._clients))
 
     def crowd(self) -> None:
-        """Many clients connect to one address, and some come back after a slice of its Service has changed."""
+        """Connects many clients to one address, and some of them again after a slice of its Service has changed."""
         rng = self.sim.rng
         shared = [address for address, endpoints in self.rules.items() if len(endpoints) > 1]
         if addresses := [address for address in shared if self._sticky(self._owners[address])]:
@@ -302,7 +302,7 @@ class _VariedProxy(Proxy):
                 self.connect(address, client)
 
     def tour(self) -> None:
-        """One client connects to all addresses, and again at the last moment of its affinity."""
+        """Connects one client to all addresses, and again at the last moment of its affinity."""
         client = next(self._clients)
         for pause in (0, self.affinity):
             self.sim.run(pause)

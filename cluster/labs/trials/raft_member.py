@@ -59,7 +59,7 @@ class Member:
         self._clock = max(self._clock, self.sim.now * self.clock_rate)
         return self._clock
 
-    def is_quorum(self, group: Iterable[str]) -> bool:
+    def _is_quorum(self, group: Iterable[str]) -> bool:
         return is_quorum(self.sim, group)
 
     def boot(self) -> None:
@@ -71,7 +71,7 @@ class Member:
         self._number, self._timer, self._idle_at, self._led = 0, inf, 0.0, 0
         self._voters: dict[int, set[str]] = defaultdict(lambda: {self.name})
         self._acks: dict[tuple[int, str], int] = defaultdict(int)
-        self._duties = CoreDuties(self.hard, SnapshotMeta(), self.log, self._broken, self.is_quorum)
+        self._duties = CoreDuties(self.hard, SnapshotMeta(), self.log, self._broken, self._is_quorum)
         times = self.heartbeat_seconds, self.election_seconds
         config = Config(self.name, member_names(sim), *times, lease_clock_error=self.clock_error)
         self.take(self._start(sim.parameters.get("module", "raft"), config))
@@ -106,7 +106,7 @@ class Member:
             self._on_role_change(before)
         for message in ready.immediate:
             self._send(message)
-        if ready.writes:
+        if ready._writes:
             self._writes.append((self._number, ready, []))
             self._idle_at = max(self._idle_at, self.sim.now) + self.sync_seconds
             self.sim.later(self._idle_at - self.sim.now, self._synced, self._life)
@@ -137,7 +137,7 @@ class Member:
             raise SolutionError(f"answers nonsense: {problem} ({self.name})")
 
     def _require_quorum(self, group: Sequence[str], rule: str, sentence: str) -> None:
-        self.sim.require(self.is_quorum(group), rule, sentence)
+        self.sim.require(self._is_quorum(group), rule, sentence)
 
     def _on_role_change(self, before: Node) -> None:
         node = self.node

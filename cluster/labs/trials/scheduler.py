@@ -39,7 +39,7 @@ def _ports(pod: Object) -> set[int]:
 
 
 class Placement:
-    """Three equal nodes and simple pods, so that a student can predict the figures of a run.
+    """A cluster of three equal nodes and simple pods, so that a student can predict the figures of a run.
 
     A decision is judged by what the scheduler could know: what its watch has delivered, and its own binds.
     """
