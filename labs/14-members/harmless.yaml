@@ -57,11 +57,6 @@
     - 'if not 0 != len(voters) <= MOST_VOTERS:'
   why: A length is never negative.
 - place: 'raft.py Node.change_members'
-  old: 'ready = [name for name in self.joining if self.match[name] >= self.commit]'
-  new:
-    - 'ready = [name for name in self.joining if self.match[name] == self.commit]'
-  why: A new member that is ahead of the commit index gets its vote at a later request.
-- place: 'raft.py Node.change_members'
   old: 'self.append_voters((*present, ready[0]), now)'
   new:
     - 'self.append_voters((*present, ready[-1]), now)'

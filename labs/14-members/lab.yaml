@@ -1,4 +1,5 @@
 title: Change the members
+version: 2
 hours: 12
 builds_on: {raft.py: 13-snapshots}
 imports: [cluster.labs.raft]

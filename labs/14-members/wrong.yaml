@@ -32,7 +32,11 @@ cut-change-stays:
 vote-at-once:
   check: catch-up-first
   says: had acknowledged 0 of the \d+ entries that were committed
-  replace: {" if self.match[name] >= self.commit]": "]"}
+  replace: {" if self.match[name] >= self.joining[name]]": "]"}
+waits-for-the-latest-commit:
+  check: change-completes
+  says: has not committed the voters .* in 30 s of steady writes
+  replace: {">= self.joining[name]]": ">= self.commit]"}
 removed-leader-stays:
   check: leader-leaves
   says: still leads 1 s after it has committed its own removal

@@ -40,9 +40,13 @@
   new: ['if True:']
   why: After each configuration a group then hands its shards to itself, which needs no other group and takes milliseconds.
 - place: shards.py Server.on_run
-  old: 'if number > shard["sessions"].get(client, [0])[0]:'
-  new: ['if number > shard["sessions"].get(client, [-1])[0]:']
+  old: last = shard["sessions"].get(client, [0])[0]
+  new: ['last = shard["sessions"].get(client, [-1])[0]']
   why: A client's numbers begin at 1.
+- place: shards.py Server.on_run
+  old: 'if number > last:'
+  new: ['if number != last:']
+  why: A lower number has returned before.
 - place: shards.py Server.on_run
   old: 'if index < max(shards_of(steps)):'
   new: ['if index != max(shards_of(steps)):']

@@ -1,4 +1,5 @@
 title: Shards that move, and transactions across two
+version: 2
 hours: 16
 extends: 03-log
 builds_on: {raft.py: 04-disks}

@@ -77,3 +77,7 @@ impatient:
   check: message-budget
   says: budget
   replace: {"self.steps])\n        self.host.set_timer(RETRY_SECONDS)": "self.steps])\n        self.host.set_timer(0.002)"}
+old-request-gets-half-of-the-results:
+  check: own-answer
+  says: gave the answer
+  replace: {"        if number < last:\n            return\n": ""}

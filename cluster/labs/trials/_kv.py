@@ -31,6 +31,8 @@ LONG_SEEDS = 12
 ABSENCE, OUTAGE = 65.0, 100.0
 """The seconds of the two long faults. A pause between retries that doubles without a limit misses the end of one."""
 MEMORY_GROWTH = 240
+MANY_SEEDS, MANY_OPERATIONS = 40, 270
+"""In one of so many seeds a client does so many operations, which are more than one byte can count."""
 _KINDS: dict[str, tuple[Kind, type]] = {
     "get": ("read", str),
     "put": ("write", NoneType),
@@ -268,4 +270,25 @@ def kv_long_faults(sim: Simulation) -> None:
     store.finish()
 
 
-TRIALS = {"kv-run": kv_run, "kv-long-faults": kv_long_faults, "kv-memory": kv_memory}
+def kv_many_operations(sim: Simulation) -> None:
+    """Shows request numbers that wrap or are cut off: a new request then looks old, or an old copy looks new."""
+    if sim.seed % MANY_SEEDS != MANY_SEEDS - 1:
+        return
+    store = Store(sim)
+    client = store.clients[0]
+    for number in range(1, MANY_OPERATIONS + 1):
+        sim.scene(f"nothing fails, and {client.name} begins its operation number {number}")
+        store.call(client, ["append", LIST, str(number)])
+    sim.scene(f"after {MANY_OPERATIONS} operations of {client.name}, copies of its old messages arrive")
+    old = [letter for letter in store.letters if letter.src == client.name]
+    store.repeat(sim.rng.sample(old, min(len(old), 30)), 0.1)
+    sim.run(0.3)
+    store.call(client, ["get", LIST])
+
+
+TRIALS = {
+    "kv-run": kv_run,
+    "kv-long-faults": kv_long_faults,
+    "kv-many-operations": kv_many_operations,
+    "kv-memory": kv_memory,
+}

@@ -264,6 +264,23 @@ def _waiting_cases(sim: Simulation) -> None:
             c.change_to([c.name, c.a], silent)
 
 
+def _lagging_case(sim: Simulation) -> None:
+    with _case(sim, "writes go on, and a new member answers each message only after the next write") as c:
+        c.take_over(log_of(1))
+        voters, end, seen = [*c.founders, c.x], sim.now + CHANGE_SECONDS, 0
+        while sim.now < end and c.member.leads and not c.member.has_reached(voters):
+            c.member.change_members(voters)
+            for _ in range(2):
+                late, seen = [message for _, message in c.history[seen:] if message.dst == c.x], len(c.history)
+                c.propose(b"steady")
+                c.serve(ASK_SECONDS / 2, silent=[c.x])
+                for reply in filter(None, map(c.answer, late)):
+                    c.give(reply)
+        text = f"has not committed the voters {names(voters)} in {CHANGE_SECONDS:g} s of steady writes"
+        c.insist(c.member.leads, "steady-leader", "gave up the lead, though its peers answer")
+        c.require(c.member.has_reached(voters), "change-completes", f"{text}, though {c.x} is only a little behind")
+
+
 def _second_lead_case(sim: Simulation) -> None:
     with _case(sim, "a leader is asked for a new member, loses the lead, and is asked again in a later term") as c:
         c.take_over(log_of(1))
@@ -411,6 +428,7 @@ def member_cases(sim: Simulation) -> None:
         _limit_case(sim)
         _second_lead_case(sim)
         _shrinking_cases(sim)
+        _lagging_case(sim)
 
 
 TRIALS = {"member-cases": member_cases}

@@ -381,6 +381,26 @@ class Shards(Service):
         self.settle()
         self.call(client, [["get", self.key(shard)]])
 
+    def old_requests(self, *pair: int) -> None:
+        """Lets copies of a client's earlier requests reach both shards while its next transaction is half done."""
+        sim, client, first = self.sim, self.clients[0], len(self.letters)
+        for shard in pair:
+            self.call(client, self.touch(shard))
+        old = [letter for letter in self.letters[first:] if letter.src == client.name][-16:]
+        for group in (self.owners[shard] for shard in pair):
+            lost = f"no message of group {group} reaches another group"
+            sim.scene(f"{lost}, and copies of earlier requests of {client.name} arrive", "loss")
+            self.intercept = partial(self._leaves, group)
+            self.ask(client, self.touch(*pair))
+            for seconds in (0.3, 0.2):
+                self.repeat(old, 0.05)
+                sim.run(seconds)
+            sim.scene("the fault ends")
+            self.settle()
+
+    def _leaves(self, group: str, letter: Letter) -> bool:
+        return self.between_groups(letter) and letter.src in self.servers_of[group]
+
     def owners_alone(self) -> None:
         for group in GROUPS:
             self.sim.scene(f"the clients reach only group {group}", "partition")
@@ -427,6 +447,7 @@ def shard_moves(sim: Simulation) -> None:
     shards.call(client, [["get", shards.key(filled, 2)]])
     shards.uninformed_leader(passing)
     shards.stale_leader(staying, filled)
+    shards.old_requests(staying, stuck_out)
     shards.judge_history()
 
 

@@ -169,7 +169,7 @@ class Node:
     def lead(self, now):
         self.role, self.leader = "leader", self.config.id
         self.tried = dict.fromkeys(self.others(), self.last())
-        self.match, self.next_snapshot, self.joining = Counter(), Counter(), []
+        self.match, self.next_snapshot, self.joining = Counter(), Counter(), {}
         self.propose([b""], now)
 
     def change_members(self, voters, now):
@@ -177,10 +177,11 @@ class Node:
         if not 0 < len(voters) <= MOST_VOTERS:
             return
         index, present = self.configuration_at(self.last())
-        self.joining = [name for name in voters if name not in present]
+        # Each new member has a fixed entry to reach, since under steady writes it may never have the latest one.
+        self.joining = {name: self.joining.get(name, self.last()) for name in voters if name not in present}
         if index > self.commit or self.term_at(self.commit) != self.term:
             return
-        ready = [name for name in self.joining if self.match[name] >= self.commit]
+        ready = [name for name in self.joining if self.match[name] >= self.joining[name]]
         # A voter that is down goes first, since the fewer voters that remain might have no quorum without it.
         order = [*sorted(self.others(), key=lambda name: self.match[name]), self.config.id]
         leaving = [name for name in order if name not in voters]

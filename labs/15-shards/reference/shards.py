@@ -99,7 +99,11 @@ class Server:
         shard = self.shards.get(index)
         if not shard:
             return
-        if number > shard["sessions"].get(client, [0])[0]:
+        last = shard["sessions"].get(client, [0])[0]
+        # An old request gets no answer: the session may hold a later transaction's results from this shard alone.
+        if number < last:
+            return
+        if number > last:
             if shard["lock"]:
                 return
             if index < max(shards_of(steps)):

@@ -110,11 +110,12 @@ JOINT_WITH_LEARNERS = """
     def compact(self, index, data):
         self.adopt(Snapshot(index, self.term_at(index), data, self.whole(index)[1]))
     def lead(self, now):
-        self.wish = None
+        self.wish, self.goals = None, {}
         super().lead(now)
     def change_members(self, voters, now):
         if 0 < len(voters) <= MOST_VOTERS:
             self.wish = tuple(sorted(voters))
+            self.goals = {name: self.goals.get(name, self.commit) for name in voters}
             self.go_on(now)
     def step(self, message, now):
         super().step(message, now)
@@ -131,7 +132,7 @@ JOINT_WITH_LEARNERS = """
             return
         elif new != latest.learners:
             following = Configuration(latest.voters, new)
-        elif set(wish) != set(latest.voters) and all(self.match[name] >= self.commit for name in new):
+        elif set(wish) != set(latest.voters) and all(self.match[name] >= self.goals[name] for name in new):
             following = Configuration(wish, (), latest.voters)
         else:
             return

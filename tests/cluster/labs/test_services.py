@@ -78,6 +78,14 @@ def test_a_long_fault_shows_what_ends_with_time(mistake, process):
     assert (sim.error, list(sim.failures)) == ("", [rule])
 
 
+def test_request_numbers_that_wrap_lose_points(process):
+    lab, replace = shipped_lab("kv"), {"self.number += 1": "self.number = (self.number + 1) % 256"}
+    files = edited(lab.files("reference", PARAMETERS), replace, "")
+    (sim,) = grading.play(Solution(lab, files, PARAMETERS, process), lab.public - 1, trials=["kv-many-operations"])
+    assert (sim.error, list(sim.failures)) == ("", ["answers-resume"])
+    assert "begins its operation number 256" in sim.failures["answers-resume"].after
+
+
 def test_a_group_that_gives_up_a_move_loses_points(process):
     lab = shipped_lab("shards")
     replace = {"for index in self.leaving:": "for index in self.leaving if self.host.now < 30 else ():"}
