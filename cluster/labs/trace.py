@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import fields, is_dataclass
+from functools import cache
 from typing import Any
 from zlib import crc32
 
@@ -63,11 +64,20 @@ class Trace:
         self.lines.append(f"{now:8.3f} {host:<10} {text if text.isprintable() else one_line(text, 4000)}")
 
 
+@cache
+def _blanks(kind: type) -> list[tuple[str, tuple[Any, ...]]] | None:
+    """Returns the fields of a dataclass with the values that are not shown, or None for another type."""
+    return [(f.name, (f.default, [], (), None)) for f in fields(kind)] if is_dataclass(kind) else None
+
+
 def _brief(value: Any, unpacks: bool) -> str:
     """As repr, without fields that are empty or have their default."""
-    if is_dataclass(value):
-        shown = [(f.name, v) for f in fields(value) if (v := getattr(value, f.name)) not in (f.default, [], (), None)]
-        return f"{type(value).__name__}({', '.join(f'{name}={_brief(v, unpacks)}' for name, v in shown)})"
+    kind: type = type(value)
+    if kind is int or kind is str:
+        return repr(value)
+    if (blanks := _blanks(kind)) is not None:
+        shown = [f"{name}={_brief(v, unpacks)}" for name, blank in blanks if (v := getattr(value, name)) not in blank]
+        return f"{kind.__name__}({', '.join(shown)})"
     if isinstance(value, list | tuple):
         return f"[{', '.join(_brief(item, unpacks) for item in value)}]"
     # Most single bytes are the encoding of a number, and a Raft's own bytes may be no encoding at all.

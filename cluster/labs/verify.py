@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from math import gcd
 from statistics import median
 
 from cluster.errors import UsageError
@@ -84,6 +85,8 @@ def _catch(solution: Solution, wrong: WrongSolution, student: int) -> Line:
     checks = solution.lab.checks
     check, failed = checks[wrong.check], 0
     seeds = grading.hidden_seeds(solution.lab, b"verify", str(student))
+    # Labs keep their costly cases for seeds that are multiples of small numbers, so those follow the first seed.
+    seeds[1:] = sorted(seeds[1:], key=lambda seed: -gcd(seed, 240))
     trials: list[str] = []
     for seed in seeds:
         for sim in grading.play(solution, seed, stop_at=wrong.check, trials=trials):

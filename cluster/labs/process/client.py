@@ -103,7 +103,7 @@ class SolutionProcess:
             raise UsageError(f"no process for solutions: {error}", place=place, remedy=remedy) from None
 
     def _exchange(self, request: bytes) -> bytes:
-        sources = [self._out, self._err]
+        sources, begun = [self._out, self._err], False
         while True:
             try:
                 request = request and request[os.write(self._in, request) :]
@@ -121,6 +121,9 @@ class SolutionProcess:
             elif readable:
                 if not (data := os.read(self._out, 1 << 16)):
                     raise SolutionError(self._cause_of_end())
+                if not begun and int.from_bytes(data[:4]) + 4 == len(data):  # nearly every answer comes in one piece
+                    return data[4:]
+                begun = True
                 if frames := self._frames.feed(data):
                     return frames[0]
             elif not writable and not self._is_starved():

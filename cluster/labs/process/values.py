@@ -6,6 +6,7 @@ import reprlib
 from collections.abc import Callable, Sequence
 from dataclasses import fields
 from functools import cache
+from operator import attrgetter
 from types import NoneType, UnionType
 from typing import Any, get_args, get_origin, get_type_hints
 
@@ -23,11 +24,17 @@ def _field_names(kind: type) -> tuple[str, ...]:
     return tuple(field.name for field in fields(kind))
 
 
-def _flatten(value: Any) -> list[Any]:
-    kind: type = type(value)
+@cache
+def _flattener(kind: type) -> Callable[[Any], Sequence[Any]]:
     if not hasattr(kind, "__dataclass_fields__"):
         raise NonsenseError(f"a value of type {kind.__name__} cannot be sent")
-    return [kind.__name__, *[getattr(value, name) for name in _field_names(kind)]]
+    names = _field_names(kind)
+    return attrgetter("__class__.__name__", *names) if names else lambda _: [kind.__name__]
+
+
+def _flatten(value: Any) -> Sequence[Any]:
+    kind: type = type(value)
+    return _flattener(kind)(value)
 
 
 encode: Callable[[Any], bytes] = msgpack.Packer(default=_flatten, unicode_errors="replace").pack
@@ -64,7 +71,7 @@ def reader(hint: Any, place: str) -> Reader:
             if type(value) in plain and value == value:
                 return value
         elif item is not None:
-            return collect(map(item, value))
+            return collect(map(item, value)) if value else collect()
         elif value and type(value[0]) is str and value[0] in classes:
             return classes[value[0]](value)
         raise NonsenseError(f"{place} is {reprlib.repr(value)}, not {wanted}")
@@ -76,10 +83,21 @@ def reader(hint: Any, place: str) -> Reader:
 def _class_reader(kind: Any) -> Reader:
     hints = get_type_hints(kind)
     parts = [reader(hints[name], f"{kind.__name__}.{name}") for name in _field_names(kind)]
+    # Calls of the parts are much of a grade's time, so each row of types is checked once. Later values with that
+    # row need only their lists and floats read.
+    unsettled: dict[tuple[type, ...], list[int]] = {}
 
     def read(value: list[Any]) -> Any:
-        if len(value) != len(parts) + 1:
+        items = value[1:]
+        row = tuple(map(type, items))
+        if (places := unsettled.get(row)) is not None:
+            for place in places:
+                items[place] = parts[place](items[place])
+            return kind(*items)
+        if len(items) != len(parts):
             raise NonsenseError(f"a {kind.__name__} has the fields {', '.join(_field_names(kind))}")
-        return kind(*[part(item) for part, item in zip(parts, value[1:], strict=True)])
+        items = [part(item) for part, item in zip(parts, items, strict=True)]
+        unsettled[row] = [place for place, found in enumerate(row) if found in (list, float)]
+        return kind(*items)
 
     return read

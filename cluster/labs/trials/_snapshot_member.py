@@ -139,7 +139,7 @@ class SnapshotMember(Member):
                 self._check_offer(message)
         if ready._writes:
             self._unwritten.append(ready)
-        super().take(replace(node, ready=whole))
+        super().take(node if whole is node.ready else replace(node, ready=whole))
         if self._owed and not self._unwritten:
             self._check_size()
         if self.compact_every and len(self.applied) >= max(self._taken, self._newest) + self.compact_every:
