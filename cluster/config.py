@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import Any, TypeVar
 
+from cluster._cluster_names import check_member_name
 from cluster.errors import UsageError
 
 T = TypeVar("T")
@@ -152,7 +153,9 @@ class Timing:
         return Timing(**values)
 
 
-PROFILES: Mapping[str, Timing] = {"kubernetes": Timing(), "fast": Timing().scaled(20)}
+_FAST = 20
+PROFILES: Mapping[str, Timing] = {"kubernetes": Timing(), "fast": Timing().scaled(_FAST)}
+_MAX_MEMBERS = 10
 
 ENGINES = ("raft", "eventual", "etcd", "raftos")
 ADDONS = ("dns", "ingress", "cloud")
@@ -208,6 +211,68 @@ class Etcd:
         for holds, what, right in checks:
             if not holds:
                 raise UsageError(what, place="etcd", remedy=right)
+
+
+@dataclass(frozen=True, slots=True)
+class _FederationSettings:
+    """The switch and the intervals of a federation's controllers, in seconds. The defaults are Karmada's."""
+
+    failover: bool = False
+    """Whether a NoExecute taint evicts what runs in a member."""
+    status_update: float = 10.0
+    """A member's health is probed this often."""
+    failure_threshold: float = 30.0
+    """A Ready member has to fail its probes for this long before it is not Ready."""
+    success_threshold: float = 30.0
+    """A member that is not Ready has to pass its probes for this long before it is Ready again."""
+    lease_duration: float = 40.0
+    lease_renew: float = 10.0
+    """An agent renews its Lease in the hub this often."""
+    monitor_period: float = 5.0
+    monitor_grace: float = 40.0
+    """A member from which no status and no renewal has come for this long gets Ready=Unknown."""
+    startup_grace: float = 60.0
+    """This takes the place of `monitor_grace` for a member that has never reported."""
+    eviction_interval: float = 2.0
+    """This much time passes between two evictions."""
+    graceful_eviction: float = 600.0
+    """An evicted copy stays for at most this long while its replacement is not healthy."""
+
+    def scaled(self, factor: float) -> _FederationSettings:
+        intervals: dict[str, Any] = {k: v / factor for k, v in dataclasses.asdict(self).items() if k != "failover"}
+        return dataclasses.replace(self, **intervals)
+
+
+@dataclass(frozen=True, slots=True)
+class _Member:
+    """A member as it is created and registered. Afterwards its own spec and its Cluster in the hub are what counts."""
+
+    masters: int = 1
+    workers: int = 2
+    pull: bool = False
+    """Whether an agent in the member fetches its Works. Otherwise the hub pushes them."""
+    labels: Mapping[str, str] = field(default_factory=dict)
+    provider: str = ""
+    region: str = ""
+    zones: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class _Federation:
+    """The clusters that run in a hub's world, by name."""
+
+    members: Mapping[str, _Member] = field(default_factory=dict)
+    failover: bool = False
+
+    def __post_init__(self) -> None:
+        for name in self.members:
+            check_member_name(name, "members")
+        if len(self.members) > _MAX_MEMBERS:
+            remedy = f"at most {_MAX_MEMBERS}"
+            raise UsageError(f"{len(self.members)} members are too many", place="members", remedy=remedy)
+
+    def settings(self, profile: str) -> _FederationSettings:
+        return _FederationSettings(self.failover).scaled(_FAST if profile == "fast" else 1)
 
 
 def _labs_in(replace: Mapping[str, str]) -> dict[str, str]:
@@ -275,6 +340,8 @@ class ClusterSpec:
     """Whether kubelets download the images that were neither loaded nor built. If not, they contact no registry."""
     scheduler_config: Mapping[str, Any] = field(default_factory=dict)
     """The schedulers' KubeSchedulerConfiguration as plain data. It is empty for the default profile."""
+    federation: _Federation | None = None
+    """With it the cluster is the hub of a federation. A member's spec is that of any other cluster."""
 
     def __post_init__(self) -> None:
         checks = (
@@ -299,6 +366,7 @@ class ClusterSpec:
             (not self.pack or self.runtime == "simulated", "pack", "--pack 0, or --runtime simulated"),
             (1 <= self.subnet <= 254, "subnet", "1 to 254"),
             (self.engine == "etcd" or self.etcd is None, "etcd", "URLs (--etcd) only with engine etcd"),
+            (self.federation is None or not self.workers, "workers", "0, since a hub runs no pods"),
         )
         for holds, name, right in checks:
             if not holds:

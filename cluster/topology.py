@@ -10,6 +10,7 @@ from dataclasses import asdict, dataclass, fields
 from pathlib import PurePath
 from typing import Any
 
+from cluster._cluster_names import HUB
 from cluster.addresses import (
     _API_PORT,
     _ETCD_CLIENT_PORT,
@@ -24,7 +25,16 @@ from cluster.addresses import (
     service_cidr,
     split_machine,
 )
-from cluster.config import _LAB_PARTS, _UPSTREAM, _UPSTREAM_COMPONENTS, ClusterSpec, Etcd, _labs_in, default_pack
+from cluster.config import (
+    _LAB_PARTS,
+    _UPSTREAM,
+    _UPSTREAM_COMPONENTS,
+    ClusterSpec,
+    Etcd,
+    _labs_in,
+    _Member,
+    default_pack,
+)
 from cluster.world.host import Address
 from cluster.world.interface import Spec
 from store.engines import ENGINES
@@ -39,6 +49,8 @@ PORTS = {
     "balancer": 7007,
     "cloud": 7008,
     "cloud-controller-manager": 7009,
+    "federation-manager": 7010,
+    "federation-agent": 7011,
 }
 """Bus port of each component, on its machine's address."""
 
@@ -66,6 +78,7 @@ MODULES = (
 """Imported once by the fork server, so that each process starts with them."""
 ENGINE_MODULES = {"etcd": ("store.engines.etcd.client",), "raftos": ("store.engines.raftos.member",)}
 """Also imported when the cluster has that engine, which may need packages that are not always installed."""
+_FEDERATION = "cluster.controllers._federation.manager"
 REPLACEMENT = "cluster.world.replacement:run"
 _LAB_TARGETS = {
     "store": "cluster.labs._hosts.raft:run",
@@ -284,7 +297,32 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
     if spec.cloud:
         cloud = Spec("cluster.controllers.cloud.manager:run", common)
         hosts.append(Placement(f"cloud-controller-manager-{i}", machine, cloud))
+    if spec.federation is not None:
+        manager["hub"] = True
+        config = {**common, "settings": asdict(spec.federation.settings(spec.profile))}
+        hosts[2] = Placement(f"federation-manager-{i}", machine, Spec(f"{_FEDERATION}:run_manager", config))
     return _as_chosen(spec, hosts)
+
+
+def _member_spec(hub: ClusterSpec, member: _Member, subnet: int) -> ClusterSpec:
+    """Returns the spec of a new member. It takes from its hub what a federation's clusters have in common."""
+    shared = ("profile", "runtime", "timing", "bus_curve", "strict_images", "dns", "dns_upstream", "pull")
+    return ClusterSpec(member.masters, member.workers, subnet=subnet, **{name: getattr(hub, name) for name in shared})
+
+
+def _agent_hosts(hub: ClusterSpec, member: ClusterSpec) -> list[Placement]:
+    """Returns the hosts, under the member's names, that a member has in addition if it pulls."""
+    assert hub.federation is not None
+    hosts = []
+    for i, machine in enumerate(masters(member)):
+        config = {
+            "apiservers": apiservers(member, i),
+            "timing": asdict(member.timing),
+            "settings": asdict(hub.federation.settings(hub.profile)),
+            "hub_apiservers": tuple(f"{HUB}.{name}" for name in apiservers(hub, i)),
+        }
+        hosts.append(Placement(f"federation-agent-{i}", machine, Spec(f"{_FEDERATION}:run_agent", config)))
+    return hosts
 
 
 def cloud_hosts(spec: ClusterSpec, folders: ClusterPaths | None) -> list[Placement]:

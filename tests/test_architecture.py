@@ -19,6 +19,8 @@ MAX_FILE, MAX_FUNCTION = 800, 100
 """Lines. Only the absurd is refused: a file has one job, and is split when it has two."""
 
 GROUND = (
+    "cluster._cluster_names",
+    "cluster.world._member_host",
     "cluster.backoff",
     "cluster.errors",
     "cluster.program",
@@ -75,7 +77,8 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster.addresses": ("cluster.errors",),
     "cluster.documents": ("cluster.errors",),
     "cluster.units": ("cluster.errors",),
-    "cluster.config": ("cluster.errors",),
+    "cluster.config": ("cluster._cluster_names", "cluster.errors"),
+    "cluster._cluster_names": ("cluster.errors",),
     "cluster.wire": ("cluster.world.host",),
     "cluster.world": GROUND,
     "cluster.world.sim": GROUND,
@@ -83,9 +86,16 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster.rpc": ("cluster.rpc_batching", "cluster.stream", *GROUND),
     "cluster.rpc_batching": GROUND,
     "cluster.stream": GROUND,
-    "cluster.topology": ("cluster.addresses", "cluster.config", "cluster.world", "store.engines"),
+    "cluster.topology": (
+        "cluster._cluster_names",
+        "cluster.addresses",
+        "cluster.config",
+        "cluster.world",
+        "store.engines",
+    ),
     "cluster.api": ("cluster.errors",),
     "cluster.scenario": (
+        "cluster._cluster_names",
         "cluster._simulated",
         "cluster.documents",
         "cluster.errors",
@@ -98,6 +108,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster.quantiles": (),
     "cluster.images": ("cluster.config", "cluster.errors", "cluster.units", "cluster.world.proc"),
     "cluster.history": (
+        "cluster._cluster_names",
         "cluster.documents",
         "cluster.api",
         "cluster.config",
@@ -107,6 +118,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster.world.journal",
     ),
     "cluster.checkers": (
+        "cluster._cluster_names",
         "cluster.quantiles",
         "cluster.history",
         "cluster.images._entry_point",
@@ -130,8 +142,10 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *TALK,
     ),
     "cluster.controllers": ("cluster.pki", *REACH),
+    "cluster.controllers._federation": ("cluster.addons", "cluster.controllers", *REACH),
     "cluster.scheduler": REACH,
     "cluster.report": (
+        "cluster._cluster_names",
         "cluster.documents",
         "cluster.quantiles",
         "cluster.history",
@@ -313,6 +327,7 @@ SHELLS_BY_FOLDER = {
     "cluster/apiserver/storage": "cacher coalesced_read encryption health",
     "cluster/client": "client election events informer reflector",
     "cluster/controllers": "manager plan_executor",
+    "cluster/controllers/_federation": "manager runner watches",
     "cluster/controllers/cloud": "manager",
     "cluster/experiments": "_container_logs _injector _membership _pod_answers cluster_setup conditions context "
     "final_state observer register runner timeline",

@@ -14,6 +14,7 @@ from functools import partial
 
 from cluster.api import meta
 from cluster.backoff import Backoff
+from cluster.client.cache import Cache
 from cluster.client.client import Client
 from cluster.client.election import Elector
 from cluster.client.informer import InformerSet
@@ -92,6 +93,7 @@ CONTROLLERS = (
     attachdetach.CONTROLLER,
     horizontalpodautoscaler.CONTROLLER,
 )
+_HUB_CONTROLLERS = (ttlafterfinished.CONTROLLER, garbage.CONTROLLER, namespace.CONTROLLER)
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,11 +104,13 @@ class Config:
     timing: Timing = field(default_factory=Timing)
     identity: SigningKeyFiles | None = None
     """The cluster's keys; None: no controllers for service accounts, tokens and certificates."""
+    hub: bool = False
+    """Whether the cluster is a federation's hub, whose workloads are only templates for its members."""
 
 
 async def run(host: Host, config: Config) -> None:
     """For ever. The controllers work whenever this host holds the Lease."""
-    await _serve(host, config, CONTROLLERS, Elector)
+    await _serve(host, config, _HUB_CONTROLLERS if config.hub else CONTROLLERS, Elector)
 
 
 async def _serve(host: Host, config: Config, chosen: Sequence[Controller], new_elector: Callable[..., Elector]) -> None:
@@ -159,11 +163,17 @@ class Runner:
     def __init__(
         self, host: Host, timing: Timing, client: Client, informers: InformerSet, controller: Controller
     ) -> None:
+        executor = PlanExecutor(client, informers.cache, _Recorder(client, controller))
+        self._set_up(host, timing, controller, informers.cache, executor)
+        for kind in controller.kinds:
+            informers.add(kind).on_change(partial(self._changed, kind))
+
+    def _set_up(self, host: Host, timing: Timing, controller: Controller, cache: Cache, executor: PlanExecutor) -> None:
         self.controller = controller
         self._host = host
         self._timing = timing
-        self._cache = informers.cache
-        self._executor = PlanExecutor(client, informers.cache, _Recorder(client, controller))
+        self._cache = cache
+        self._executor = executor
         self._memory = controller.memory()
         self._failures: dict[str, Failure] = {}
         self._observes = controller.observes
@@ -173,8 +183,6 @@ class Runner:
         self._queue = WorkQueue(
             host.rng, backoff_start=timing.queue_backoff_start, backoff_max=timing.queue_backoff_max
         )
-        for kind in controller.kinds:
-            informers.add(kind).on_change(partial(self._changed, kind))
 
     def watch_other_kinds(self, informers: InformerSet, rest: MetadataInformer) -> None:
         """For a controller with `all_kinds`: watch the others too, once all controllers have registered their kinds."""
@@ -219,16 +227,22 @@ class Runner:
 
     async def _resync(self) -> None:
         while True:
-            keys = dict.fromkeys(self.controller.extra_keys)  # queued at the end, or each slice would repeat its owners
-            for kind in self._cache.kinds() if self.controller.all_kinds else self.controller.kinds:
-                for number, obj in enumerate(self._cache.list(kind), 1):
-                    keys.update(dict.fromkeys(self.controller.keys(self._cache, kind, None, obj)))
-                    if number % RESYNC_SLICE == 0:
-                        await asyncio.sleep(0)
-            for key in keys:
-                self._queue.add(key)
-            self._wake.set()
+            await self._enqueue_all()
             await asyncio.sleep(self._timing.resync)
+
+    async def _enqueue_all(self) -> None:
+        keys = dict.fromkeys(self.controller.extra_keys)  # queued at the end, or each slice would repeat its owners
+        for kind in self._resynced_kinds():
+            for number, obj in enumerate(self._cache.list(kind), 1):
+                keys.update(dict.fromkeys(self.controller.keys(self._cache, kind, None, obj)))
+                if number % RESYNC_SLICE == 0:
+                    await asyncio.sleep(0)
+        for key in keys:
+            self._queue.add(key)
+        self._wake.set()
+
+    def _resynced_kinds(self) -> tuple[str, ...]:
+        return self._cache.kinds() if self.controller.all_kinds else self.controller.kinds
 
     async def _dispatch(self, group: asyncio.TaskGroup) -> None:
         """Plans of different keys are executed concurrently; an empty plan needs no task."""

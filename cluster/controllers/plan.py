@@ -106,8 +106,15 @@ class Ask:
     then: Callable[[Sequence[Object | StatusError]], Sequence[Action]]
 
 
+@dataclass(frozen=True, slots=True)
+class _Elsewhere:
+    """Carries out actions in the other of the two clusters between which a federation's controller works."""
+
+    actions: tuple[Action, ...]
+
+
 Write = Create | Update | Patch | Delete
-Action = Write | Emit | Verify | Purge | Recount | Ask
+Action = Write | Emit | Verify | Purge | Recount | Ask | _Elsewhere
 
 
 @dataclass(frozen=True, slots=True)

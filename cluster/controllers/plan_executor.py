@@ -31,6 +31,7 @@ from cluster.controllers.plan import (
     Update,
     Verify,
     Write,
+    _Elsewhere,
 )
 from cluster.errors import StatusError
 
@@ -96,6 +97,8 @@ class PlanExecutor:
         self._client = client
         self._cache = cache
         self._recorder = recorder
+        self._other: PlanExecutor | None = None
+        """The executor for the other cluster, if the controller works between two."""
 
     async def execute(self, plan: Plan) -> None:
         """Returns when all actions have succeeded; raises PlanFailed otherwise."""
@@ -128,6 +131,9 @@ class PlanExecutor:
             await self._recount(action)
         elif isinstance(action, Ask):
             await self._ask(action)
+        elif isinstance(action, _Elsewhere):
+            assert self._other is not None
+            await self._other.execute(Plan(action.actions))
         else:
             await self._write(action, chain)
         for event in step.events:

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol
 
 from cluster.config import parse
+from cluster.world._member_host import as_member
 from cluster.world.faults import Rule
 from cluster.world.host import Address, Component, Host
 from cluster.world.journal import Record
@@ -34,7 +35,7 @@ def resolve(spec: Spec) -> Component:
     config = parse(module.Config, spec.config, place=spec.target)
 
     async def component(host: Host) -> None:
-        await function(host, config)
+        await function(as_member(host), config)
 
     return component
 

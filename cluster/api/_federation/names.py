@@ -1,0 +1,44 @@
+"""The keys of the federation's kinds, and the names that several of its controllers share."""
+
+from __future__ import annotations
+
+CLUSTER = "Cluster.cluster.karmada.io"
+PROPAGATION_POLICY = "PropagationPolicy.policy.karmada.io"
+CLUSTER_PROPAGATION_POLICY = "ClusterPropagationPolicy.policy.karmada.io"
+OVERRIDE_POLICY = "OverridePolicy.policy.karmada.io"
+CLUSTER_OVERRIDE_POLICY = "ClusterOverridePolicy.policy.karmada.io"
+TAINT_POLICY = "ClusterTaintPolicy.policy.karmada.io"
+BINDING = "ResourceBinding.work.karmada.io"
+CLUSTER_BINDING = "ClusterResourceBinding.work.karmada.io"
+WORK = "Work.work.karmada.io"
+SERVICE_EXPORT = "ServiceExport.multicluster.x-k8s.io"
+SERVICE_IMPORT = "ServiceImport.multicluster.x-k8s.io"
+
+API_VERSIONS = {
+    CLUSTER: "cluster.karmada.io/v1alpha1",
+    PROPAGATION_POLICY: "policy.karmada.io/v1alpha1",
+    CLUSTER_PROPAGATION_POLICY: "policy.karmada.io/v1alpha1",
+    OVERRIDE_POLICY: "policy.karmada.io/v1alpha1",
+    CLUSTER_OVERRIDE_POLICY: "policy.karmada.io/v1alpha1",
+    TAINT_POLICY: "policy.karmada.io/v1alpha1",
+    BINDING: "work.karmada.io/v1alpha2",
+    CLUSTER_BINDING: "work.karmada.io/v1alpha2",
+    WORK: "work.karmada.io/v1alpha1",
+    SERVICE_EXPORT: "multicluster.x-k8s.io/v1beta1",
+    SERVICE_IMPORT: "multicluster.x-k8s.io/v1beta1",
+}
+
+APISERVERS = "federation.capstan.io/apiservers"
+"""This annotation of a Cluster says how many apiservers the member has on the bus. Without it there is one."""
+
+_EXECUTION_SPACE = "karmada-es-"
+
+
+def execution_space(cluster: str) -> str:
+    """Returns the hub's namespace for the Works of a member."""
+    return _EXECUTION_SPACE + cluster
+
+
+def cluster_of_space(namespace: str) -> str:
+    """Returns the member whose Works are in this namespace of the hub, or ""."""
+    return namespace.removeprefix(_EXECUTION_SPACE) if namespace.startswith(_EXECUTION_SPACE) else ""

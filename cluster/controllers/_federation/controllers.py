@@ -1,0 +1,15 @@
+"""The list of a federation's controllers."""
+
+from __future__ import annotations
+
+from cluster.config import _FederationSettings
+from cluster.controllers._federation.reconciler import Reconciler
+
+
+def of_hub(settings: _FederationSettings) -> list[Reconciler]:
+    return []
+
+
+def of_link(settings: _FederationSettings, cluster: str, *, pull: bool) -> list[Reconciler]:
+    """Returns the controllers between the hub and the member `cluster`."""
+    return []

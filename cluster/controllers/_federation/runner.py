@@ -1,0 +1,93 @@
+"""Runs one controller of a federation with the queue, workers and backoff of the controller manager."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import ExitStack
+from functools import partial
+from typing import cast
+
+from cluster.client.cache import Cache
+from cluster.config import Timing
+from cluster.controllers._federation.reconciler import Reconciler
+from cluster.controllers._federation.watches import BothSides, Watches
+from cluster.controllers.controller import Controller
+from cluster.controllers.manager import Runner, _Recorder
+from cluster.controllers.plan import Object
+from cluster.controllers.plan_executor import PlanExecutor
+from cluster.world.host import Host
+
+
+async def run(host: Host, timing: Timing, reconciler: Reconciler, hub: Watches, member: Watches | None = None) -> None:
+    """Reconciles until it is cancelled."""
+    with ExitStack() as listening:
+        async with asyncio.TaskGroup() as group:
+            await _Runner(host, timing, reconciler, hub, member, group, listening).run()
+
+
+class _View(BothSides):
+    objects_read = 0
+    """`Runner` measures the work of paced controllers by this. A federation has none."""
+
+
+class _Runner(Runner):
+    def __init__(
+        self,
+        host: Host,
+        timing: Timing,
+        reconciler: Reconciler,
+        hub: Watches,
+        member: Watches | None,
+        group: asyncio.TaskGroup,
+        listening: ExitStack,
+    ) -> None:
+        controller = reconciler.controller
+        self._view = _View(hub, member)
+        self._more_kinds = reconciler.more_kinds
+        self._group = group
+        self._listening = listening
+        self._watched: dict[str, None] = {}
+        self._set_up(host, timing, controller, cast(Cache, self._view), _executor(controller, hub, member))
+
+    async def run(self) -> None:
+        for kind in self.controller.kinds:
+            self._watch(kind)
+        for kind in self.controller.kinds:
+            await self._wait_listed(kind)
+        for kind in self.controller.kinds:
+            for obj in self._view.list(kind):
+                self._changed(kind, None, obj)
+        await self.lead()
+
+    def _watch(self, kind: str) -> None:
+        self._watched[kind] = None
+        side, plain = self._view.side(kind)
+        self._listening.callback(side.listen(plain, partial(self._changed, kind)))
+
+    async def _wait_listed(self, kind: str) -> None:
+        side, plain = self._view.side(kind)
+        await side.wait_listed(plain)
+
+    def _changed(self, kind: str, old: Object | None, new: Object | None) -> None:
+        if new is not None and kind in self.controller.kinds:
+            for wanted in self._more_kinds(kind, new):
+                if wanted not in self._watched:
+                    self._watch(wanted)
+                    self._group.create_task(self._begin_with(wanted))
+        super()._changed(kind, old, new)
+
+    async def _begin_with(self, kind: str) -> None:
+        await self._wait_listed(kind)
+        if self._leading:
+            await self._enqueue_all()
+
+    def _resynced_kinds(self) -> tuple[str, ...]:
+        return tuple(self._watched)
+
+
+def _executor(controller: Controller, hub: Watches, member: Watches | None) -> PlanExecutor:
+    executor = PlanExecutor(hub.client, hub.cache, _Recorder(hub.client, controller))
+    if member is not None:
+        executor._other = PlanExecutor(member.client, member.cache, _Recorder(member.client, controller))
+        executor._other._other = executor
+    return executor

@@ -1,0 +1,70 @@
+"""A hub and its members in the simulator, with a client of each."""
+
+import asyncio
+from dataclasses import dataclass
+
+import yaml
+
+from cluster._cluster_names import cluster_of
+from cluster.client.client import Client
+from cluster.config import ClusterSpec, _Federation, _Member
+from cluster.errors import StatusError
+from cluster.experiments._federation import register
+from cluster.experiments.cluster_setup import connect_client, start_cluster_hosts, wait_nodes_ready
+from cluster.topology import _agent_hosts, _member_spec, workers
+from cluster.world._member_world import MemberWorld
+from cluster.world.faults import Partition
+from cluster.world.sim import SimWorld
+
+
+@dataclass
+class Federation:
+    world: SimWorld
+    spec: ClusterSpec
+    clients: dict[str, Client]
+
+    def __getitem__(self, cluster):
+        return self.clients[cluster]
+
+    async def apply(self, text, cluster="hub"):
+        return [await self[cluster].create(obj) for obj in yaml.safe_load_all(text) if obj]
+
+    async def get(self, cluster, kind, name, namespace="default"):
+        try:
+            return await self[cluster].get(kind, name, namespace)
+        except StatusError as error:
+            if error.reason != "NotFound":
+                raise
+            return None
+
+    async def machines(self, cluster):
+        found = (status.machine for status in (await self.world.host_statuses()).values())
+        return tuple(machine for machine in dict.fromkeys(found) if cluster_of(machine) == cluster)
+
+    async def cut(self, one, other, both=True):
+        return await self.world.fault(Partition(await self.machines(one), await self.machines(other), both=both))
+
+
+def simulate(main, members=None, seed=0, failover=False, masters=1):
+    """Runs `await main(federation)` once the members' nodes are Ready. `members` maps names to `_Member`s."""
+    members = members or {"east": _Member(workers=1), "west": _Member(workers=1, pull=True)}
+    spec = ClusterSpec(masters=masters, workers=0, runtime="simulated", federation=_Federation(members, failover))
+
+    async def start(world, hub, name, subnet):
+        own, view = _member_spec(spec, members[name], subnet), MemberWorld(world, name)
+        await start_cluster_hosts(view, own)
+        for placed in _agent_hosts(spec, own) if members[name].pull else ():
+            await view.start(placed.name, placed.machine, placed.spec)
+        client = await connect_client(view, own)
+        await wait_nodes_ready(client, workers(own))
+        await register(hub, name, members[name], own)
+        return client
+
+    async def run(world):
+        await start_cluster_hosts(world, spec)
+        hub = await connect_client(world, spec)
+        clients = await asyncio.gather(*(start(world, hub, name, 78 + i) for i, name in enumerate(members)))
+        return await main(Federation(world, spec, {"hub": hub, **dict(zip(members, clients, strict=True))}))
+
+    with SimWorld(seed) as world:
+        return world.run(run(world))
