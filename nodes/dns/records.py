@@ -1,4 +1,5 @@
-"""The records of cluster.local, from Services and EndpointSlices, by Kubernetes' DNS specification 1.1.0.
+"""The records of cluster.local, from Services and EndpointSlices, by Kubernetes' DNS specification 1.1.0, and
+those of clusterset.local, from the Services that a member of a federation has imported (KEP-1645).
 
 Names are in lower case and end with a dot.
 """
@@ -11,11 +12,13 @@ from ipaddress import IPv4Address, IPv6Address, ip_address
 from typing import Any, NamedTuple
 
 from cluster.addresses import CLUSTER_DOMAIN
+from cluster.api._federation.names import IMPORTED_SERVICE, SOURCE_CLUSTER
 from cluster.api.meta import key_of, labels_of, name_of, namespace_of
 from cluster.api.views import _slice_ports
 
 Object = dict[str, Any]
 ZONE = f"{CLUSTER_DOMAIN}."
+_CLUSTERSET_ZONE = "clusterset.local."
 TTL = 5
 
 
@@ -76,7 +79,8 @@ class RecordTable:
 
     def _renew(self, key: str) -> None:
         service = self._services.get(key)
-        self._replace(key, set(_records(service, self._slices.get(key, {}).values())) if service else set())
+        slices = self._slices.get(key, {}).values()
+        self._replace(key, {*_records(service, slices), *_clusterset_records(service, slices)} if service else set())
 
     def _replace(self, key: str, records: set[Record]) -> None:
         for record in records ^ self._by_service.pop(key, set()):
@@ -107,12 +111,32 @@ def _records(service: Object, slices: Iterable[Object]) -> Iterator[Record]:
             yield _address_record(f"ns.dns.{ZONE}", address)  # the server that the SOA record names
     else:
         for slice in slices:
-            for endpoint in slice.get("endpoints") or ():
-                if (endpoint.get("conditions") or {}).get("ready") is False:
-                    continue
-                for address in filter(None, map(_parse_address, endpoint.get("addresses") or ())):
-                    host = endpoint.get("hostname") or str(address).replace(".", "-").replace(":", "-")
-                    yield from _host_records(name, f"{host}.{name}", address, _slice_ports(slice))
+            for host, address in _ready_hosts(slice):
+                yield from _host_records(name, f"{host}.{name}", address, _slice_ports(slice))
+
+
+def _clusterset_records(service: Object, slices: Iterable[Object]) -> Iterator[Record]:
+    """Yields the records of an import. Its addresses have their reverse records in cluster.local already."""
+    if not (imported := labels_of(service).get(IMPORTED_SERVICE, "").lower()):
+        return
+    spec, name = service.get("spec") or {}, f"{imported}.{namespace_of(service)}.svc.{_CLUSTERSET_ZONE}"
+    if own := _parse_address(spec.get("clusterIP", "")):
+        hosts = [(name, own, spec.get("ports") or ())]
+    else:
+        hosts = [
+            (f"{host}.{cluster}.{name}", address, _slice_ports(slice))
+            for slice in slices
+            if (cluster := labels_of(slice).get(SOURCE_CLUSTER, "").lower())
+            for host, address in _ready_hosts(slice)
+        ]
+    yield from (record for each in hosts for record in _host_records(name, *each) if record.type != "PTR")
+
+
+def _ready_hosts(slice: Object) -> Iterator[tuple[str, IPv4Address | IPv6Address]]:
+    for endpoint in slice.get("endpoints") or ():
+        if (endpoint.get("conditions") or {}).get("ready") is not False:
+            for address in filter(None, map(_parse_address, endpoint.get("addresses") or ())):
+                yield endpoint.get("hostname") or str(address).replace(".", "-").replace(":", "-"), address
 
 
 def _host_records(

@@ -31,6 +31,10 @@ API_VERSIONS = {
 APISERVERS = "federation.capstan.io/apiservers"
 """This annotation of a Cluster says how many apiservers the member has on the bus. Without it there is one."""
 
+IMPORTED_SERVICE = "multicluster.kubernetes.io/service-name"
+SOURCE_CLUSTER = "multicluster.kubernetes.io/source-cluster"
+"""These two labels say for which Service, and from which member, a Service or an EndpointSlice was imported."""
+
 _EXECUTION_SPACE = "karmada-es-"
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from cluster.config import _FederationSettings
+from cluster.controllers._federation import service_export, service_import
 from cluster.controllers._federation.reconciler import Reconciler
 
 
@@ -12,4 +13,7 @@ def of_hub(settings: _FederationSettings) -> list[Reconciler]:
 
 def of_link(settings: _FederationSettings, cluster: str, *, pull: bool) -> list[Reconciler]:
     """Returns the controllers between the hub and the member `cluster`."""
-    return []
+    return [
+        service_export.reconciler(cluster),
+        service_import.reconciler(cluster),
+    ]

@@ -161,3 +161,27 @@ OWN = {"nameservers": ["127.9.9.9"], "searches": ["x"], "options": [{"name": "nd
 def test_dns_policies(spec, values):
     pod = {"metadata": {"namespace": "shop"}, "spec": spec}
     assert list(resolver_environment(pod, "127.1.240.10").values()) == values
+
+
+def test_an_imported_service_has_names_in_clusterset_local(table, responder):
+    imported, part = "multicluster.kubernetes.io/service-name", "multicluster.kubernetes.io/source-cluster"
+    for name, address in (("web", "127.1.240.9"), ("db", "None")):
+        derived = service(f"derived-{name}", clusterIP=address)
+        derived["metadata"]["labels"] = {imported: name}
+        table.service_changed(None, derived)
+    for number, cluster in ((7, "east"), (8, "west")):
+        slice = endpoints("derived-db", endpoint(number, hostname="db-0"), endpoint(9, False), part=cluster)
+        slice["metadata"]["labels"][part] = cluster
+        table.slice_changed(None, slice)
+
+    def values(name, type="A"):
+        response = respond(responder, f"{name}.shop.svc.clusterset.local.", type)
+        return response.rcode().name, sorted(str(value) for records in response.answer for value in records)
+
+    assert values("web") == ("NOERROR", ["127.1.240.9"])
+    assert values("web", "AAAA") == ("NOERROR", [])
+    assert values("_http._tcp.web", "SRV") == ("NOERROR", ["0 100 80 web.shop.svc.clusterset.local."])
+    assert values("db") == ("NOERROR", ["127.1.16.7", "127.1.16.8"])
+    assert values("db-0.west.db") == ("NOERROR", ["127.1.16.8"])
+    assert values("empty") == ("NXDOMAIN", [])
+    assert [record.value for record in table.find(f"web.{SVC}") if record.type == "A"] == ["127.1.240.5"]
