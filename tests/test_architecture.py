@@ -327,7 +327,7 @@ SHELLS_BY_FOLDER = {
     "cluster/apiserver/storage": "cacher coalesced_read encryption health",
     "cluster/client": "client election events informer reflector",
     "cluster/controllers": "manager plan_executor",
-    "cluster/controllers/_federation": "manager runner watches",
+    "cluster/controllers/_federation": "manager probe runner watches",
     "cluster/controllers/cloud": "manager",
     "cluster/experiments": "_container_logs _injector _membership _pod_answers cluster_setup conditions context "
     "final_state observer register runner timeline",

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from cluster.api import meta
+
 CLUSTER = "Cluster.cluster.karmada.io"
 PROPAGATION_POLICY = "PropagationPolicy.policy.karmada.io"
 CLUSTER_PROPAGATION_POLICY = "ClusterPropagationPolicy.policy.karmada.io"
@@ -46,3 +48,8 @@ def execution_space(cluster: str) -> str:
 def cluster_of_space(namespace: str) -> str:
     """Returns the member whose Works are in this namespace of the hub, or ""."""
     return namespace.removeprefix(_EXECUTION_SPACE) if namespace.startswith(_EXECUTION_SPACE) else ""
+
+
+def readiness(cluster: meta.Object | None) -> str:
+    """Returns the status of a Cluster's condition Ready: "True", "False", "Unknown", or "" if it has none."""
+    return str((meta.condition(cluster or {}, "Ready") or {}).get("status", ""))

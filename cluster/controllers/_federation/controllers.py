@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 from cluster.config import _FederationSettings
-from cluster.controllers._federation import service_export, service_import
+from cluster.controllers._federation import cluster_lifecycle, cluster_status, service_export, service_import
 from cluster.controllers._federation.reconciler import Reconciler
 
 
 def of_hub(settings: _FederationSettings) -> list[Reconciler]:
-    return []
+    return [
+        cluster_lifecycle.reconciler(),
+    ]
 
 
 def of_link(settings: _FederationSettings, cluster: str, *, pull: bool) -> list[Reconciler]:
     """Returns the controllers between the hub and the member `cluster`."""
     return [
+        cluster_status.reconciler(settings, cluster),
         service_export.reconciler(cluster),
         service_import.reconciler(cluster),
     ]

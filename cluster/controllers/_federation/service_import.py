@@ -153,7 +153,7 @@ def _endpoint(source: Object, importer: str, exporter: str, trusted: bool) -> Ob
 
 
 def _is_ready(cluster: Object | None) -> bool:
-    return cluster is not None and (meta.condition(cluster, "Ready") or {}).get("status") == "True"
+    return names.readiness(cluster) == "True"
 
 
 def _write_import(
