@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 
+from cluster._cluster_names import HUB, cluster_of
 from cluster.addresses import DNS_PORT, dns_ip
 from cluster.world.proc.network._link import TIMEOUT
 from nodes.datapath.routing import End, Router
@@ -24,20 +25,22 @@ class FirstQueries:
     def __init__(self, router: Router) -> None:
         self._router = router
         self._loop = asyncio.get_running_loop()
-        self._until = 0.0
+        self._until: dict[str, float] = {}
+        """When the period of each cluster ends."""
         self._served: set[str] = set()
         self._held: dict[Callable[[], None], tuple[End, ServiceAddress]] = {}
 
-    def begin(self) -> None:
+    def begin(self, cluster: str = HUB) -> None:
         """Begins the period in which queries are held. It is called when the cluster starts, and not for a data path
         that replaces a dead one."""
-        self._until = self._loop.time() + STARTS_WITHIN
+        self._until[cluster] = self._loop.time() + STARTS_WITHIN
+        self._served = {machine for machine in self._served if cluster_of(machine) != cluster}
 
     def holds(self, source: End, to: ServiceAddress, go_on: Callable[[], None]) -> bool:
         """Returns True if the request has to wait. Then `go_on` is called later, once."""
         if to.port != DNS_PORT or not source.pod or not _is_kube_dns(to.ip):
             return False
-        if self._loop.time() >= self._until or self._is_served(source, to):
+        if self._loop.time() >= self._until.get(cluster_of(source.machine), 0.0) or self._is_served(source, to):
             return False
         self._held[go_on] = source, to
         self._loop.call_later(LONGEST_HOLD, self._release, go_on)

@@ -12,6 +12,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from random import Random
 
+from cluster._cluster_names import cluster_of, in_world
 from cluster.world._container_rules import PauseContainer, container_label
 from cluster.world.faults import OUTSIDE
 from cluster.world.host import Bus, Links
@@ -163,11 +164,12 @@ class SimulatedDataPath:
         records, self._read = self._journal[self._read :], len(self._journal)
         for record in (each for each in records if len(each) == 6):
             host, event, data = record[2], record[4], record[5]
-            machine = f"worker-{host.rpartition('-')[2]}"
+            cluster = cluster_of(host)
+            machine = in_world(cluster, f"worker-{host.rpartition('-')[2]}")
             if event == "program":
                 self._router._program(data)
             elif event == "container" and data["state"] == "running":
-                end = self._router.pods[data["ip"]] = End(data["ip"], machine, data["pod"])
+                end = self._router.pods[data["ip"]] = End(data["ip"], machine, in_world(cluster, data["pod"]))
                 ended_at = self._ended_at.get(data["id"].rpartition("/")[0], -RESTART)
                 self._running[data["id"]] = _Container(data["id"], end, ended_at + RESTART)
             elif event == "container":

@@ -1,6 +1,6 @@
 """The process of the data path, and its requests on run/network.sock (frames of `control_protocol.py`).
 
-    program {node, mode, revision, whole, set, removed, objects, lab?}    from a proxy (nodes/proxy/programmer.py)
+    program {node, mode, revision, whole, set, removed, objects, lab?, cluster?}    from a proxy (programmer.py)
     balancers {balancers}                                           from the cloud (nodes/cloud/balancers.py)
     pods {pods: [origin]}   poweroff {machine}   unreached {why}    from the interceptor
     open {protocol, from: ip, to: [ip, port], port?} -> {port, handshake, ip?} to connect to, or {errno}
@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
+from cluster._cluster_names import HUB, cluster_of, split
 from cluster.addresses import BALANCER, DNS_PORT, PORT_SHIFT, _host_ip
 from cluster.world._protocol_rules import PROTOCOL_RULES
 from cluster.world.faults import Rule
@@ -55,8 +56,8 @@ async def run(host: Host, config: Config) -> None:
     """Runs for ever."""
     path = DataPath(host)
     if not _has_started(Path(config.socket)):  # or an earlier data path had policies, which this one has to wait for
-        path._first_queries.begin()
-        asyncio.get_running_loop().call_later(_FIRST_PROGRAMS_WITHIN, path._router._awaited.clear)
+        for cluster in {HUB, *path._clusters}:
+            path._begin(cluster)
     # The supervisor looks only now and then whether this process is stopped, and would miss a short stop.
     asyncio.get_running_loop().add_signal_handler(signal.SIGCONT, host.note, "standstill", {"pid": os.getpid()})
     os.umask(0o177)
@@ -97,10 +98,13 @@ class DataPath:
         }
         self._network.on_rules(self._rules_changed)
         self._network.on_peers(self._peer_changed)
-        for name, peer in self._network.peers.items():
+        self._router._awaited.update(self._machines_with("proxy"))
+        self._clusters = set(map(cluster_of, self._router._awaited))
+        """The clusters that have proxies."""
+        self._starting: set[str] = set()
+        """The clusters whose pods still wait for the first policies of their nodes."""
+        for name in self._network.peers:
             self._peer_changed(name)
-            if name.startswith("proxy-"):
-                self._router._awaited.add(peer.machine)
         self._early: list[Callable[[], None]] | None = []
         """Requests to open a connection that came before the first list of pods, without which every pod would seem to
         be outside of the cluster. None once the list is there."""
@@ -166,16 +170,42 @@ class DataPath:
         if self._unreached and any(node.policies.objects["NetworkPolicy"] for node in self._router.nodes.values()):
             self._host.note("unenforced", {"why": min(self._unreached)})
 
+    def _machines_with(self, component: str) -> list[str]:
+        peers = self._network.peers.items()
+        return [peer.machine for name, peer in peers if split(name)[1].startswith(f"{component}-")]
+
+    def _begin(self, cluster: str) -> None:
+        """Begins the period in which a starting cluster's pods wait for their nodes' policies and for kube-dns."""
+
+        def end() -> None:
+            self._starting.discard(cluster)
+            self._router._awaited -= {node for node in self._router._awaited if cluster_of(node) == cluster}
+
+        self._starting.add(cluster)
+        self._first_queries.begin(cluster)
+        asyncio.get_running_loop().call_later(_FIRST_PROGRAMS_WITHIN, end)
+
+    def _follow_member(self, cluster: str) -> None:
+        """Notices the start of a member of a federation, which may come long after that of this process."""
+        nodes = [machine for machine in self._machines_with("proxy") if cluster_of(machine) == cluster]
+        if nodes and cluster not in self._clusters:
+            self._begin(cluster)
+        (self._clusters.add if nodes else self._clusters.discard)(cluster)
+        if cluster in self._starting:
+            self._router._awaited.update(node for node in nodes if node not in self._router.nodes)
+
     def _peer_changed(self, name: str) -> None:
-        peer = self._network.peers.get(name)
-        if peer is not None and peer.machine.startswith(("master-", "worker-", BALANCER)):
+        peer, (member, host) = self._network.peers.get(name), split(name)
+        if member and host.startswith("proxy-"):
+            self._follow_member(member)
+        if peer is not None and split(peer.machine)[1].startswith(("master-", "worker-", BALANCER)):
             self._router.machines[peer.ip] = End(peer.ip, peer.machine)
-            if own := _host_ip(int(peer.ip.split(".")[1]), name):
+            if own := _host_ip(int(peer.ip.split(".")[1]), host):
                 self._router._hosts[own] = End(own, peer.machine, host=name)
         if name == "observer" and peer is not None:  # a run begins, and reads only what is noted from now on
             self._note_unenforced()
-        if name.startswith("apiserver-"):
-            self._faults.masters = [p.machine for n, p in self._network.peers.items() if n.startswith("apiserver-")]
+        if host.startswith("apiserver-"):
+            self._faults.masters = self._machines_with("apiserver")
 
     def _program(self, message: Message) -> None:
         changed = self._router._program(message)

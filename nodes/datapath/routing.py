@@ -1,6 +1,7 @@
 """Where a connection goes: its two ends, the Service's endpoint, the links that it crosses, and what policies say.
 
-Each node decides by what its own proxy has last programmed.
+Each node decides by what its own proxy has last programmed. In a federation, machines and pods have the world's
+names here (cluster/_cluster_names.py), and a node's policies those of its own cluster.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from random import Random
 from typing import Any
 from zlib import crc32
 
+from cluster._cluster_names import HUB, cluster_of, in_world, seen_from, split
 from cluster.addresses import _API_PORT
 from cluster.api.network_policy import Decision, Direction, Peer, PolicySet
 from cluster.world.faults import OUTSIDE, POD
@@ -114,10 +116,11 @@ class Router:
 
     def _program(self, message: Mapping[str, Any]) -> list[ServiceAddress]:
         """Takes the rules and policies that a proxy has sent, and returns the addresses whose rules have changed."""
-        node = self.node(message["node"], message["mode"])
+        cluster = message.get("cluster", HUB)
+        node = self.node(in_world(cluster, message["node"]), message["mode"])
         node.revision = message["revision"]
         self._awaited.discard(node.name)
-        rules = {rule.key: rule for rule in map(ForwardingRule.from_data, message["set"])}
+        rules = {rule.key: _in_world(cluster, rule) for rule in map(ForwardingRule.from_data, message["set"])}
         removed = [ServiceAddress(*key) for key in message["removed"]]
         if message["whole"]:
             removed, node.policies = [key for key in node.rules if key not in rules], PolicySet()
@@ -160,8 +163,8 @@ class Router:
         # An external IP may be a host's own address. The data path listens there, and would connect to itself for ever.
         if target.machine == OUTSIDE or (target.host and self.is_service(to)):
             return self._to_cluster_ip(source, to, now, peek)
-        if source.host and to.port == _API_PORT and target.machine.startswith("master-"):
-            target = replace(target, host=target.machine.replace("master", "apiserver"))
+        if source.host and to.port == _API_PORT and (machine := split(target.machine)[1]).startswith("master-"):
+            target = replace(target, host=in_world(cluster_of(target.machine), machine.replace("master", "apiserver")))
         entry = self.nodes.get(target.machine)
         if entry is None or to not in entry.rules:
             return Route((source, target), source, to.port, to.protocol)
@@ -186,21 +189,34 @@ class Router:
             return False
         if route.node is None or route.rule is None:
             return True
-        rule = self._rule(route.node, route.rule.key)
+        rule = self._rule(route.hops[0], route.node, route.rule.key)
         return rule is not None and (route.endpoint in rule.endpoints or route.endpoint in rule.all_endpoints)
 
-    def _rule(self, node: NodeState, to: ServiceAddress) -> ForwardingRule | None:
-        """A client without a proxy of its own gets the newest rules."""
+    def _rule(self, source: End, node: NodeState, to: ServiceAddress) -> ForwardingRule | None:
+        """Returns the node's rule. A client without a proxy gets the newest rules of its cluster, and a client outside
+        of all clusters those of any."""
         if node is not self._outside:
             return node.rules.get(to)
-        newest = max(self.nodes.values(), key=lambda n: (n.revision, to in n.rules), default=node)
-        return newest.rules[to].for_any_node() if to in newest.rules else None
+        for cluster in self._clusters_with(to):
+            if source.machine == OUTSIDE or cluster_of(source.machine) == cluster:
+                own = (each for each in self.nodes.values() if cluster_of(each.name) == cluster)
+                newest = max(own, key=lambda n: (n.revision, to in n.rules))  # each cluster counts its own revisions
+                if to in newest.rules:
+                    return newest.rules[to].for_any_node()
+        return None
+
+    def _clusters_with(self, to: ServiceAddress) -> list[str]:
+        """Returns the clusters in which a node has a rule for this address."""
+        return sorted({cluster_of(node.name) for node in self.nodes.values() if to in node.rules})
 
     def _to_cluster_ip(self, source: End, to: ServiceAddress, now: float, peek: bool) -> Route | NoRoute:
         node = self.nodes.get(source.machine, self._outside)
-        rule = self._rule(node, to)
+        rule = self._rule(source, node, to)
         if rule is None:
-            return NoRoute(f"{node.name} has no rule for {to.ip}:{to.port}", node is self._outside)
+            reason, owners = f"{node.name} has no rule for {to.ip}:{to.port}", self._clusters_with(to)
+            if owners and source.machine != OUTSIDE and cluster_of(source.machine) not in owners:
+                reason = f"{to.ip} is a Service's address in {owners[0]}; other members need a ServiceExport of it"
+            return NoRoute(reason, node is self._outside)
         return self._to_endpoint((source,), source, node, rule, now, peek)
 
     def _to_endpoint(
@@ -230,8 +246,20 @@ class Router:
             return Decision(False, f"denied until the proxy of {own.machine} has sent its policies")
         if node is None:
             return Decision(True)
-        peers = Peer(source.ip, source.pod), Peer(target.ip, target.pod)
-        return node.policies.decide(direction, *peers, route.port, route.protocol)
+        # The name of another cluster's pod is the key of no pod here, so only an ipBlock can match it.
+        client, server = (Peer(end.ip, seen_from(cluster_of(node.name), end.pod)) for end in (source, target))
+        return node.policies.decide(direction, client, server, route.port, route.protocol)
 
     def allows(self, route: Route) -> bool:
         return self.decide(route, "Egress").allowed and self.decide(route, "Ingress").allowed
+
+
+def _in_world(cluster: str, rule: ForwardingRule) -> ForwardingRule:
+    """Returns a member's rule with the world's names for the nodes of its endpoints."""
+    if cluster == HUB:
+        return rule
+    near, every = (
+        tuple(replace(endpoint, node=in_world(cluster, endpoint.node)) for endpoint in found)
+        for found in (rule.endpoints, rule.all_endpoints)
+    )
+    return replace(rule, endpoints=near, all_endpoints=every)

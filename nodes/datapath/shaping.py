@@ -13,6 +13,7 @@ from dataclasses import replace
 from itertools import pairwise, product
 from random import Random
 
+from cluster._cluster_names import cluster_of, split
 from cluster.addresses import BALANCER
 from cluster.backoff import Backoff
 from cluster.world._protocol_rules import DnsFault, HttpFault
@@ -45,7 +46,7 @@ Effect = tuple[Rule, LinkState]
 
 
 class TrafficFaults:
-    """The rules in force, by link. `masters`: a rule that names them all also holds for the balancer before them."""
+    """The rules in force, by link. A rule that names all `masters` of a cluster also holds for its balancer."""
 
     def __init__(self, rules: RuleSet, rng: Random) -> None:
         self.rules = rules
@@ -89,9 +90,10 @@ class TrafficFaults:
         link = Link(src.name if src.pod else src.host, src.machine, dst.name if dst.pod else dst.host, dst.machine)
         if rule.matches_traffic(link):
             return True
-        if BALANCER not in link or not self.masters:
-            return False
-        return all(rule.matches_traffic(Link(*(m if n == BALANCER else n for n in link))) for m in self.masters)
+        balancer = next((end.machine for end in (src, dst) if split(end.machine)[1] == BALANCER), "")
+        masters = [each for each in self.masters if balancer and cluster_of(each) == cluster_of(balancer)]
+        links = [Link(*(master if name == balancer else name for name in link)) for master in masters]
+        return bool(links) and all(map(rule.matches_traffic, links))
 
     def _state(self, rule: Rule, src: End, dst: End) -> LinkState:
         """The pods of a machine share its link, unless the rule names them."""

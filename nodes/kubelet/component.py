@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import asyncio
 
+from cluster._cluster_names import in_world
 from cluster.client.client import Client
 from cluster.client.informer import InformerSet
 from cluster.rpc import Rpc
+from cluster.world._member_host import cluster_of_host
 from cluster.world.host import Host
 from nodes.kubelet.config import Config
 from nodes.kubelet.context import KubeletContext
@@ -65,7 +67,8 @@ async def run(host: Host, config: Config) -> None:
 def _runtime(host: Host, config: Config) -> Runtime:
     if config.runtime != "simulated":
         kind = ContainerRuntime if config.runtime == "container" else ProcessRuntime
-        return kind(host.machine, config.container_socket, config.root, config.images, config.node_ip)
+        machine = in_world(cluster_of_host(host), host.machine)
+        return kind(machine, config.container_socket, config.root, config.images, config.node_ip)
     return SimulatedRuntime(host, parse_stages(config.stages), config.images)
 
 

@@ -19,6 +19,7 @@ from cluster.client.informer import InformerSet
 from cluster.config import Timing
 from cluster.errors import StatusError, UsageError
 from cluster.rpc import Request, Rpc
+from cluster.world._member_host import cluster_of_host
 from cluster.world.host import Host
 from nodes.proxy.balance import MODES, EndpointBalancer
 from nodes.proxy.health import HealthServers
@@ -122,6 +123,7 @@ class Proxy:
         else:
             programmer = Programmer(config.container_socket, self._host.machine, *state)
         self._programmer, programmer._lab = programmer, self._lab
+        programmer._speak_for(cluster_of_host(self._host))
         informers.add("Node", fields=f"metadata.name={config.node}").on_change(self._node_changed)
         policies = informers.add("NetworkPolicy")
         exists = asyncio.Event()

@@ -10,6 +10,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from cluster._cluster_names import HUB
 from cluster.api.network_policy import PolicySet
 from cluster.backoff import Backoff
 from cluster.errors import UsageError
@@ -35,6 +36,11 @@ class Programmer:
         self._policies = policies
         self._lab: Mapping[str, Any] | None = None
         self._deliver: Callable[[dict[str, Any]], None] | None = None
+
+    def _speak_for(self, cluster: str) -> None:
+        """Says in each message whose names it has, since one data path serves all members of a federation."""
+        if cluster != HUB:
+            self._header["cluster"] = cluster
 
     async def run(self) -> None:
         """For ever: starts the data path whenever there is none, and gives it everything."""

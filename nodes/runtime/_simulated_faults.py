@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from cluster._cluster_names import in_world
 from cluster.world._container_rules import (
     KEPT_DOWN,
     OUT_OF_REACH,
@@ -15,6 +16,7 @@ from cluster.world._container_rules import (
     VolumeFault,
     container_label,
 )
+from cluster.world._member_host import cluster_of_host
 from cluster.world.api_faults import ApiFaultInjector
 from cluster.world.host import Host
 from cluster.world.ruleset import RuleSet
@@ -62,11 +64,12 @@ class FaultState:
 
 
 class SimulatedFaults:
-    """The rules in force, as one kubelet's host knows them."""
+    """The rules in force, as one kubelet's host knows them. Rules and their counts have the world's names of pods."""
 
     def __init__(self, host: Host) -> None:
         # In every world, a host reaches its rules through the injector of API faults.
         self._rules = host.faults.rules if isinstance(host.faults, ApiFaultInjector) else RuleSet()
+        self._cluster = cluster_of_host(host)
         self._known = {rule.id for rule in self._in_force()}
 
     def _in_force(self) -> list[ContainerRule]:
@@ -79,6 +82,7 @@ class SimulatedFaults:
 
     def check_start(self, pod: str, name: str) -> None:
         """Raises RuntimeFailure if a fault keeps this container down."""
+        pod = in_world(self._cluster, pod)
         for rule in self._in_force():
             if isinstance(rule, KillContainer) and rule.keep_down and rule.concerns(pod, name):
                 self._rules.count(rule.id, container_label(pod, name), "kept from starting", True)
@@ -88,14 +92,15 @@ class SimulatedFaults:
         """Brings a running container up to date with the rules, and returns whether one of them kills it.
 
         `new` has the ids of rules that meet it only now. Older rules act on it only if they have met it before."""
-        met = [r for r in self._in_force() if r.id in state.rules or (r.id in new and r.concerns(state.pod, name))]
+        pod = in_world(self._cluster, state.pod)
+        met = [r for r in self._in_force() if r.id in state.rules or (r.id in new and r.concerns(pod, name))]
         state.stood_still, state.burnt, state.changed_at = state.pause_length(now), state.stress(now).cpu, now
         state.rules = [rule.id for rule in met]
         state.paused = any(isinstance(rule, PauseContainer) for rule in met)
         state.cpu = sum(rule.cpu for rule in met if isinstance(rule, StressContainer))
         state.memory = sum(rule.memory for rule in met if isinstance(rule, StressContainer))
         for rule in (rule for rule in met if rule.id in new):
-            label = container_label(state.pod, name)
+            label = container_label(pod, name)
             if isinstance(rule, ContainerClock | VolumeFault):
                 self._rules.count(rule.id, label, OUT_OF_REACH + _NO_PROGRAM, False)
             else:

@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import Any, Literal
 from weakref import WeakValueDictionary
 
+from cluster._cluster_names import cluster_of, in_world, split
 from cluster.api._placeholders import PLACEHOLDER_ID
 from cluster.images._entry_point import is_absent
 from cluster.images.catalogue import PATH
@@ -75,7 +76,8 @@ GONE_WITHIN = 5.0
 
 
 class ProcessRuntime:
-    """See `nodes.kubelet.runtime.Runtime`."""
+    """Implements `nodes.kubelet.runtime.Runtime`. In a federation `machine` is the world's name, such as
+    `east.worker-0`, because one fork server runs the containers of all members."""
 
     _contained = False
 
@@ -151,7 +153,8 @@ class ProcessRuntime:
         except OSError as error:
             raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename}") from error
         name_server = "" if self._contained else spec.env.get("CAPSTAN_NAMESERVER", "")
-        origin = Origin(spec.ip, self._machine, f"{spec.namespace}/{spec.pod_name}", name_server, "", self._contained)
+        pod = in_world(cluster_of(self._machine), f"{spec.namespace}/{spec.pod_name}")
+        origin = Origin(spec.ip, self._machine, pod, name_server, "", self._contained)
         request |= {"op": "start", "id": spec.key.id, "machine": self._machine, "log": str(self._files.log(spec.key))}
         request |= {"origin": asdict(origin) if spec.ip else None, "memory": _memory(spec.limits, kept)}
         request["room"] = kept["room"]
@@ -400,9 +403,10 @@ class ProcessRuntime:
     # ── helpers ──────────────────────────────────────────────────────────────────────────────────────────────
 
     def _own_variables(self, spec: ContainerSpec) -> dict[str, str]:
+        _, node = split(self._machine)
         return {
             "PATH": self._path,
-            "CAPSTAN_NODE": self._machine,
+            "CAPSTAN_NODE": node,
             "CAPSTAN_IMAGE": spec.image,
             "LANG": "C.UTF-8",
             "HOME": str(self._files.home(spec.key)),
@@ -410,7 +414,7 @@ class ProcessRuntime:
             "POD_IP": spec.ip,
             "POD_NAME": spec.pod_name,
             "POD_NAMESPACE": spec.namespace,
-            "CAPSTAN_MACHINE": self._machine,
+            "CAPSTAN_MACHINE": node,
             "CAPSTAN_POD": f"{spec.namespace}/{spec.pod_name}",
         }
 
