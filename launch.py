@@ -9,6 +9,8 @@ from typing import NoReturn
 
 
 def main() -> None:
+    # Modules and the records of a run are no garbage, and the default of 700 objects has them searched again and again.
+    gc.set_threshold(10_000)
     if sys.getfilesystemencoding() == "ascii" and "-Xutf8" not in sys.orig_argv:
         # The locale C with Python's UTF-8 mode turned off: paths and arguments beyond ASCII would not be text.
         _restart("-Xutf8")

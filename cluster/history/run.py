@@ -196,3 +196,7 @@ class Run:
     """The gaps that the observer has noticed itself."""
     logs: tuple[_ContainerLog, ...] = ()
     """The ends of the logs of the containers that existed when the run ended."""
+
+    def __repr__(self) -> str:
+        """Returns a short text, because `asyncio.run` of Python 3.11 formats its result twice and discards that."""
+        return f"<Run of {self.meta.scenario!r} with seed {self.meta.seed}: {len(self.records)} records>"
