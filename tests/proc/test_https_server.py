@@ -68,8 +68,8 @@ class HttpsClient:
                 sock.sendall(raw)
             except (ConnectionError, ssl.SSLError) as error:
                 refused = error  # it may have answered, and closed, before it had read everything
-            answer = b""
-            while b"\r\n\r\n" not in answer or len(answer) < _length(answer):
+            answer, has_body = b"", not raw.startswith(b"HEAD ")
+            while b"\r\n\r\n" not in answer or (has_body and len(answer) < _length(answer)):
                 part = sock.recv(1 << 16)
                 if not part:
                     break

@@ -68,6 +68,11 @@ timeline:
 - heal: errors
 - restart: {targets: [store-2], disk: wipe}
 - wait: 500ms
+# The others refuse a member that has lost its disk, so the run would wait 20 s for equal replicas.
+- await: store is writable
+  within: 2m
+- replaceMember: store-2
+  blocking: true
 settle: 500ms
 checks:
 - linearizable: {keys: [register-0, register-1]}
