@@ -30,7 +30,9 @@ def pytest_configure(config: pytest.Config) -> None:
         "capstan", max_examples=examples.examples(100), deadline=None, suppress_health_check=[HealthCheck.too_slow]
     )
     settings.load_profile("capstan")
-    gc.set_threshold(20_000, 10, 10)
+    # A simulated cluster has about 100,000 objects. With a lower threshold, the collector goes through each world
+    # as soon as it is closed, while the test still holds it, and then once more to free it.
+    gc.set_threshold(400_000, 2, 5)
     # A shell has what it starts in the background ignore Ctrl-C, and so would the commands that are tried here.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
