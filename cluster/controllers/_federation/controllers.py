@@ -3,12 +3,21 @@
 from __future__ import annotations
 
 from cluster.config import _FederationSettings
-from cluster.controllers._federation import cluster_lifecycle, cluster_status, service_export, service_import
+from cluster.controllers._federation import (
+    cluster_lifecycle,
+    cluster_status,
+    detector,
+    scheduler,
+    service_export,
+    service_import,
+)
 from cluster.controllers._federation.reconciler import Reconciler
 
 
 def of_hub(settings: _FederationSettings) -> list[Reconciler]:
     return [
+        detector.reconciler(),
+        scheduler.reconciler(settings.failover),
         cluster_lifecycle.reconciler(),
     ]
 
