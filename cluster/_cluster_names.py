@@ -16,6 +16,8 @@ import re
 from cluster.errors import UsageError
 
 HUB = "hub"
+MEMBERS = "members"
+"""Targets and conditions name all members with this word."""
 _POD = "pod/"
 _EVERYWHERE = ("", "outside", "supervisor", "network")
 """These names belong to the world and to no cluster."""
@@ -26,6 +28,8 @@ def check_member_name(name: str, place: str) -> None:
     """Raises UsageError unless a member of a federation can have this name."""
     if name == HUB:
         raise UsageError(f"{HUB!r} is the name of the hub", place=place, remedy="choose another name, such as east")
+    if name == MEMBERS:
+        raise UsageError(f"{MEMBERS!r} stands for all members", place=place, remedy="choose another name, such as east")
     if not _MEMBER_NAME.fullmatch(name):
         remedy = "up to 48 lower-case letters, digits and inner dashes, such as east"
         raise UsageError(f"{name!r} is not a member's name", place=place, remedy=remedy)

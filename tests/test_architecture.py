@@ -329,8 +329,8 @@ SHELLS_BY_FOLDER = {
     "cluster/controllers": "manager plan_executor",
     "cluster/controllers/_federation": "manager probe runner watches",
     "cluster/controllers/cloud": "manager",
-    "cluster/experiments": "_container_logs _injector _membership _pod_answers cluster_setup conditions context "
-    "final_state observer register runner timeline",
+    "cluster/experiments": "_container_logs _federation _injector _membership _pod_answers cluster_setup conditions "
+    "context final_state observer register runner timeline",
     "cluster/experiments/cap": "clients experiment pacelc",
     "cluster/experiments/nemesis": "clock disk machine process",
     "cluster/experiments/workloads": "_own _past client http lock objects runner watch",

@@ -66,6 +66,7 @@ async def strike(standing: RunContext, scenario: Scenario, seed: int) -> RunLog:
     context.scenario = replace(scenario, seconds=0.0) if is_shared and not entry.steps and not entry.every else scenario
     context.seed, context.log = seed, RunLog(lambda: world.time() - began)
     context.deadline = began + semantics.minimum_duration(scenario.timeline) + waits + MARGIN
+    context._member_contexts = {}
     observer = Observer(context)
     timeline = (_SharedTimeline if is_shared else Timeline)(context, observer)
     try:

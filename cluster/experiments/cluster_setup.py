@@ -17,13 +17,14 @@ from cluster.api.scheduling._configuration import profiles_of
 from cluster.client.client import Client
 from cluster.config import ClusterSpec, _labs_in
 from cluster.errors import StatusError, UsageError
-from cluster.experiments.context import API_TIMEOUT, RunContext
+from cluster.experiments.context import API_TIMEOUT, RunContext, gather_all
 from cluster.experiments.nemesis.objects import write_all
 from cluster.experiments.nemesis.registry import ACTION_FUNCTIONS
 from cluster.experiments.observer import Observer, leader_of
 from cluster.experiments.workloads.objects import KIND, LABEL, NAMESPACE
 from cluster.experiments.workloads.register import PREFIX
 from cluster.rpc import Rpc
+from cluster.scenario._federation import refusals
 from cluster.scenario._upstream import check_wipe, programs_of
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import ClusterShape, Scenario, Step
@@ -57,6 +58,8 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
     if (world != "proc" or (joined and joined.runtime == "simulated")) and (places := _queries(scenario)):
         remedy = "--world proc" if world != "proc" else "a cluster whose workers are neither packed nor simulated"
         raise UsageError(_NO_COMMANDS, place=places[0], remedy=remedy)
+    for _, text, remedy in refusals(scenario.shape):  # options of `run` may have changed the shape
+        raise UsageError(text, place=scenario.place, remedy=remedy)
     engine(scenario.shape.engine)
     if joined is not None:
         _check_fits(scenario, joined)
@@ -140,6 +143,10 @@ def initial_placements(context: RunContext) -> list[Placement]:
 async def boot(context: RunContext) -> None:
     """Start all hosts of the cluster at once."""
     await asyncio.gather(*(context.world.start(p.name, p.machine, p.spec) for p in initial_placements(context)))
+    if context.spec.federation is not None:
+        from cluster.experiments._federation import boot_members
+
+        await boot_members(context)
 
 
 async def delete_workload_data(context: RunContext) -> None:
@@ -148,6 +155,9 @@ async def delete_workload_data(context: RunContext) -> None:
     await store.delete(start, prefix_end(start), timeout=API_TIMEOUT)
     if context.has_apiservers:
         await (await context.client()).delete_collection(KIND, NAMESPACE, labels=f"{LABEL}=objects")
+    for name in dict.fromkeys(each.cluster for each in context.scenario.workloads):
+        if name in context._member_names:
+            await delete_workload_data(context._in(name))
 
 
 async def wait_ready(context: RunContext, observer: Observer) -> None:
@@ -165,6 +175,19 @@ async def wait_ready(context: RunContext, observer: Observer) -> None:
         if loop.time() >= end:
             raise TimeoutError(f"not Ready within {READY_TIMEOUT:g} s: {', '.join(missing)}")
         await observer.wait_change(end - loop.time())
+    if context.spec.federation is not None:
+        await _wait_members(context, observer)
+
+
+async def _wait_members(context: RunContext, observer: Observer) -> None:
+    from cluster.experiments import _federation
+
+    for name in context._member_names:
+        try:
+            await wait_ready(context._in(name), observer._in(name))
+        except TimeoutError as error:
+            raise TimeoutError(f"{name}: {error}") from None
+    await _federation.wait_ready(await context.client(), context._member_names)
 
 
 async def _wait_controllers(client: Client, spec: ClusterSpec) -> None:
@@ -194,6 +217,9 @@ def _is_still_tainted(node: Mapping[str, Any]) -> bool:
 async def start_addons(context: RunContext, observer: Observer) -> None:
     """Install those that run as pods, unless the cluster was up before, and wait for the pods."""
     spec, environment = context.spec, context.environment
+    if spec.federation is not None:  # a hub runs no pods
+        await gather_all(*(start_addons(context._in(name), observer._in(name)) for name in context._member_names))
+        return
     wanted = spec.addons if environment.spec is None else context.scenario.shape.addons
     for name in (name for name in POD_ADDONS if name in wanted):
         from cluster.addons import ingress, install, kube_dns
@@ -226,9 +252,11 @@ def _not_ready(context: RunContext, observer: Observer) -> list[str]:
 
 async def apply_objects(context: RunContext) -> None:
     """Create the scenario's objects, in their order. StatusError if the apiserver refuses one."""
+    for name in context._member_names:
+        await apply_objects(context._in(name))
     if context.scenario.shape.objects:
         for write in await write_all(await context.client(), context.scenario.shape.objects, context.scenario.place):
-            context.wrote(write.kind.kind, write.after)
+            context.wrote(write.kind.key, write.after)
 
 
 async def restore_cluster(context: RunContext) -> None:
@@ -236,8 +264,9 @@ async def restore_cluster(context: RunContext) -> None:
     paused or down before the run stay so. If one host fails, the others are still restored."""
     world = context.world
     await world.heal()
-    for machine in context.skewed_machines:
-        await world.skew(machine)
+    for cluster in context._clusters():
+        for machine in cluster.skewed_machines:
+            await cluster.world.skew(machine)
     for name, status in (await world.host_statuses()).items():
         try:
             if status.state == "paused" and context.initial_states.get(name) != "paused":

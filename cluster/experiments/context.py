@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from random import Random
 from typing import TYPE_CHECKING, Any
 
+from cluster._cluster_names import HUB, seen_from
 from cluster.api.meta import revision_of
 from cluster.client.client import Client
 from cluster.config import PROFILES, ClusterSpec, Etcd, default_pack
@@ -19,7 +20,8 @@ from cluster.errors import UsageError
 from cluster.experiments._holds import Holds
 from cluster.experiments.run_log import RunLog
 from cluster.rpc import Rpc
-from cluster.scenario.model import ClusterShape, Scenario
+from cluster.scenario._federation import federation_of
+from cluster.scenario.model import ClusterShape, Scenario, _MemberShape
 from cluster.topology import (
     _LAB_TARGETS,
     ClusterPaths,
@@ -31,6 +33,7 @@ from cluster.topology import (
     store_machines,
     workers,
 )
+from cluster.world._member_host import as_member
 from cluster.world.host import Address, Host
 from cluster.world.interface import HostStatus, Spec, World
 
@@ -70,6 +73,8 @@ class RunEnvironment:
     """Whether the cluster gets kube-dns even if the scenario does not name that add-on."""
     dns_upstream: str = ""
     """The servers that kube-dns asks for names outside of the cluster."""
+    _members: Mapping[str, RunEnvironment] = field(default_factory=dict)
+    """The `subnet`, the `folders` and, if it is up already, the `spec` of each member of a federation."""
 
 
 SIM = RunEnvironment()
@@ -99,6 +104,7 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
             replace=shape.replace,
             store_options=shape.options if shape.engine == "etcd" else {},
             scheduler_config=shape.scheduler or {},
+            federation=federation_of(shape),
         )
     except UsageError as error:
         raise UsageError(error.args[0], place=scenario.place, remedy=error.remedy) from None
@@ -132,10 +138,46 @@ class RunContext:
     """Machines without power. The clients on them do not run."""
     _holds: Holds = field(default_factory=Holds)
     _on_power: list[Callable[[], None]] = field(default_factory=list)
+    _member_contexts: dict[str, RunContext] = field(default_factory=dict)
+
+    @property
+    def _cluster(self) -> str:
+        """The member of a federation whose names this context has. It is `hub` in a single cluster too."""
+        return str(getattr(self.world, "cluster", HUB))
+
+    @property
+    def _hub(self) -> RunContext:
+        """The context from which `_in` made this one, or else this one."""
+        return self
+
+    @property
+    def _member_names(self) -> tuple[str, ...]:
+        return tuple(self.spec.federation.members) if self.spec.federation else ()
+
+    def _in(self, cluster: str) -> RunContext:
+        """Returns the context of a member of this hub's federation. Without a name, or for `hub`, it is this one."""
+        if cluster in ("", self._cluster):
+            return self
+        if cluster not in self._member_names:
+            remedy = f"one of {', '.join((HUB, *self._member_names))}" if self.spec.federation else "leave it out"
+            raise UsageError(f"there is no member {cluster!r}", remedy=remedy)
+        from cluster.experiments._member_context import MemberContext, environment_of
+
+        known = self._member_contexts.get(cluster)
+        if known is None or known.environment.spec != environment_of(self, cluster).spec:
+            known = self._member_contexts[cluster] = MemberContext(self, cluster)
+        return known
+
+    def _clusters(self) -> list[RunContext]:
+        """Returns this context, and then those of its members."""
+        return [self, *map(self._in, self._member_names)]
 
     def _switch(self, machines: Iterable[str], *, on: bool) -> None:
         """Tells the clients on these machines that their power comes or goes."""
+        machines = tuple(machines)
         (self._switched_off.difference_update if on else self._switched_off.update)(machines)
+        for name, member in self._member_contexts.items():
+            RunContext._switch(member, (seen_from(name, machine) for machine in machines), on=on)
         for callback in self._on_power:
             callback()
 
@@ -206,16 +248,23 @@ class RunContext:
         spec, machines = self.spec, await self.machines()
         hosts = (*machines, *(host for on_it in machines.values() for host in on_it))
         workers = sum(machine.startswith("worker-") for machine in machines)
-        return ClusterShape(
+        shape = ClusterShape(
             "cluster", spec.masters, workers, spec.zones, spec.profile, spec.engine, addons=spec.addons, hosts=hosts
         )
+        if spec.federation is None:
+            return shape
+        members = {}
+        for name, member in spec.federation.members.items():
+            count = sum(machine.startswith(f"{name}.worker-") for machine in machines)
+            members[name] = _MemberShape(replace(member, workers=count))
+        return replace(shape, members=members, failover=spec.federation.failover)
 
     # ── clients ──────────────────────────────────────────────────────────────────────────────────────────────
 
     async def connect(self, name: Address, machine: str) -> Rpc:
         """Join the bus as host `name` on `machine`. A second call returns the same connection."""
         if name not in self._connections:
-            host = await self.world.join(name, machine)
+            host = as_member(await self.world.join(name, machine))
             self._connections[name] = Rpc(host, keepalive=self.spec.timing.watch_keepalive)
         return self._connections[name]
 

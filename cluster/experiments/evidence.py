@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
+from cluster._cluster_names import split
 from cluster.checkers.numbers import counted
 from cluster.experiments.context import OBSERVER
 from cluster.experiments.nemesis.action import ActionResult
@@ -151,7 +152,11 @@ def _rule_links(result: ActionResult, evidence: Mapping[str, Sequence[Count]]) -
         for src, dst, hit, passed in rows:
             pair = counts.setdefault((src, dst), [0, 0])
             pair[0], pair[1] = pair[0] + hit, pair[1] + passed
-    return [LinkCount(src, dst, *pair) for (src, dst), pair in counts.items() if src.partition("-")[0] != OBSERVER]
+    return [LinkCount(src, dst, *pair) for (src, dst), pair in counts.items() if not _is_observer(src)]
+
+
+def _is_observer(name: str) -> bool:
+    return split(name)[1].partition("-")[0] == OBSERVER
 
 
 def _describe_counts(fault: InjectedFault, links: Sequence[LinkCount]) -> str:

@@ -10,6 +10,8 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from cluster._cluster_names import HUB
+from cluster.api._federation import names as federation
 from cluster.api.kinds import KINDS as _KINDS
 from cluster.api.meta import revision_of
 from cluster.client.cache import Cache, Scope
@@ -48,6 +50,8 @@ KINDS = (
     "Event",
 )
 """The kinds that conditions, roles and checks need."""
+_OF_MEMBERS = (federation.SERVICE_EXPORT, federation.SERVICE_IMPORT)
+"""A member has these kinds only once its hub has reached it, so no condition waits for them."""
 STATUS_TIMEOUT = 1.0
 """Timeout, in seconds, of a request for the status of a store member."""
 POLL_INTERVAL = 0.05
@@ -73,7 +77,25 @@ class Observer:
         self._last_event = 0.0
         self._newest_lease = 0
         self._waiting: list[asyncio.Future[None]] = []
-        context.log.on_operation.append(self.notify)
+        self._members: dict[str, Observer] = {}
+        self._hub = self
+        if context._hub is context:
+            context.log.on_operation.append(self.notify)
+
+    def _in(self, cluster: str) -> Observer:
+        """Returns the observer of a member. It is on a machine outside of every cluster, as this one is."""
+        context = self.context._in(cluster)
+        if context is self.context:
+            return self
+        if cluster not in self._members or self._members[cluster].context is not context:
+            self._members[cluster] = Observer(context)
+            self._members[cluster]._hub = self
+        return self._members[cluster]
+
+    def _kinds(self) -> tuple[str, ...]:
+        if self.context.spec.federation is not None:
+            return (*KINDS, *federation.API_VERSIONS)
+        return KINDS if self.context._cluster == HUB else (*KINDS, *_OF_MEMBERS)
 
     async def start(self, whole_history: bool = False) -> None:
         """Watch all kinds, where there are apiservers. `whole_history`: make up for what a broken watch has missed."""
@@ -82,11 +104,13 @@ class Observer:
             return
         client = await context.client()
         store = await context.store() if whole_history and context.spec.engine in ("raft", "etcd") else None
-        self._informers = {k: RecordingInformer(client, k, context.log, OBSERVER, self.cache, store) for k in KINDS}
-        for kind in KINDS:
+        for kind in self._kinds():
+            self._informers[kind] = RecordingInformer(client, kind, context.log, OBSERVER, self.cache, store)
             self.cache.on_change(kind, lambda old, new: self._on_event())
         self._watch()
         self._watchdog = asyncio.get_running_loop().create_task(self._keep_up())
+        for name in context._member_names:
+            await self._in(name).start(whole_history)
 
     def _on_event(self) -> None:
         self._last_event = self.context.log.now()
@@ -125,6 +149,8 @@ class Observer:
         if self._watchdog is not None:
             self._tasks.append(self._watchdog)
         await self._cancel_tasks()
+        for member in self._members.values():
+            await member.stop()
 
     async def _cancel_tasks(self) -> None:
         tasks, self._tasks = self._tasks, []
@@ -154,7 +180,7 @@ class Observer:
 
     def is_current(self) -> bool:
         """Whether the cache has its first lists, and everything that the run itself has written."""
-        return all(self._is_current(informer) for informer in self._informers.values())
+        return all(self._is_current(informer) for kind, informer in self._informers.items() if kind not in _OF_MEMBERS)
 
     def _is_current(self, informer: Informer) -> bool:
         return informer.has_synced and informer.revision >= self._needed(informer.kind)
@@ -188,6 +214,8 @@ class Observer:
         for future in waiting:
             if not future.done():
                 future.set_result(None)
+        if self._hub is not self:
+            self._hub.notify()
 
     async def wait_change(self, timeout: float) -> None:
         """Wait until something changes, for at most `timeout` seconds."""
@@ -264,7 +292,7 @@ class RecordingInformer(Informer):
         """Takes the changes up to this revision from the store. Returns why that failed, or ""."""
         if self._store is None:
             return "this store keeps no history"
-        prefix = _KINDS[self.kind].storage_prefix
+        prefix = _storage_prefix(self.kind)
         try:
             async with asyncio.timeout(SYNC_TIMEOUT):
                 async for key, revision, obj in changes(self._store, prefix, self.revision, until):
@@ -290,6 +318,14 @@ class RecordingInformer(Informer):
         if type != "BOOKMARK":
             self._log.add_object_event(self.kind, type, obj, self._observer)
         super()._take(type, obj)
+
+
+def _storage_prefix(kind: str) -> str:
+    if kind in _KINDS:
+        return _KINDS[kind].storage_prefix
+    from cluster.api._federation.definitions import versions_of
+
+    return versions_of(kind)[0].storage_prefix
 
 
 def leader_of(statuses: Mapping[Address, MemberStatus], spec: ClusterSpec | None = None) -> Address:

@@ -8,6 +8,7 @@
     verdict.json         results of the checks
     log/pods/            NAMESPACE/POD/CONTAINER.log and CONTAINER.previous.log; a line begins with its time in the run
     log/clients/         CLIENT.log, the standard error of each own client, in the same form
+    members/NAME/        events.msgpack and log/pods/ of each member of a federation
     junit.xml, chaostoolkit.json, report.html
 
 `run.json` is written first, with `complete` false, so that a run that was interrupted or still goes on can be loaded. A
@@ -25,6 +26,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Literal
 
+from cluster._cluster_names import check_member_name
 from cluster.checkers.checker import Verdict
 from cluster.errors import UsageError
 from cluster.experiments._source import source
@@ -39,6 +41,7 @@ from cluster.history.run import (
     TimelineEvent,
     _ContainerLog,
     _Gap,
+    _MemberRecord,
 )
 from cluster.report.verdict import from_data, to_data
 from cluster.world.journal import Reader, frame
@@ -48,6 +51,7 @@ CHUNK = 1 << 20
 SUMMARY, SCENARIO, VERDICT = "run.json", "scenario.yaml", "verdict.json"
 HISTORY, JOURNAL, EVENTS = "history.msgpack", "journal.msgpack", "events.msgpack"
 _POD_LOGS, _CLIENT_LOGS, _PREVIOUS = "log/pods", "log/clients", ".previous"
+_MEMBERS = "members"
 _this_source = cache(source)
 
 
@@ -85,13 +89,20 @@ def write(run: Run, verdict: Verdict | None, directory: Path) -> None:
     _write_summary(directory, replace(run, meta=replace(run.meta, complete=False)), place)
     _write_rows(directory / HISTORY, (_operation_row(o) for o in run.operations))
     _write_rows(directory / JOURNAL, run.records)
-    objects = (("object", e.time, e.kind, e.type, e.object, e.observer) for e in run.events)
-    watches = (("store", w.time, w.watcher, w.revision, w.key, w.type, w.value, w.mode) for w in run.watches)
-    _write_rows(directory / EVENTS, (*objects, *watches))
-    _write_logs(directory, run.logs)
+    _write_observed(directory, run)
+    for name, member in run.members.items():
+        _write_observed(directory / _MEMBERS / name, member)
     if verdict is not None:
         _replace_text(directory / VERDICT, json.dumps(to_data(verdict), indent=1))
     _write_summary(directory, run, place)
+
+
+def _write_observed(directory: Path, seen: Run | _MemberRecord) -> None:
+    directory.mkdir(parents=True, exist_ok=True)
+    objects = (("object", e.time, e.kind, e.type, e.object, e.observer) for e in seen.events)
+    watches = (("store", w.time, w.watcher, w.revision, w.key, w.type, w.value, w.mode) for w in seen.watches)
+    _write_rows(directory / EVENTS, (*objects, *watches))
+    _write_logs(directory, seen.logs)
 
 
 def load(directory: Path) -> tuple[Run, Verdict | None]:
@@ -106,7 +117,8 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
         strikes = tuple(_strike(row) for row in data["strikes"])
         moments = tuple(TimelineEvent(**row) for row in data["moments"])
         gaps = tuple(_Gap(**row) for row in data.get("gaps", ()))
-    except (KeyError, TypeError) as error:
+        members = {name: _member(directory, name, row) for name, row in data.get(_MEMBERS, {}).items()}
+    except (AttributeError, KeyError, TypeError) as error:
         remedy = "repeat the run: the file is damaged"
         raise UsageError(f"a field is missing or wrong: {error}", place=str(place), remedy=remedy) from None
     events, watches = _events(directory / EVENTS)
@@ -122,19 +134,35 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
         data.get("finals") or {},
         gaps,
         _read_logs(directory),
+        members,
     )
     return run, _verdict(directory / VERDICT)
 
 
+def _member(directory: Path, name: str, row: dict[str, Any]) -> _MemberRecord:
+    check_member_name(name, str(directory / SUMMARY))
+    folder, gaps = directory / _MEMBERS / name, tuple(_Gap(**gap) for gap in row["gaps"])
+    return _MemberRecord(*_events(folder / EVENTS), row["finals"], gaps, _read_logs(folder))
+
+
 def missing_parts(directory: Path, run: Run) -> list[str]:
     """One sentence for each file that holds fewer rows than `run.json` says were written."""
-    written = _read_json(directory / SUMMARY).get("counts") or {}
+    data = _read_json(directory / SUMMARY)
     loaded = {
         "operations": (len(run.operations), HISTORY),
         "records": (len(run.records), JOURNAL),
         "events": (len(run.events), EVENTS),
         "watches": (len(run.watches), EVENTS),
     }
+    missing = _short_files(loaded, data.get("counts") or {})
+    for name, member in run.members.items():
+        file = f"{_MEMBERS}/{name}/{EVENTS}"
+        loaded = {"events": (len(member.events), file), "watches": (len(member.watches), file)}
+        missing += _short_files(loaded, data.get(_MEMBERS, {}).get(name, {}).get("counts") or {})
+    return missing
+
+
+def _short_files(loaded: dict[str, tuple[int, str]], written: dict[str, int]) -> list[str]:
     return [
         f"{file} holds {count} of {written[name]} {name}"
         for name, (count, file) in loaded.items()
@@ -155,7 +183,14 @@ def _write_summary(directory: Path, run: Run, place: str) -> None:
         "gaps": [asdict(gap) for gap in run.gaps],
         "counts": {**counts, "watches": len(run.watches)},
     }
+    if run.members:
+        data[_MEMBERS] = {name: _member_summary(member) for name, member in run.members.items()}
     _replace_text(directory / SUMMARY, json.dumps(data, indent=1, default=_plain))
+
+
+def _member_summary(member: _MemberRecord) -> dict[str, Any]:
+    counts = {"events": len(member.events), "watches": len(member.watches)}
+    return {"finals": dict(member.finals), "gaps": [asdict(gap) for gap in member.gaps], "counts": counts}
 
 
 def _replace_text(path: Path, text: str) -> None:

@@ -20,7 +20,7 @@ from cluster.experiments.observer import Observer
 from cluster.experiments.run_log import ProgressCallback, RunLog, ignore_progress
 from cluster.experiments.timeline import Timeline
 from cluster.experiments.workloads.runner import WorkloadRunner
-from cluster.history.run import Meta, Run, _ContainerLog
+from cluster.history.run import Meta, Run, _ContainerLog, _MemberRecord
 from cluster.scenario.model import Condition, Scenario, Step
 from cluster.topology import _programs
 from cluster.world.host import Address
@@ -58,7 +58,7 @@ class Runner:
         self._timeline._abort = self.workloads._abort
         self._machines: dict[Address, str] = {}
         self._complete = False
-        self._container_logs: list[_ContainerLog] = []
+        self._container_logs: dict[str, list[_ContainerLog]] = {}
         cluster_setup.check_supported(scenario, environment.name, environment.spec)
 
     async def run(self) -> None:
@@ -140,7 +140,8 @@ class Runner:
         await asyncio.sleep(self.scenario.settle)
         await self.workloads.stop()
         await self.workloads._read_finally()
-        self.log.finals.update(await final_state.collect(self.context))
+        for cluster in self.context._clusters():
+            cluster.log.finals.update(await final_state.collect(cluster))
 
     async def _end(self) -> None:
         """Stop the workloads, undo what is still in force, keep the containers' logs, and delete the run's data from a
@@ -165,8 +166,12 @@ class Runner:
         log = self.log
         failed = log.problem or any(moment.outcome in ("violated", "unknown") for moment in log.timeline_events)
         refused = self.workloads.asks_pods and any(set(counts) - {"ok"} for counts in log.operation_counts.values())
-        if (failed or refused or self.context.spec.runtime != "simulated") and "Pod" in self._observer.cache.kinds():
-            self._container_logs = await _container_logs.collect(self.context, self._observer.objects("Pod"))
+        if not (failed or refused or self.context.spec.runtime != "simulated"):
+            return
+        for cluster in self.context._clusters():
+            observer = self._observer._in(cluster._cluster)
+            if "Pod" in observer.cache.kinds():
+                self._container_logs[cluster._cluster] = await _container_logs.collect(cluster, observer.objects("Pod"))
 
     async def _record_machines(self) -> None:
         for name, status in (await self.world.host_statuses()).items():
@@ -194,8 +199,21 @@ class Runner:
             watches=tuple(log.watches),
             finals=dict(log.finals),
             gaps=tuple(log.gaps),
-            logs=(*self.workloads._logs(), *self._container_logs),
+            logs=(*self.workloads._logs(), *self._container_logs.get(self.context._cluster, ())),
+            members={name: self._member_record(name) for name in self.context._member_names},
         )
+
+    def _member_record(self, name: str) -> _MemberRecord:
+        log, logs = self.context._in(name).log, self._container_logs.get(name, ())
+        return _MemberRecord(tuple(log.events), tuple(log.watches), dict(log.finals), tuple(log.gaps), tuple(logs))
+
+    def _federation(self) -> dict[str, Any]:
+        spec = self.context.spec
+        if spec.federation is None:
+            return {}
+        members = {name: asdict(each) | {"zones": list(each.zones)} for name, each in spec.federation.members.items()}
+        settings, clients = asdict(spec.federation.settings(spec.profile)), dict(self.workloads._members)
+        return {"members": members, "failover": spec.federation.failover, "settings": settings, "clients": clients}
 
     def _meta(self, digest: str) -> Meta:
         context, scenario = self.context, self.scenario
@@ -223,6 +241,7 @@ class Runner:
             own_clients={each.name or each.type: each.type for each in scenario.workloads if each.client},
             programs=_programs(context.spec),
             scheduler_config=context.spec.scheduler_config,
+            federation=self._federation(),
         )
 
 

@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from random import Random
 from typing import Any, Literal
 
+from cluster._cluster_names import HUB, MEMBERS, cluster_of, in_world, split
 from cluster.api._pod_selectors import parse_pods, split_namespace
 from cluster.api.coordination._holder import holder_of
 from cluster.api.meta import labels_of, name_of, namespace_of
@@ -34,6 +35,8 @@ _Drawn = dict[tuple[str, bool], Sequence[str]]
 """What targets have meant, by their text and by whether they were the far end of a link."""
 _POD_ROLES = {"node-of": "pod", "zone-of": "pod", "nodes-of": "pods"}
 """The role that finds the pods for each role that finds machines by pods."""
+_SETS = {"kind": "", "members": "store", "masters": "master", "workers": "worker"}
+"""The roles that mean all hosts or machines of a kind, with that kind unless it follows the colon."""
 
 
 class TargetResolver:
@@ -122,14 +125,15 @@ class TargetResolver:
 
     async def _target(self, target: Target, rng: Random, avoid: Collection[str] = ()) -> Sequence[str]:
         found: dict[str, None] = {}
+        elsewhere = any(term.role == "cluster" or (term.role == "name" and "." in term.arg) for term in target.on)
         for term in target.included:
-            found.update(dict.fromkeys(await self._term(term)))
+            found.update(dict.fromkeys(await self._term(term, elsewhere)))
         if target.on:
             machines = {self.machine(name) for term in target.on for name in await self._term(term)}
             if not (found := {name: None for name in found if self.machine(name) in machines}):
                 raise UsageError("none of them is on such a machine now", place=target.text, status=1)
         for term in target.excluded:
-            for name in await self._term(term):
+            for name in await self._term(term, anywhere=term.role in _SETS):
                 found.pop(name, None)
                 for other in [n for n in found if self.machine(n) == name]:  # `except` a machine excludes its hosts too
                     found.pop(other)
@@ -142,13 +146,17 @@ class TargetResolver:
             return sorted(rng.sample(others, len(chosen)), key=others.index)
         return chosen
 
-    async def _term(self, term: TargetTerm) -> Sequence[str]:
+    async def _term(self, term: TargetTerm, anywhere: bool = False) -> Sequence[str]:
+        """A set such as `kind:store` is taken from all clusters of a federation if `anywhere` says so, or if it is
+        asked of a hub that has none of them."""
         lookup = LOOKUPS.get(term.role)
         if lookup is None:  # `rest`
             remedy = f"one of {', '.join(LOOKUPS)}"
             raise UsageError(f"{describe(term)} can be used in partitions only", remedy=remedy)
         found = await self._asked(term, term._query) if term._query else await lookup(self, term.arg)
         names = [name for name in found if name]
+        if term.role in _SETS and (anywhere or (not names and self.context._cluster == HUB)):
+            names += self._in_other_clusters(_SETS[term.role] or term.arg)
         if not names:
             raise UsageError(_why_none(term), place=describe(term), status=1)
         return list(dict.fromkeys(self.machine(name) for name in names)) if term.machine else names
@@ -207,6 +215,24 @@ class TargetResolver:
     def _machines(self) -> list[str]:
         return list(dict.fromkeys(status.machine for status in self._hosts.values()))
 
+    def _in_other_clusters(self, kind: str) -> list[str]:
+        names = self._machines() if kind in ("master", "worker") else self._hosts
+        return [name for name in names if "." in name and split(name)[1].rpartition("-")[0] == kind]
+
+    def _owner(self, name: str) -> str:
+        """Returns the cluster of a host or machine."""
+        return cluster_of(in_world(self.context._cluster, name))
+
+    def _shortened(self, names: Sequence[str]) -> Sequence[str]:
+        """Returns the names with that of a cluster in the place of all its machines, or of all its hosts."""
+        if not any("." in host for host in self._hosts):
+            return names
+        given, whole = set(names), set[str]()
+        for everything in (self._machines(), self._hosts):
+            lacking = {self._owner(name) for name in everything if name not in given}
+            whole |= {name for name in everything if self._owner(name) not in lacking}
+        return list(dict.fromkeys(self._owner(name) if name in whole else name for name in names))
+
     # ── roles ────────────────────────────────────────────────────────────────────────────────────────────────
 
     async def by_name(self, word: str) -> Sequence[str]:
@@ -225,11 +251,20 @@ class TargetResolver:
         return [name for name in self.context.members if name in self._hosts]
 
     async def machines_with_prefix(self, prefix: str) -> Sequence[str]:
-        return [m for m in self._machines() if m.startswith(prefix)]
+        return [m for m in self._machines() if m.startswith(prefix) and "." not in m]
+
+    async def _all(self, _: str) -> Sequence[str]:
+        """A member's `all` are its own machines, and a hub's those of the whole federation."""
+        return self._machines() if self.context._cluster == HUB else await self._cluster(self.context._cluster)
+
+    async def _cluster(self, name: str) -> Sequence[str]:
+        if name == MEMBERS:
+            return [machine for machine in self._machines() if self._owner(machine) != HUB]
+        return [machine for machine in self._machines() if self._owner(machine) == name]
 
     async def zone(self, zone: str) -> Sequence[str]:
         zones = self.context.spec.zones
-        workers = [m for m in self._machines() if m.startswith("worker-")]
+        workers = [m for m in self._machines() if m.startswith("worker-") and "." not in m]
         return [m for m in workers if zones and zones[int(m.removeprefix("worker-")) % len(zones)] == zone]
 
     async def label(self, pair: str) -> Sequence[str]:
@@ -319,6 +354,7 @@ def _why_none(term: TargetTerm) -> str:
 
 
 NONE_FOUND: Mapping[str, str] = {
+    "cluster": "no cluster {} runs here",
     "zone": "no worker is in zone {}",
     "label": "no node has this label",
     "leader": "the store has no leader now",
@@ -388,7 +424,8 @@ LOOKUPS: Mapping[str, Lookup] = {
     "members": TargetResolver.members,
     "masters": lambda resolver, _: resolver.machines_with_prefix("master-"),
     "workers": lambda resolver, _: resolver.machines_with_prefix("worker-"),
-    "all": lambda resolver, _: resolver.machines_with_prefix(""),
+    "all": TargetResolver._all,
+    "cluster": TargetResolver._cluster,
     "zone": TargetResolver.zone,
     "label": TargetResolver.label,
     "leader": TargetResolver.leader,

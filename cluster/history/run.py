@@ -57,6 +57,9 @@ class Meta:
     """The hosts that ran one of Kubernetes' own programs, each with the name of that program."""
     scheduler_config: Mapping[str, Any] = field(default_factory=dict)
     """The cluster's KubeSchedulerConfiguration as plain data. It is empty for the default profile."""
+    federation: Mapping[str, Any] = field(default_factory=dict)
+    """It is empty for a single cluster. A federation has its "members" by name, "failover", its controllers'
+    "settings", and as "clients" the member of each workload client that is not the hub's."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -169,6 +172,17 @@ class StoreWatchEvent:
 
 
 @dataclass(frozen=True, slots=True)
+class _MemberRecord:
+    """What was observed in one member of a federation. The fields are those of `Run`, with the member's own names."""
+
+    events: tuple[ObjectEvent, ...] = ()
+    watches: tuple[StoreWatchEvent, ...] = ()
+    finals: Mapping[str, Any] = field(default_factory=dict)
+    gaps: tuple[_Gap, ...] = ()
+    logs: tuple[_ContainerLog, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
 class Run:
     """`records`: the journals of all hosts merged by Lamport time (`cluster.world.journal` has their shapes). Events
     that checkers use:
@@ -196,6 +210,9 @@ class Run:
     """The gaps that the observer has noticed itself."""
     logs: tuple[_ContainerLog, ...] = ()
     """The ends of the logs of the containers that existed when the run ended."""
+    members: Mapping[str, _MemberRecord] = field(default_factory=dict)
+    """The members of a federation, by name. The fields above are then the hub's, but the journal, the faults and the
+    operations are those of all clusters."""
 
     def __repr__(self) -> str:
         """Returns a short text, because `asyncio.run` of Python 3.11 formats its result twice and discards that."""

@@ -34,6 +34,7 @@ FieldType = Literal[
     "variables",
     "client",
     "scheduler",
+    "members",
     "conditions",
     "objects",
     "workloads",

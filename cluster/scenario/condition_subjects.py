@@ -237,6 +237,8 @@ SUBJECTS: Mapping[str, Subject] = {
     ),
 }
 
+_OF_THE_WHOLE = ("cluster", "placement", "operations")
+"""These subjects belong to no member of a federation."""
 UNCOUNTED = ("nodes", "pods", "endpoints", "operations")
 """Subjects whose `count` may be left out."""
 CLUSTER_ONLY = tuple(s for s in SUBJECTS if s not in ("store", "role", "host", "machine", "replicas", "operations"))

@@ -12,13 +12,14 @@ from typing import Any
 
 from cluster import units
 from cluster.errors import UsageError
-from cluster.scenario import _scheduler_file, condition, target
+from cluster.scenario import _federation, _scheduler_file, condition, target
 from cluster.scenario._ready_clients import READY_CLIENTS
 from cluster.scenario.actions import _LONGEST, FieldSpec
-from cluster.scenario.model import Condition, Target, _OwnClient
+from cluster.scenario.condition_subjects import _OF_THE_WHOLE
+from cluster.scenario.model import Condition, Target, _MemberShape, _OwnClient
 from cluster.scenario.parse_context import ParseContext
-from cluster.scenario.sections import _CLIENT
-from cluster.scenario.yaml_source import YamlPart, suggest
+from cluster.scenario.sections import _CLIENT, _MEMBER
+from cluster.scenario.yaml_source import YamlPart, null_part, suggest
 
 INVALID = object()
 """In place of a value that could not be read: the problem is noted."""
@@ -91,7 +92,7 @@ def _text(part: YamlPart, meant: str) -> str:
 
 
 def _one_target(part: YamlPart, reading: ParseContext) -> Target:
-    found = target.parse(_text(part, "a target"))
+    found = replace(target.parse(_text(part, "a target")), _cluster=reading._cluster)
     reading.targets.append((found, part))
     return found
 
@@ -120,7 +121,8 @@ def _groups(_: FieldSpec, part: YamlPart, reading: ParseContext) -> tuple[tuple[
             raise UsageError("one group is no partition", remedy="such as [[store-0, store-1], [store-2]]")
         found = [g for g in groups if g is not INVALID]
     else:
-        found = [(side,) for side in target.parse_groups(_text(part, "two groups"))]
+        sides = target.parse_groups(_text(part, "two groups"))
+        found = [(replace(side, _cluster=reading._cluster),) for side in sides]
         reading.targets.extend((side, part) for (side,) in found)
     rests = sum(atom.role == "rest" for group in found for one in group for atom in one.included)
     if rests > 1:
@@ -198,6 +200,8 @@ def _any_text(_: FieldSpec, part: YamlPart, __: ParseContext) -> str:
 
 def _condition(_: FieldSpec, part: YamlPart, reading: ParseContext) -> Condition:
     found = replace(condition.parse(_text(part, "a condition")), place=part.place)
+    if not found.cluster and found.subject not in _OF_THE_WHOLE:
+        found = replace(found, cluster=reading._cluster)
     reading.conditions.append((found, part))
     return found
 
@@ -230,6 +234,27 @@ def _mapping(_: FieldSpec, part: YamlPart, __: ParseContext) -> dict[str, Any]:
     found = part.data()
     assert isinstance(found, dict)
     return found
+
+
+def _members(spec: FieldSpec, part: YamlPart, reading: ParseContext) -> dict[str, _MemberShape]:
+    remedy = "such as [east, west] or {east: {workers: 3}, west: {mode: pull}}"
+    if part.is_mapping:
+        given = part.fields()
+    else:
+        names = _words(spec, part, reading)
+        if len(names) == 1 and names[0].isdecimal():
+            raise UsageError("members have names, and are not counted", remedy=remedy)
+        if len(set(names)) < len(names):
+            raise UsageError("a member stands twice", remedy="give each a name of its own")
+        given = dict.fromkeys(names, null_part(part))
+    if not given:
+        raise UsageError("a federation without members", remedy=remedy)
+    members = {}
+    for name, item in given.items():
+        if not item.is_mapping and not item.is_null:
+            reading.problems.add(item, f"{item.describe_type()} where the fields of a member are meant", remedy)
+        members[name] = _federation.member_of(name, parse_mapping(_MEMBER, item, reading), item, reading.problems)
+    return members
 
 
 def _argument(part: YamlPart) -> str:
@@ -311,4 +336,5 @@ _READERS: Mapping[str, Callable[[FieldSpec, YamlPart, ParseContext], Any]] = {
     "variables": _variables,
     "client": _client,
     "scheduler": _scheduler,
+    "members": _members,
 }

@@ -9,6 +9,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
+from cluster.config import _Member
+
 WorldName = Literal["sim", "proc"]
 WORLDS: tuple[WorldName, ...] = ("sim", "proc")
 Expected = Literal["ok", "violated", "unknown"]
@@ -54,6 +56,8 @@ class Target:
     amount: str = "all"
     number: float = 0.0
     on: tuple[TargetTerm, ...] = ()
+    _cluster: str = field(default="", compare=False)
+    """The member whose names it uses, because its entry or workload says so."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +78,8 @@ class Condition:
     place: str = field(default="", compare=False)
     _query: _PodQuery | None = None
     """Only the pods that print its line count."""
+    cluster: str = ""
+    """The member of a federation in which it is judged, or "members" for all. It is empty for the hub."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,6 +111,16 @@ class Step:
     blocking: bool = False
     same_targets: bool = False
     """A target that the previous entry has too means what it meant there, and is not drawn again."""
+    cluster: str = ""
+    """The member of a federation in which it is carried out. It is empty for the hub."""
+
+
+@dataclass(frozen=True, slots=True)
+class _MemberShape:
+    """A member of a federation, with the objects that are applied to it and not to the hub."""
+
+    member: _Member = field(default_factory=_Member)
+    objects: tuple[Mapping[str, Any], ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,6 +151,9 @@ class ClusterShape:
     """The components in whose place Kubernetes' own programs run, each with the value "upstream"."""
     scheduler: Mapping[str, Any] | None = None
     """The schedulers' KubeSchedulerConfiguration as plain data, or None if the scenario states none."""
+    members: Mapping[str, _MemberShape] | None = None
+    """With members, by name, the cluster is the hub of a federation."""
+    failover: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -172,6 +191,8 @@ class Workload:
     timeout: float = 1.0
     options: Mapping[str, Any] = field(default_factory=dict)
     client: _OwnClient | None = None
+    cluster: str = ""
+    """The member of a federation that the clients use, and whose names `at` has. It is empty for the hub."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol
 
+from cluster._cluster_names import HUB
 from cluster.documents.reader import read_text
 from cluster.errors import UsageError
 from cluster.scenario import yaml_source
@@ -69,6 +71,19 @@ class ParseContext:
     workloads: list[tuple[Workload, YamlPart]] = field(default_factory=list)
     checks: list[tuple[CheckSpec, YamlPart]] = field(default_factory=list)
     gateway_objects: list[YamlPart] = field(default_factory=list)
+    _cluster: str = ""
+    """The member of a federation that the entry or workload being read names."""
+
+    @contextmanager
+    def _in_cluster(self, part: YamlPart | None) -> Iterator[str]:
+        """Reads what follows under the names of the cluster in a field `cluster`, and yields it ("" for the hub)."""
+        outer = self._cluster
+        if part is not None and part.text:
+            self._cluster = "" if part.text == HUB else part.text
+        try:
+            yield self._cluster
+        finally:
+            self._cluster = outer
 
     def objects(self, part: YamlPart) -> tuple[Mapping[str, Any], ...]:
         """API objects: a path of a manifest, an object, or a list of such. What is wrong becomes a problem."""
@@ -119,10 +134,24 @@ def _expand_lists(parts: Sequence[YamlPart]) -> tuple[Mapping[str, Any], ...]:
 
 
 def gateway_kind(obj: Mapping[str, Any]) -> Kind | None:
-    """The only custom resources that scenarios know."""
+    """Returns the object's kind if it is one of the Gateway API."""
     if not str(obj.get("apiVersion")).startswith("gateway."):
         return None
     from cluster.api.networking.gateway import find_kind
+
+    return find_kind(obj["apiVersion"], obj.get("kind"))
+
+
+def _custom_kind(obj: Mapping[str, Any]) -> Kind | None:
+    """Returns the object's kind if it is one of the custom resources that scenarios know."""
+    return gateway_kind(obj) or _federation_kind(obj)
+
+
+def _federation_kind(obj: Mapping[str, Any]) -> Kind | None:
+    """Raises UsageError for an unknown kind or version in one of the federation's groups."""
+    if not str(obj.get("apiVersion")).partition("/")[0].endswith((".karmada.io", "multicluster.x-k8s.io")):
+        return None
+    from cluster.api._federation.definitions import find_kind
 
     return find_kind(obj["apiVersion"], obj.get("kind"))
 
@@ -134,7 +163,7 @@ def _object(part: YamlPart) -> Mapping[str, Any]:
     if not isinstance(obj, dict):
         raise UsageError(f"{part.describe_type()} where an API object is meant", place=part.place)
     try:
-        if not gateway_kind(obj):
+        if not _custom_kind(obj):
             kind_for_object(obj)
     except UsageError as error:
         raise UsageError(str(error.args[0]), place=part.place, remedy=error.remedy) from None

@@ -14,7 +14,7 @@ from typing import Any
 from cluster import units
 from cluster.api.formats import label_value
 from cluster.errors import UsageError
-from cluster.scenario import _limits, fields, semantics, timeline, yaml_source
+from cluster.scenario import _federation, _limits, fields, semantics, timeline, yaml_source
 from cluster.scenario._upstream import check_options, check_replace
 from cluster.scenario.actions import FieldSpec
 from cluster.scenario.model import WORLDS, CheckSpec, ClusterShape, Scenario, SteadyState, Workload
@@ -134,6 +134,11 @@ def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
     if "options" in found:
         engine = found.get("engine", ClusterShape().engine)
         found["options"] = _store_options(found["options"], given["options"], engine, reading)
+    if "members" in found:
+        found.setdefault("workers", 0)
+    for name, text, remedy in _federation.refusals(ClusterShape(**found)):
+        if "members" in found or "members" not in given:
+            reading.problems.add(given[name], text, remedy)
     for name, check in (("replace", check_replace), ("options", check_options)):
         try:
             check(ClusterShape(**found))
@@ -141,7 +146,7 @@ def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
             reading.problems.add(given[name], error.args[0], error.remedy)
     if found.get("dns") is False and "dns" in found.get("addons", ()):
         reading.problems.add(given["dns"], "the add-on dns is asked for too", "leave out one of the two")
-    return ClusterShape(**found, stated=frozenset(found.keys() & {"masters", "workers", "engine"}))
+    return ClusterShape(**found, stated=frozenset(found.keys() & given.keys() & {"masters", "workers", "engine"}))
 
 
 def _store_options(options: Mapping[str, Any], part: YamlPart, engine: str, reading: ParseContext) -> dict[str, Any]:
@@ -182,7 +187,9 @@ def _workload(part: YamlPart, reading: ParseContext) -> Workload | None:
         found: dict[str, Any] = {"type": part.text}
         given = {"type": part}
     elif part.is_mapping:
-        found, given = fields.parse_mapping(WORKLOAD, part, reading), part.fields()
+        given = part.fields()
+        with reading._in_cluster(given.get("cluster")) as cluster:
+            found = fields.parse_mapping(WORKLOAD, part, reading) | {"cluster": cluster}
     else:
         reading.problems.add(
             part, f"{part.describe_type()} where a workload is meant", f"a type: {', '.join(WORKLOADS)}"
@@ -203,7 +210,8 @@ def _workload(part: YamlPart, reading: ParseContext) -> Workload | None:
             said = f"{found.pop(name):g}"
             reading.problems.add(given[name], f"{said} {what} are not possible", "more than 0")
     form = WORKLOADS[found["type"]]
-    options = _options(form.options, given.get("options"), part, reading)
+    with reading._in_cluster(given.get("cluster")):
+        options = _options(form.options, given.get("options"), part, reading)
     workload = Workload(part.place, **{**fields.with_defaults(WORKLOAD, found), "options": options})
     reading.workloads.append((workload, part))
     return workload

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
-from cluster.config import ADDONS, ENGINES, PROFILES
+from cluster.config import ADDONS, ENGINES, PROFILES, _Member
 from cluster.scenario._http_options import DEFAULT_STATUS
 from cluster.scenario._ready_clients import READY_CLIENTS
 from cluster.scenario.actions import FieldSpec
@@ -64,6 +64,19 @@ CLUSTER: Mapping[str, FieldSpec] = {
     "dns": FieldSpec("flag", "kube-dns on real processes; default: on if a pod could look up a name"),
     "scheduler": FieldSpec("scheduler", "a KubeSchedulerConfiguration, or the path of one; as `up --scheduler-config`"),
     "pack": FieldSpec("integer", "as `up --pack`: 0 to 1000; 0 keeps real containers beyond 200 workers"),
+    "members": FieldSpec("members", "clusters of a federation whose hub this one is: names, or fields by name"),
+    "failover": FieldSpec("flag", "as `federation up --failover`: a NoExecute taint evicts from a member", False),
+}
+
+_MEMBER: Mapping[str, FieldSpec] = {
+    "masters": FieldSpec("integer", "masters, each with a member of its store", _Member().masters, least=1, most=9),
+    "workers": FieldSpec("integer", "workers", _Member().workers, least=0, most=200),
+    "mode": FieldSpec("word", "`pull`: an agent in the member fetches its Works", "push", choices=("push", "pull")),
+    "labels": FieldSpec("mapping", "labels of its Cluster", {}),
+    "provider": FieldSpec("word", "`spec.provider` of its Cluster", ""),
+    "region": FieldSpec("word", "`spec.region` of its Cluster", ""),
+    "zones": FieldSpec("words", "`spec.zones` of its Cluster", ()),
+    "objects": FieldSpec("objects", "applied to the member itself, before those of the hub", ()),
 }
 
 WORKLOAD: Mapping[str, FieldSpec] = {
@@ -79,6 +92,7 @@ WORKLOAD: Mapping[str, FieldSpec] = {
     "timeout": FieldSpec("duration", "how long a client waits for an answer", Workload("", "").timeout),
     "options": FieldSpec("mapping", "options of the type", {}),
     "client": FieldSpec("client", "a program that performs the operations on your system; for register and append"),
+    "cluster": FieldSpec("word", "member of a federation that the clients use; default: the hub", ""),
 }
 
 _CLIENT: Mapping[str, FieldSpec] = {
@@ -113,6 +127,7 @@ STEP: Mapping[str, FieldSpec] = {
     "chance": FieldSpec("share", "probability that the action happens at all", 1.0),
     "blocking": FieldSpec("flag", "the next entry begins after the last repetition and its `for`", False),
     "sameTargets": FieldSpec("flag", "a target that the previous entry has too is not drawn again", False),
+    "cluster": FieldSpec("word", "member of a federation in which the entry is carried out; default: the hub", ""),
 }
 """What every entry of a timeline may have beside its action."""
 

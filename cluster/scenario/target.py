@@ -30,10 +30,19 @@ Needs = Literal["shape", "store", "leases", "pods", "nodes", "links", "groups"]
 Leases; Pods; Nodes; which apiserver or member a host talks to; the other groups of the same partition."""
 
 CLOUD_MANAGER = "cloud-controller-manager"
-COMPONENTS = ("store", "apiserver", "controller-manager", "scheduler", "kubelet", "proxy", "cloud", CLOUD_MANAGER)
-ELECTED = ("scheduler", "controller-manager")
-LEASES = {"scheduler": "kube-scheduler", "controller-manager": "kube-controller-manager"}
+_MANAGER, _AGENT = "federation-manager", "federation-agent"
+COMPONENTS = (
+    *("store", "apiserver", "controller-manager", "scheduler", "kubelet", "proxy", "cloud"),
+    *(CLOUD_MANAGER, _MANAGER, _AGENT),
+)
+LEASES = {
+    "scheduler": "kube-scheduler",
+    "controller-manager": "kube-controller-manager",
+    _MANAGER: "karmada-controller-manager",
+    _AGENT: "karmada-agent",
+}
 """Elected component to its Lease in kube-system."""
+ELECTED = tuple(LEASES)
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,6 +65,12 @@ ROLES: Mapping[str, Role] = {
     "masters": Role("every master machine", "masters", gives="machines"),
     "workers": Role("every worker machine", "workers", gives="machines"),
     "all": Role("every machine", "all", gives="machines"),
+    "cluster": Role(
+        "the machines of a federation's member, of its `hub`, or of all `members`",
+        "cluster:east",
+        "CLUSTER",
+        gives="machines",
+    ),
     "zone": Role("the worker machines of a zone", "zone:a", "ZONE", gives="machines"),
     "label": Role("the machines of nodes with a label", "label:disk=ssd", "KEY=VALUE", gives="machines", needs="nodes"),
     "leader": Role(

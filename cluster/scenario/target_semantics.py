@@ -9,14 +9,16 @@ from __future__ import annotations
 import difflib
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from typing import Any
 
+from cluster._cluster_names import HUB, MEMBERS, in_world, split
 from cluster.errors import UsageError
+from cluster.scenario._federation import member_shape
 from cluster.scenario.actions import _VOLUME_FAULTS, ACTIONS
 from cluster.scenario.model import ClusterShape, Condition, Step, Target, TargetTerm
-from cluster.scenario.target import COMPONENTS, ROLES, _is_pod, _or_pod, describe, parse_amount
+from cluster.scenario.target import _AGENT, _MANAGER, COMPONENTS, ROLES, _is_pod, _or_pod, describe, parse_amount
 
 Problem = tuple[str, str]
 NEEDS_CLUSTER = ("leases", "pods", "nodes", "links")
@@ -44,6 +46,12 @@ class ClusterExtent:
     shape: ClusterShape
     members: int
     workers: int
+    _name: str = HUB
+    _federation: Mapping[str, ClusterExtent] = field(default_factory=dict, compare=False, repr=False)
+    """The hub and its members, by name. It is empty for a single cluster."""
+
+    def _in(self, cluster: str) -> ClusterExtent:
+        return self._federation.get(cluster, self)
 
     def count_of(self, kind: str) -> int:
         """How many hosts or machines of a kind may come to be."""
@@ -55,10 +63,27 @@ class ClusterExtent:
             return 0
         if kind == "cloud":
             return 1
+        is_hub = self.shape.members is not None
+        if kind == ("scheduler" if is_hub else _MANAGER) or (kind == _AGENT and not self._pulls()):
+            return 0
         return self.workers if kind in ("worker", "kubelet", "proxy") else self.shape.masters
+
+    def _pulls(self) -> bool:
+        member = (self._in(HUB).shape.members or {}).get(self._name)
+        return member.member.pull if member else bool(_present(_AGENT, self.shape.hosts))
 
 
 def cluster_extent(shape: ClusterShape, steps: Sequence[Step]) -> ClusterExtent:
+    if shape.members is None:
+        return _extent(shape, steps)
+    federation: dict[str, ClusterExtent] = {}
+    for name in (HUB, *shape.members):
+        own = _extent(member_shape(shape, name), [step for step in steps if (step.cluster or HUB) == name])
+        federation[name] = replace(own, _name=name, _federation=federation)
+    return federation[HUB]
+
+
+def _extent(shape: ClusterShape, steps: Sequence[Step]) -> ClusterExtent:
     members, workers = (
         len(_present("store", shape.hosts)) or shape.masters,
         0 if shape.only == "store" else shape.workers,
@@ -78,12 +103,14 @@ def cluster_extent(shape: ClusterShape, steps: Sequence[Step]) -> ClusterExtent:
 
 
 def check_target(target: Target, extent: ClusterExtent) -> list[Problem]:
-    terms = (*target.included, *target.excluded, *target.on)
+    if _check_cluster(target._cluster, extent):
+        return []  # its entry says so
+    extent, terms = extent._in(target._cluster), (*target.included, *target.excluded, *target.on)
     found = [w for atom in terms if (w := _check_term(atom, extent)) is not None]
     if found:
         return found
     of = [_resolve_names(atom, extent) for atom in target.included]
-    if any(names is None for names in of):
+    if any(names is None for names in of) or (extent._federation and target.on):
         return []
     there = {name for names in of for name in names or ()}
     there -= {name for atom in target.excluded for name in _resolve_names(atom, extent) or ()}
@@ -96,7 +123,42 @@ def check_target(target: Target, extent: ClusterExtent) -> list[Problem]:
     return []
 
 
+def _check_cluster(name: str, extent: ClusterExtent, *, also: Sequence[str] = ()) -> Problem | None:
+    """Checks the name of a hub or of a member. `also` are other words that may stand there."""
+    known = [*extent._federation, *also] if extent._federation else _seen_clusters(extent.shape.hosts, also)
+    if not name or name in known:
+        return None
+    if not known:
+        return f"there is no cluster {name!r}: this is no federation", "cluster.members: [east, west]"
+    near = difflib.get_close_matches(name, known, n=1)
+    return f"there is no cluster {name!r}", f"did you mean {near[0]!r}?" if near else f"one of {', '.join(known)}"
+
+
+def _seen_clusters(hosts: Sequence[str], also: Sequence[str]) -> list[str]:
+    """Returns the other clusters of the world, as a running member sees them."""
+    others = dict.fromkeys(cluster for host in hosts if (cluster := split(host)[0]))
+    return [*others, *also] if others else []
+
+
+def _check_in_federation(atom: TargetTerm, extent: ClusterExtent) -> Problem | None:
+    """Checks the terms that only a federation has, and those that its hub lacks."""
+    if atom.role == "cluster":
+        sees_hub = not extent._federation and any(host.startswith(f"{HUB}.") for host in extent.shape.hosts)
+        return None if sees_hub else _check_cluster(atom.arg, extent, also=[MEMBERS])
+    is_hub, example = extent.shape.members is not None, next(iter(extent.shape.members or ["east"]))
+    if is_hub and (ROLES[atom.role].needs in ("pods", "nodes") or atom.role == "zone"):
+        return f"{describe(atom)} in a hub, which has no nodes and no pods", f"add `cluster: {example}` to the entry"
+    if atom.role in ("kind", "leader") and atom.arg in ("scheduler", _MANAGER, _AGENT):
+        clusters = extent._federation.values() if is_hub and atom.role == "kind" else [extent]
+        if extent.shape.only != "store" and not any(each.count_of(atom.arg) for each in clusters):
+            where = {_MANAGER: "a hub", _AGENT: "a member with `mode: pull`"}.get(atom.arg, "a member")
+            return f"this cluster has no {atom.arg}", f"it runs in {where}; an entry names its own with `cluster:`"
+    return None
+
+
 def _check_term(atom: TargetTerm, extent: ClusterExtent) -> Problem | None:
+    if problem := _check_in_federation(atom, extent):
+        return problem
     shape, role = extent.shape, ROLES[atom.role]
     alone = "cluster.only: cluster"
     if atom.role == "name":
@@ -107,7 +169,7 @@ def _check_term(atom: TargetTerm, extent: ClusterExtent) -> Problem | None:
         return _zone(atom.arg, extent)
     if atom.role == "zone-of" and not shape.zones:
         return f"{describe(atom)} in a cluster without zones", "cluster.zones: [a, b, c], or `up --zones a,b,c`"
-    if atom.role in ("workers", "label", "node-of", "nodes-of", "pod", "pods", "pods-on") and not extent.workers:
+    if atom.role in ("workers", "label", "node-of", "nodes-of", "pod", "pods", "pods-on") and not _any_workers(extent):
         return f"{describe(atom)} in a cluster without workers", "cluster.workers: 3"
     if shape.engine in LEADERLESS and role.needs == "store" and atom.arg in ("store", ""):
         return f"{describe(atom)}: engine {shape.engine} has no leader", "engine: raft, or `one of members`"
@@ -120,6 +182,10 @@ def _check_term(atom: TargetTerm, extent: ClusterExtent) -> Problem | None:
     return None
 
 
+def _any_workers(extent: ClusterExtent) -> bool:
+    return any(each.workers for each in (extent._federation.values() if extent.shape.members else [extent]))
+
+
 def _beyond_the_store(atom: TargetTerm) -> bool:
     if atom.role in ("kind", "leader"):
         return atom.arg != "store"
@@ -129,6 +195,15 @@ def _beyond_the_store(atom: TargetTerm) -> bool:
 def _name(name: str, extent: ClusterExtent) -> Problem | None:
     if name in extent.shape.hosts:
         return None
+    cluster, plain = split(name)
+    if cluster and extent._federation:
+        if cluster == extent._name:
+            return f"{name} is called {plain} here", f"write {plain}"
+        if (problem := _check_cluster(cluster, extent)) or not (problem := _name(plain, extent._in(cluster))):
+            return problem
+        return f"{cluster}: {problem[0]}", problem[1]
+    if name in extent._federation:
+        return f"{name} is a cluster, and no host or machine", f"write cluster:{name}"
     match = _NUMBERED.fullmatch("cloud-0" if name == "cloud" else name)
     if match is None:
         known = [n for kind in (*COMPONENTS, "master", "worker") for n in _all(kind, extent)[:50]]
@@ -142,6 +217,8 @@ def _name(name: str, extent: ClusterExtent) -> Problem | None:
         return None
     if count == 0 and extent.shape.only == "store":
         return f"{name} in a cluster of the store alone", "cluster.only: cluster"
+    if count == 0 and (owner := next((n for n in extent.shape.members or () if extent._in(n).count_of(match[1])), "")):
+        return f"the hub has no {name}", f"name a member too, as in {owner}.{name}"
     return f"this cluster has no {name}", _range(match[1], extent)
 
 
@@ -155,8 +232,10 @@ def _numbers(kind: str, extent: ClusterExtent) -> Sequence[int]:
     shape = extent.shape
     if not shape.hosts:
         return range(min(extent.count_of(kind), _MANY))
-    present, first = _present(kind, shape.hosts), cluster_extent(shape, ())
-    coming = min(extent.count_of(kind) - first.count_of(kind), 5000)
+    present, first = _present(kind, shape.hosts), _extent(shape, ())
+    coming = min(
+        extent.count_of(kind) - replace(extent, members=first.members, workers=first.workers).count_of(kind), 5000
+    )
     return [*present, *(max(present, default=-1) + 1 + i for i in range(coming))]
 
 
@@ -187,10 +266,10 @@ def _resolve_names(atom: TargetTerm, extent: ClusterExtent) -> set[str] | None:
     """All names that it stands for, None if only a running cluster can tell. Of `machine of`: hosts stand for it."""
     if atom.role == "name":
         return {atom.arg}
-    if atom.role == "kind":
-        return set(_all(atom.arg, extent)[:5000])
-    if atom.role in ("members", "masters", "workers"):
-        return set(_all({"members": "store", "masters": "master", "workers": "worker"}[atom.role], extent)[:5000])
+    if atom.role in ("kind", "members", "masters", "workers"):
+        kind = {"members": "store", "masters": "master", "workers": "worker"}.get(atom.role, atom.arg)
+        of_members = {in_world(n, each) for n in extent.shape.members or () for each in _all(kind, extent._in(n))}
+        return set(_all(kind, extent)[:5000]) or of_members
     if atom.role == "zone":
         zones = extent.shape.zones
         return {f"worker-{i}" for i in _numbers("worker", extent)[:5000] if zones[i % len(zones)] == atom.arg}
@@ -228,6 +307,11 @@ def check_condition(condition: Condition, extent: ClusterExtent) -> list[Problem
 
 def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
     """What an action's fields cannot say in this cluster, or cannot say together."""
+    if problem := _check_cluster(step.cluster, extent):
+        yield problem
+        return
+    extent = extent._in(step.cluster)
+    yield from _own_targets(step, extent)
     if step.action == "partition":
         yield from _partition(step, extent)
     yield from _containers(step)
@@ -255,6 +339,20 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
     named = step.args.get("object")
     if isinstance(named, str) and named.count("/") != 1:
         yield f"{named!r} is not an object", "KIND/NAME, as deployment/nginx"
+
+
+def _own_targets(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
+    """Checks that an action which asks an apiserver or a store is carried out in the cluster of its targets."""
+    if not extent._federation:
+        return
+    if step.action in (*ON_WORKERS, "join") and extent.shape.members is not None:
+        yield "a hub has no workers", f"add `cluster: {next(iter(extent.shape.members), 'NAME')}` to the entry"
+    elif step.action in (*ON_WORKERS, *ON_MEMBERS):
+        for target in step.args.get(ON_MEMBERS.get(step.action, "targets")) or ():
+            for term in (*target.included, *target.on):
+                if term.role == "cluster" or (term.role == "name" and "." in term.arg):
+                    remedy = "name the member with `cluster:` in the entry, and its hosts by their plain names"
+                    yield f"it acts within one cluster, so it cannot have {describe(term)}", remedy
 
 
 _HTTP_PHASES = {
@@ -423,7 +521,7 @@ def _only(kind: str, targets: Iterable[Target], extent: ClusterExtent) -> Iterat
     for target in targets:
         for atom in target.included:
             names = _resolve_names(atom, extent)
-            kinds = {m[1] for name in names or () if (m := _NUMBERED.fullmatch(name))}
+            kinds = {m[1] for name in names or () if (m := _NUMBERED.fullmatch(split(name)[1]))}
             if atom.role in ("leader", "follower", "followers", "minority-with-leader") and atom.arg in ("store", ""):
                 kinds = {"store"}
             fits = on_worker if kind == "worker" else (kind, "master")

@@ -55,9 +55,13 @@ def _step(part: YamlPart, reading: ParseContext) -> Step | None:
     else:
         reading.problems.add(part, f"{part.describe_type()} where an entry is meant", "such as `kill: leader:store`")
         return None
-    name = _action(given, part, reading)
-    if name is None:
+    if (name := _action(given, part, reading)) is None:
         return None
+    with reading._in_cluster(given.get("cluster")):
+        return _entry(name, given, part, reading)
+
+
+def _entry(name: str, given: Mapping[str, YamlPart], part: YamlPart, reading: ParseContext) -> Step:
     action = ACTIONS[name]
     inner = given[name]
     common = {k: p for k, p in given.items() if k in STEP and k != name and k != _OWN.get(name)}
@@ -82,6 +86,7 @@ def _step(part: YamlPart, reading: ParseContext) -> Step | None:
         steps=children,
         blocking=read.get("blocking", False),
         same_targets=read.get("sameTargets", False),
+        cluster=reading._cluster,
     )
     _agree(step, common, action, reading)
     reading.steps.append((step, part))

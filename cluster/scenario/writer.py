@@ -6,13 +6,15 @@ Defaults are left out, except `duration`.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import asdict
 from typing import Any
 
 import yaml
 
+from cluster._cluster_names import HUB
 from cluster.scenario.actions import ACTIONS, FieldSpec
-from cluster.scenario.model import WORLDS, CheckSpec, Scenario, Step, Target, Workload
-from cluster.scenario.sections import _CLIENT, CLUSTER, FORMAT, STEADY, STEP, TOP, WORKLOAD, WORKLOADS
+from cluster.scenario.model import WORLDS, CheckSpec, Scenario, Step, Target, Workload, _MemberShape
+from cluster.scenario.sections import _CLIENT, _MEMBER, CLUSTER, FORMAT, STEADY, STEP, TOP, WORKLOAD, WORKLOADS
 from cluster.units import format_duration, format_number, format_share, format_size
 
 STEP_NAMES = {"for": "lasting", "sameTargets": "same_targets"}
@@ -71,7 +73,7 @@ def step_to_dict(entry: Step) -> dict[str, Any]:
     action = ACTIONS[entry.action]
     result: dict[str, Any] = {}
     if entry.steps:
-        result[entry.action] = [step_to_dict(s) for s in entry.steps]
+        result[entry.action] = [_inner_step(s, entry.cluster) for s in entry.steps]
     else:
         args = _fields(action.fields, entry.args)
         short = next((name for name, spec in action.fields.items() if spec.short), "")
@@ -79,6 +81,11 @@ def step_to_dict(entry: Step) -> dict[str, Any]:
         result[entry.action] = args[short] if whole else args or None
     values = {name: getattr(entry, STEP_NAMES.get(name, name)) for name in STEP}
     return result | _fields(STEP, values)
+
+
+def _inner_step(entry: Step, outer_cluster: str) -> dict[str, Any]:
+    """Names the hub where the entry would otherwise inherit a member."""
+    return step_to_dict(entry) | ({"cluster": HUB} if outer_cluster and not entry.cluster else {})
 
 
 def _workload(workload: Workload) -> dict[str, Any]:
@@ -122,6 +129,11 @@ def _targets(targets: tuple[Target, ...]) -> Any:
     return targets[0].text if len(targets) == 1 else [t.text for t in targets]
 
 
+def _member(shape: _MemberShape) -> dict[str, Any]:
+    mode = "pull" if shape.member.pull else "push"
+    return _fields(_MEMBER, {**asdict(shape.member), "mode": mode, "objects": shape.objects})
+
+
 def _number(value: float) -> Any:
     return int(value) if value == int(value) and abs(value) < 1e15 else value
 
@@ -136,6 +148,7 @@ _WRITERS: Mapping[str, Callable[[Any], Any]] = {
     "number": _number,
     "cores": _number,
     "client": lambda client: _fields(_CLIENT, {name: getattr(client, name) for name in _CLIENT}),
+    "members": lambda members: {name: _member(shape) for name, shape in members.items()},
     "condition": lambda condition: condition.text,
     "conditions": lambda conditions: [c.text for c in conditions],
 }

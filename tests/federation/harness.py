@@ -9,9 +9,9 @@ from cluster._cluster_names import cluster_of
 from cluster.client.client import Client
 from cluster.config import ClusterSpec, _Federation, _Member
 from cluster.errors import StatusError
-from cluster.experiments._federation import register
-from cluster.experiments.cluster_setup import connect_client, start_cluster_hosts, wait_nodes_ready
-from cluster.topology import _agent_hosts, _member_spec, workers
+from cluster.experiments import _federation
+from cluster.experiments.cluster_setup import connect_client, start_cluster_hosts
+from cluster.topology import _member_spec
 from cluster.world._member_world import MemberWorld
 from cluster.world.faults import Partition
 from cluster.world.sim import SimWorld
@@ -51,13 +51,10 @@ def simulate(main, members=None, seed=0, failover=False, masters=1):
     spec = ClusterSpec(masters=masters, workers=0, runtime="simulated", federation=_Federation(members, failover))
 
     async def start(world, hub, name, subnet):
-        own, view = _member_spec(spec, members[name], subnet), MemberWorld(world, name)
-        await start_cluster_hosts(view, own)
-        for placed in _agent_hosts(spec, own) if members[name].pull else ():
-            await view.start(placed.name, placed.machine, placed.spec)
-        client = await connect_client(view, own)
-        await wait_nodes_ready(client, workers(own))
-        await register(hub, name, members[name], own)
+        own = _member_spec(spec, members[name], subnet)
+        await _federation.start(world, name, _federation.hosts_of(spec, members[name], own))
+        client = await connect_client(MemberWorld(world, name), own)
+        await _federation.admit(hub, client, name, members[name], own)
         return client
 
     async def run(world):

@@ -15,7 +15,7 @@ from cluster.experiments._kinds import kind_named
 from cluster.experiments.nemesis.action import ActionContext, ActionResult, change, join_names
 from cluster.experiments.targets import select_amount
 from cluster.scenario.model import Target
-from cluster.scenario.parse_context import gateway_kind
+from cluster.scenario.parse_context import _custom_kind
 from cluster.scenario.target import parse_amount
 from cluster.world.faults import POD
 
@@ -46,7 +46,7 @@ def _content(obj: Object) -> Object:
 
 def _result(act: ActionContext, name: str, writes: Sequence[Write], effect: str = "changed") -> ActionResult:
     for write in writes:
-        act.context.wrote(write.kind.kind, write.after)
+        act.context.wrote(write.kind.key, write.after)
     otherwise = "was being deleted already" if effect == "deleted" else "was like that already"
     return ActionResult(
         name,
@@ -66,7 +66,7 @@ async def apply_all(client: Client, objects: Sequence[Object], place: str) -> li
 async def write_all(client: Client, objects: Sequence[Object], place: str) -> list[Write]:
     done = []
     for obj in objects:
-        kind = KINDS.get(str(obj.get("kind"))) or gateway_kind(obj)
+        kind = KINDS.get(str(obj.get("kind"))) or _custom_kind(obj)
         if kind is None:
             raise UsageError(f"unknown kind {obj.get('kind')!r}", place=place, remedy=f"one of {', '.join(KINDS)}")
         try:

@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from cluster._cluster_names import in_world, split
 from cluster.errors import StatusError, UsageError
 from cluster.experiments.context import CLIENTS, RunContext
 from cluster.experiments.observer import Observer
@@ -33,6 +34,8 @@ class WorkloadRunner:
         """Raises UsageError if this world or cluster cannot run one of the workloads."""
         self.context = context
         self.machines: dict[Address, str] = {}
+        self._members: dict[Address, str] = {}
+        """The member of a federation that each client uses, unless it uses the hub."""
         self._types = [find_workload(w, context.scenario, context.environment.name) for w in context.scenario.workloads]
         self.asks_pods = any(type.asks_pods for type in self._types)
         self._observer = observer
@@ -52,25 +55,26 @@ class WorkloadRunner:
 
     async def start(self) -> None:
         """Start all clients. UsageError if `at` of a workload names a machine that does not exist."""
-        resolver = TargetResolver(Observer(self.context))
+        observer = Observer(self.context)
         if self.context.environment.spec is not None:
             machines = (await self.context.machines()).items()
             off = (name for name, hosts in machines if all(host.state == "down" for host in hosts.values()))
-            self.context._switched_off.update(off)
+            self.context._switch(off, on=False)
         for index, (workload, type) in enumerate(zip(self.context.scenario.workloads, self._types, strict=True)):
-            sites = await self._sites(workload, resolver)
+            context = self.context._in(workload.cluster)
+            sites = await self._sites(workload, TargetResolver(observer._in(workload.cluster)))
             shared: dict[str, Any] = {}
             if workload.client is not None:
                 type = replace(type, run_client=self._add_own(workload).run_client)
             for number in range(workload.clients):
                 label = workload.name or (workload.type if index == 0 else f"{workload.type}-{index}")
                 name, site = f"{plain_name(label)}-client-{number}", sites[number % len(sites)] if sites else ""
-                rpc = await self.context.connect(name, site or CLIENTS)
-                self.machines[name] = site or CLIENTS
+                rpc = await context.connect(name, site or CLIENTS)
+                self._note_machine(workload, name, site or CLIENTS)
                 rng = self.context.rng(f"workload/{name}")
                 serial = len(self._clients)
-                client = WorkloadClient(self.context, workload, number, name, site, serial, rpc, rng, shared)
-                client._observer = self._observer
+                client = WorkloadClient(context, workload, number, name, site, serial, rpc, rng, shared)
+                client._observer = self._observer and self._observer._in(workload.cluster)
                 self._clients.append((client, type))
         one_for_each_site = {(id(client.workload), client.site): (client, type) for client, type in self._clients}
         for client, type in one_for_each_site.values():
@@ -78,9 +82,16 @@ class WorkloadRunner:
                 await type.prepare(client)
         for own in self._own:
             await own.start([client for client, _ in self._clients if client.workload is own.workload])
-        self.machines.update((client.name, client.site) for client, _ in self._clients if client.site)  # those in pods
+        for client, _ in self._clients:
+            self._note_machine(client.workload, client.name, client.site or CLIENTS)  # those in pods
         self.context._on_power.append(self._follow_power)
         self._follow_power()
+
+    def _note_machine(self, workload: Workload, name: Address, machine: str) -> None:
+        if workload.cluster:
+            self._members[name] = workload.cluster
+            name, machine = in_world(workload.cluster, name), in_world(workload.cluster, machine)
+        self.machines[name] = machine
 
     def _note_first_ends(self) -> None:
         log = self.context.log
@@ -104,7 +115,8 @@ class WorkloadRunner:
     def _add_own(self, workload: Workload) -> OwnClients:
         from cluster.experiments.workloads._own import OwnClients  # a slow import that few runs need
 
-        self._own.append(OwnClients(self.context, workload, self._observer or Observer(self.context), self._abort))
+        observer = (self._observer or Observer(self.context))._in(workload.cluster)
+        self._own.append(OwnClients(observer.context, workload, observer, self._abort))
         return self._own[-1]
 
     async def _unless_aborted(self, timeline: Awaitable[None]) -> None:
@@ -130,7 +142,7 @@ class WorkloadRunner:
     def _follow_power(self) -> None:
         """Ends the clients of machines that are off, and starts those of the others."""
         for client, type in self._clients:
-            off = client.site in self.context._switched_off
+            off = client.site in client.context._switched_off
             if off and client.name in self._running:
                 self._running.pop(client.name).cancel()
             elif not off and client.name not in self._running:
@@ -144,9 +156,13 @@ class WorkloadRunner:
         if not workload.at:
             return ()
         try:
-            return await resolver.resolve(workload.at, self.context.rng("sites"), "machines")
+            sites = await resolver.resolve(workload.at, self.context.rng("sites"), "machines")
         except UsageError as error:
             raise UsageError(error.args[0], place=workload.place, remedy=error.remedy) from None
+        if workload.cluster and (other := next((site for site in sites if split(site)[0]), "")):
+            text = f"the clients of {workload.cluster} cannot run on {other}"
+            raise UsageError(text, place=workload.place, remedy=f"name machines of {workload.cluster} in `at`")
+        return sites
 
     def _on_done(self, task: asyncio.Task[None]) -> None:
         """A client ends only when it is cancelled. Any other end is a bug, which is reported as the run's problem."""

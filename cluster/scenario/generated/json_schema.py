@@ -14,6 +14,7 @@ from cluster.scenario.condition_subjects import SUBJECTS
 from cluster.scenario.parse_context import CheckSchemas
 from cluster.scenario.sections import (
     _CLIENT,
+    _MEMBER,
     CHECK,
     CLUSTER,
     FORMAT,
@@ -145,6 +146,11 @@ def _groups(_: FieldSpec) -> Schema:
     return {"anyOf": [{"type": "string", "pattern": r"\|"}, {"type": "array", "items": side, "minItems": 2}]}
 
 
+def _members(spec: FieldSpec) -> Schema:
+    member = {"anyOf": [{"type": "null"}, _object(_MEMBER, "a member of the federation")]}
+    return {"anyOf": [*_words(spec)["anyOf"], {"type": "object", "additionalProperties": member, "minProperties": 1}]}
+
+
 _SCALAR: Schema = {"type": ["string", "number", "boolean", "null"]}
 _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "target": _ref("target"),
@@ -166,6 +172,7 @@ _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "objects": lambda _: _many({"$ref": "#/definitions/apiObject"}),
     "mapping": lambda _: {"type": "object"},
     "scheduler": lambda _: {"type": ["string", "object"]},
+    "members": _members,
     "command": lambda _: {"type": "array", "items": _SCALAR, "minItems": 1},
     "variables": lambda _: {"type": "object", "additionalProperties": _SCALAR},
     "client": lambda spec: {**_object(_CLIENT, spec.doc), "oneOf": [{"required": ["command"]}, {"required": ["use"]}]},

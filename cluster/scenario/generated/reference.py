@@ -16,7 +16,7 @@ from cluster.scenario.condition_subjects import SUBJECTS
 from cluster.scenario.fields import _format_bound
 from cluster.scenario.model import WORLDS
 from cluster.scenario.parse_context import CheckSchemas
-from cluster.scenario.sections import _CLIENT, CHECK, CLUSTER, STEADY, STEP, TOP, WORKLOAD, WORKLOADS
+from cluster.scenario.sections import _CLIENT, _MEMBER, CHECK, CLUSTER, STEADY, STEP, TOP, WORKLOAD, WORKLOADS
 from cluster.scenario.target import AMOUNTS, ROLES
 from cluster.units import format_duration, format_number, format_share, format_size
 
@@ -160,6 +160,7 @@ def checks(known: CheckSchemas) -> str:
 TABLES: Mapping[str, Callable[[], str]] = {
     "top": lambda: _fields(TOP),
     "cluster": lambda: _fields(CLUSTER),
+    "member": lambda: _fields(_MEMBER),
     "workload": lambda: _fields(WORKLOAD),
     "workloads": workloads,
     "client": lambda: _fields(_CLIENT),
