@@ -160,6 +160,8 @@ class _Recorder:
 class Runner:
     """One controller with its queue, workers and memory."""
 
+    controller: Controller
+
     def __init__(
         self, host: Host, timing: Timing, client: Client, informers: InformerSet, controller: Controller
     ) -> None:
