@@ -142,7 +142,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *TALK,
     ),
     "cluster.controllers": ("cluster.pki", *REACH),
-    "cluster.controllers._federation": ("cluster.addons", "cluster.controllers", *REACH),
+    "cluster.controllers._federation": ("cluster.addons", "cluster.controllers", "cluster.documents", *REACH),
     "cluster.scheduler": REACH,
     "cluster.report": (
         "cluster._cluster_names",

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from cluster.config import _FederationSettings
 from cluster.controllers._federation import (
+    binding_works,
     cluster_lifecycle,
     cluster_status,
     detector,
+    execution,
+    namespaces,
     scheduler,
     service_export,
     service_import,
@@ -19,6 +22,8 @@ def of_hub(settings: _FederationSettings) -> list[Reconciler]:
         detector.reconciler(),
         scheduler.reconciler(settings.failover),
         cluster_lifecycle.reconciler(),
+        binding_works.RECONCILER,
+        namespaces.RECONCILER,
     ]
 
 
@@ -26,6 +31,7 @@ def of_link(settings: _FederationSettings, cluster: str, *, pull: bool) -> list[
     """Returns the controllers between the hub and the member `cluster`."""
     return [
         cluster_status.reconciler(settings, cluster),
+        execution.reconciler(cluster),
         service_export.reconciler(cluster),
         service_import.reconciler(cluster),
     ]
