@@ -228,7 +228,6 @@ class _FederationSettings:
     lease_duration: float = 40.0
     lease_renew: float = 10.0
     """An agent renews its Lease in the hub this often."""
-    monitor_period: float = 5.0
     monitor_grace: float = 40.0
     """A member from which no status and no renewal has come for this long gets Ready=Unknown."""
     startup_grace: float = 60.0

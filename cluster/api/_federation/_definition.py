@@ -10,9 +10,16 @@ from cluster.api.meta import Object
 
 
 def definition(
-    key: str, schema: Object, columns: Mapping[str, str] | None = None, short: str = "", older: Sequence[str] = ()
+    key: str,
+    schema: Object,
+    columns: Mapping[str, str] | None = None,
+    short: str = "",
+    older: Sequence[str] = (),
+    *,
+    wide: Mapping[str, str] | None = None,
 ) -> Object:
-    """`columns` maps the titles of printer columns to JSON paths. `older` are versions with the same schema."""
+    """`columns` maps the titles of printer columns to JSON paths, and `wide` those that `-o wide` adds. `older` are
+    versions with the same schema."""
     kind, _, group = key.partition(".")
     stored = API_VERSIONS[key].partition("/")[2]
     plural = f"{kind[:-1]}ies".lower() if kind.endswith("y") else f"{kind}s".lower()
@@ -23,6 +30,7 @@ def definition(
         "additionalPrinterColumns": [
             *shown,
             {"name": "Age", "type": "date", "jsonPath": ".metadata.creationTimestamp"},
+            *({"name": name, "type": "string", "jsonPath": path, "priority": 1} for name, path in (wide or {}).items()),
         ],
         **({"subresources": {"status": {}}} if "status" in schema["properties"] else {}),
     }
@@ -47,5 +55,5 @@ def condition_column(type: str) -> str:
 def not_acted_on(type: str, instead: str) -> Object:
     """Returns the schema of a field of Karmada's that no controller here reads, and that is therefore refused."""
     any_value = {"x-kubernetes-preserve-unknown-fields": True}
-    inner: dict[str, Object] = {"object": any_value, "array": {"items": any_value}}
+    inner: dict[str, Object] = {"object": any_value, "array": {"items": {"type": "object", **any_value}}}
     return _ruled({"type": type, **inner.get(type, {})}, {f"Capstan does not act on this field; {instead}": "false"})

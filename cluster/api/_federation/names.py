@@ -53,3 +53,8 @@ def cluster_of_space(namespace: str) -> str:
 def readiness(cluster: meta.Object | None) -> str:
     """Returns the status of a Cluster's condition Ready: "True", "False", "Unknown", or "" if it has none."""
     return str((meta.condition(cluster or {}, "Ready") or {}).get("status", ""))
+
+
+def pulls(cluster: meta.Object) -> bool:
+    """Returns whether an agent fetches the Works of a Cluster's member."""
+    return bool(cluster["spec"]["syncMode"] == "Pull")

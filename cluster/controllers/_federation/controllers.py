@@ -5,9 +5,12 @@ from __future__ import annotations
 from cluster.config import _FederationSettings
 from cluster.controllers._federation import (
     binding_works,
+    cluster_lease,
     cluster_lifecycle,
     cluster_status,
+    cluster_taints,
     detector,
+    eviction,
     execution,
     namespaces,
     scheduler,
@@ -24,6 +27,9 @@ def of_hub(settings: _FederationSettings) -> list[Reconciler]:
         cluster_lifecycle.reconciler(),
         binding_works.RECONCILER,
         namespaces.RECONCILER,
+        cluster_lease.monitor(settings),
+        cluster_taints.reconciler(settings),
+        eviction.reconciler(settings),
     ]
 
 
@@ -32,6 +38,7 @@ def of_link(settings: _FederationSettings, cluster: str, *, pull: bool) -> list[
     return [
         cluster_status.reconciler(settings, cluster),
         execution.reconciler(cluster),
+        *([cluster_lease.renewer(settings, cluster)] if pull else []),
         service_export.reconciler(cluster),
         service_import.reconciler(cluster),
     ]

@@ -90,9 +90,9 @@ async def _keep_links(
         changed.clear()
         clusters = hub.cache.list(names.CLUSTER)
         if own_member is None:
-            clusters = [each for each in clusters if not _pulls(each)]
+            clusters = [each for each in clusters if not names.pulls(each)]
         else:
-            clusters = [each for each in clusters if _pulls(each) and meta.name_of(each) == cluster_of_host(host)]
+            clusters = [each for each in clusters if names.pulls(each) and meta.name_of(each) == cluster_of_host(host)]
         wanted = [(meta.name_of(each), meta.uid_of(each), _count_apiservers(each)) for each in clusters]
         for key in [key for key in links if key not in wanted]:
             links.pop(key).cancel()
@@ -100,10 +100,6 @@ async def _keep_links(
             cluster, _, count = key
             member = own_member or _fenced_like(hub.client, (in_world(cluster, f"apiserver-{i}") for i in range(count)))
             links[key] = group.create_task(_link(host, config, cluster, hub, member))
-
-
-def _pulls(cluster: Object) -> bool:
-    return bool((cluster.get("spec") or {}).get("syncMode") == "Pull")
 
 
 def _count_apiservers(cluster: Object) -> int:

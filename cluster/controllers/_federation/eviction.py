@@ -1,0 +1,231 @@
+"""Evicts a binding from a member that has a NoExecute taint or an unhealthy copy, and ends the eviction.
+
+An eviction moves the member from the binding's `spec.clusters` into its `spec.gracefulEvictionTasks`. The scheduler
+then places what is missing, and the old copy stays as long as the task does. All times are counted on the monotonic
+clock from when this manager first saw their cause, so they begin anew with each term.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Literal
+
+from cluster.api import meta, views
+from cluster.api._federation import names
+from cluster.config import _FederationSettings
+from cluster.controllers._federation.reconciler import Reconciler
+from cluster.controllers._federation.scheduling import describe_taint
+from cluster.controllers.controller import Context, Controller, View, fields_changed
+from cluster.controllers.plan import DONE, Emit, Object, Plan, PlanBuilder, Update
+
+_BINDINGS = (names.BINDING, names.CLUSTER_BINDING)
+_TASKS = "gracefulEvictionTasks"
+
+
+@dataclass(slots=True)
+class Clocks:
+    """The times that evictions depend on."""
+
+    ready: dict[str, bool] = field(default_factory=dict)
+    tainted: dict[str, dict[str, float]] = field(default_factory=dict)
+    """It says for each member since when it has each of its NoExecute taints."""
+    spared: dict[str, float] = field(default_factory=dict)
+    """These members were in trouble when the term began, or when the hub came to see a Ready member again."""
+    since: dict[str, dict[str, float]] = field(default_factory=dict)
+    """It says for each binding since when it has each of its tasks and unhealthy copies."""
+    last_eviction: tuple[str, float] = ("", -math.inf)
+
+
+def reconciler(settings: _FederationSettings) -> Reconciler:
+    kinds, work = (names.CLUSTER, *_BINDINGS), partial(reconcile, settings)
+    return Reconciler(Controller("eviction-controller", kinds, _keys, work, memory=Clocks, observe=observe))
+
+
+def observe(clocks: Clocks, kind: str, old: Object | None, new: Object | None, monotonic: float) -> None:
+    if kind != names.CLUSTER:
+        return
+    name, was_isolated = meta.name_of(new or old or {}), not any(clocks.ready.values())
+    if new is None:
+        for times in (clocks.ready, clocks.tainted, clocks.spared):
+            times.pop(name, None)
+        return
+    if name not in clocks.ready:
+        clocks.spared[name] = monotonic
+    before = clocks.tainted.get(name, {})
+    clocks.tainted[name] = {taint["key"]: before.get(taint["key"], monotonic) for taint in _evicting(new)}
+    clocks.ready[name] = names.readiness(new) == "True"
+    if was_isolated and clocks.ready[name]:
+        clocks.spared = dict.fromkeys(clocks.ready, monotonic)
+    if clocks.ready[name] and not clocks.tainted[name]:
+        clocks.spared.pop(name, None)
+
+
+def _evicting(cluster: Object) -> list[Object]:
+    return [dict(taint) for taint in views.taints(cluster) if taint["effect"] == "NoExecute"]
+
+
+def reconcile(settings: _FederationSettings, view: View, key: str, ctx: Context) -> Plan:
+    namespace, name = meta.split_key(key)
+    binding = view.get(names.BINDING if namespace else names.CLUSTER_BINDING, namespace, name)
+    before = ctx.memory.since.pop(key, {})
+    if binding is None or meta.deleting(binding):
+        return DONE
+    return _Review(settings, view, ctx, binding, before).plan()
+
+
+class _Review:
+    """One look at the tasks and targets of a binding."""
+
+    def __init__(
+        self, settings: _FederationSettings, view: View, ctx: Context, binding: Object, before: dict[str, float]
+    ) -> None:
+        self._settings, self._view, self._ctx, self._binding, self._before = settings, view, ctx, binding, before
+        self._clocks: Clocks = ctx.memory
+        self._spec: Object = binding["spec"]
+        self._status: Object = binding.get("status") or {}
+        self._health = {each["clusterName"]: each.get("health") for each in self._status.get("aggregatedStatus") or ()}
+        self._plan = PlanBuilder()
+
+    def plan(self) -> Plan:
+        """Makes one change at most, since the write brings the key back."""
+        tasks, targets = self._spec.get(_TASKS) or [], self._spec.get("clusters") or []
+        endings = [(task, self._why_ended(task)) for task in tasks]
+        evictions = [(target, self._task_for(target["name"])) for target in targets]
+        if ended := [(task, why) for task, why in endings if why]:
+            self._write({_TASKS: [task for task, why in endings if not why]})
+            for task, why in ended:
+                message = f"the eviction from {task['fromCluster']} has ended, since {why}"
+                self._emit("Normal", "EvictWorkloadFromClusterSucceed", message)
+        elif due := [(target, task) for target, task in evictions if task]:
+            self._evict(*due[0], targets, tasks)
+        return self._plan.build()
+
+    def _evict(self, target: Object, task: Object, targets: list[Object], tasks: list[Object]) -> None:
+        cluster = target["name"]
+        if task["reason"] == "TaintUntolerated":
+            self._clocks.last_eviction = self._eviction_from(cluster), self._ctx.monotonic
+        task = {"fromCluster": cluster, **task, "creationTimestamp": meta.timestamp(self._ctx.now)}
+        if target.get("replicas"):
+            task["replicas"] = target["replicas"]
+        others = [each for each in tasks if each["fromCluster"] != cluster]
+        self._write({"clusters": [each for each in targets if each is not target], _TASKS: [*others, task]})
+        fate = {"Directly": "is removed first", "Never": "stays"}.get(task["purgeMode"], "stays until it is replaced")
+        self._emit("Warning", task["reason"], f"evicted from {cluster}, since {task['message']}; its copy there {fate}")
+
+    def _task_for(self, name: str) -> Object | None:
+        """Returns the task with which a member is to be evicted now, if any."""
+        cluster, failover = self._view.get(names.CLUSTER, "", name), self._spec.get("failover") or {}
+        if cluster is None or meta.deleting(cluster):
+            return None
+        application = self._application_task(name, failover.get("application"))
+        last, at = self._clocks.last_eviction
+        turn = -math.inf if last == self._eviction_from(name) else at + self._settings.eviction_interval
+        for taint in _evicting(cluster) if self._settings.failover else ():
+            end = self._clocks.tainted[name][taint["key"]] + self._tolerated_for(taint)
+            if self._is_due(name, max(end, turn)):
+                return {
+                    "purgeMode": (failover.get("cluster") or {}).get("purgeMode", "Gracefully"),
+                    "reason": "TaintUntolerated",
+                    "message": f"the taint {describe_taint(taint)} is not tolerated, or no longer",
+                    "producer": "TaintManager",
+                }
+        return application
+
+    def _tolerated_for(self, taint: Object) -> float:
+        """As in Karmada, the first toleration that matches counts."""
+        tolerations = (self._spec.get("placement") or {}).get("clusterTolerations") or ()
+        used = next((each for each in tolerations if views.tolerates(each, taint)), {"tolerationSeconds": 0})
+        return float(used.get("tolerationSeconds", math.inf))
+
+    def _application_task(self, name: str, behavior: Object | None) -> Object | None:
+        if behavior is None or self._health.get(name) != "Unhealthy":
+            return None
+        seconds = (behavior.get("decisionConditions") or {}).get("tolerationSeconds", 300)
+        if not self._is_due(name, self._since(f"unhealthy in {name}") + seconds):
+            return None
+        mode, scope = behavior.get("purgeMode", "Gracefully"), "" if meta.namespace_of(self._binding) else "cluster-"
+        task = {
+            "purgeMode": mode,
+            "reason": "ApplicationFailure",
+            "message": f"it has been unhealthy for {seconds} seconds",
+            "producer": f"{scope}resource-binding-application-failover-controller",
+        }
+        if mode == "Gracefully" and "gracePeriodSeconds" in behavior:
+            task["gracePeriodSeconds"] = behavior["gracePeriodSeconds"]
+        return {**task, "suppressDeletion": True} if mode == "Never" else task
+
+    def _why_ended(self, task: Object) -> str:
+        """Returns why a task is over, or "" if it goes on."""
+        name = task["fromCluster"]
+        cluster = self._view.get(names.CLUSTER, "", name)
+        if cluster is None or meta.deleting(cluster):
+            return "that member is leaving the federation"
+        if "suppressDeletion" in task:
+            return "" if task["suppressDeletion"] else "suppressDeletion was set to false"
+        if self._is_replaced():
+            return f"the copies in {', '.join(each['name'] for each in self._spec['clusters'])} are healthy"
+        seconds = task.get("gracePeriodSeconds", self._settings.graceful_eviction)
+        if self._is_due(name, self._since(f"task of {name} at {task.get('creationTimestamp')}") + seconds):
+            return f"{seconds:g} seconds have passed, although no healthy copy has replaced that one"
+        return ""
+
+    def _is_replaced(self) -> bool:
+        """Health counts only if it is that of the present placement, and from a member that still reports."""
+        generation, targets = meta.generation_of(self._binding), self._spec.get("clusters") or ()
+        applied = meta.condition(self._binding, "FullyApplied") or {}
+        return (
+            bool(targets)
+            and self._status.get("schedulerObservedGeneration") == applied.get("observedGeneration") == generation
+            and (meta.condition(self._binding, "Scheduled") or {}).get("status") == "True"
+            and all(self._health.get(t["name"]) == "Healthy" and self._clocks.ready.get(t["name"]) for t in targets)
+        )
+
+    def _is_due(self, cluster: str, time: float) -> bool:
+        """Returns whether the time has come to act against a member, and otherwise plans to look again then.
+
+        A hub that sees no Ready member is more likely cut off itself, and does not act. Afterwards, and at the start of
+        a term, each member has time to become Ready."""
+        if time == math.inf:
+            return False
+        if not any(self._clocks.ready.values()):
+            if "isolated" not in self._before and "isolated" not in self._times():
+                self._emit("Warning", "EvictionSuspended", "nothing is evicted or removed while no member is Ready")
+            self._since("isolated")
+            return False
+        recovery = self._settings.startup_grace + self._settings.success_threshold
+        left = max(time, self._clocks.spared.get(cluster, -math.inf) + recovery) - self._ctx.monotonic
+        if left > 0:
+            self._plan.requeue_in(left)
+        return left <= 0
+
+    def _times(self) -> dict[str, float]:
+        return self._clocks.since.setdefault(meta.key_of(self._binding), {})
+
+    def _since(self, state: str) -> float:
+        """Returns since when each review of this binding has found that state."""
+        return self._times().setdefault(state, self._before.get(state, self._ctx.monotonic))
+
+    def _eviction_from(self, cluster: str) -> str:
+        """Names an eviction, so that one whose write failed need not wait for another turn."""
+        return f"{meta.key_of(self._binding)} from {cluster}"
+
+    def _write(self, changes: Object) -> None:
+        spec = {name: value for name, value in (self._spec | changes).items() if value or name not in changes}
+        self._plan.add(Update({**self._binding, "spec": spec}))
+
+    def _emit(self, type: Literal["Normal", "Warning"], reason: str, message: str) -> None:
+        resource = self._spec["resource"]
+        metadata = {part: resource[part] for part in ("name", "namespace", "uid") if part in resource}
+        template = {"apiVersion": resource["apiVersion"], "kind": resource["kind"], "metadata": metadata}
+        for about in (self._binding, template):
+            self._plan.add(Emit(about, type, reason, message))
+
+
+def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterator[str]:
+    if kind != names.CLUSTER:
+        yield meta.key_of(new or old or {})
+    elif fields_changed(old, new, "status.conditions", "spec.taints", "metadata.deletionTimestamp"):
+        yield from (meta.key_of(binding) for each in _BINDINGS for binding in view.list(each))
