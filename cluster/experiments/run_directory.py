@@ -267,7 +267,7 @@ def _operation_row(operation: Operation) -> tuple[Any, ...]:
 
 def _operation(row: tuple[Any, ...], path: Path) -> Operation:
     """Rows of earlier releases lack the last fields."""
-    if len(row) not in (len(_OPERATION_FIELDS), len(_OPERATION_FIELDS) - len(_OF_RUNS)):
+    if len(row) not in (len(_OPERATION_FIELDS) - lacking for lacking in (0, 1, len(_OF_RUNS))):
         text = f"an operation has {len(row)} fields, and this version reads {len(_OPERATION_FIELDS)}"
         raise UsageError(text, place=str(path), remedy="repeat the run with this version")
     values = dict(zip(_OPERATION_FIELDS, row, strict=False))

@@ -88,7 +88,8 @@ class Operation:
     replica that it used. `error`: why it was not answered.
 
     A run also records the name of the `workload`, the `service` ("namespace/name") that an HTTP request was for, and in
-    `turns` when the operation was due. `start` is always the true time of the call.
+    `turns` when the operation was due. `start` is always the true time of the call. In a federation, `answered_by`
+    is the member whose pod answered an HTTP request.
     """
 
     client: str
@@ -107,6 +108,7 @@ class Operation:
     workload: str = ""
     service: str = ""
     turns: _Turns | None = None
+    answered_by: str = ""
 
     @property
     def _is_http(self) -> bool:
@@ -131,6 +133,7 @@ class Operation:
             return f"transaction {format_micro_operations(self.result if self.outcome == 'ok' else self.value)} {by}"
         if self._is_http:
             answer = f"HTTP {self.result}" if self.outcome == "ok" else self.error or "no answer"
+            answer += f" from {self.answered_by}" if self.answered_by else ""
             return f"request {self.value or 'GET'} at {self.key.removeprefix('http/')} {by}: {answer}"
         if self.kind == "read":
             result = f" that returned {self.result!r}" if self.outcome == "ok" else ""
@@ -209,6 +212,10 @@ class Recorder:
     def ok(self, number: int, now: float, result: Any = None, revision: int = 0) -> None:
         self._close(number, "ok", now, freeze(result), revision=revision)
 
+    def _answered_by(self, number: int, member: str) -> None:
+        """Notes which member of a federation has answered an open operation."""
+        self._open[number] = replace(self._open[number], answered_by=member)
+
     def fail(self, number: int, now: float, error: str = "") -> None:
         """It certainly had no effect."""
         self._close(number, "fail", now, error=error)
@@ -235,7 +242,7 @@ class Recorder:
     ) -> Operation:
         called = self._open.pop(number)
         call = (called.client, called.process, called.kind, called.key, called.value, called.start)
-        of_run = (called.workload, called.service, self._turns.pop(number, None))
+        of_run = (called.workload, called.service, self._turns.pop(number, None), called.answered_by)
         operation = Operation(*call, end, outcome, result, called.mode, called.site, error, revision, *of_run)
         self._done.append((number, operation))
         return operation
@@ -288,7 +295,7 @@ def operation_to_dict(operation: Operation) -> dict[str, Any]:
     """Plain data; `end` is None for an unknown outcome. The fields that only runs record are left out if empty."""
     data = {name: getattr(operation, name) for name in _NAMES}
     data["end"] = None if operation.end == NEVER else operation.end
-    of_run = (operation.workload, operation.service, list(operation.turns or ()))
+    of_run = (operation.workload, operation.service, list(operation.turns or ()), operation.answered_by)
     return data | {name: value for name, value in zip(_OF_RUNS, of_run, strict=True) if value}
 
 
@@ -306,7 +313,7 @@ def _object(line: str, place: str) -> dict[str, Any]:
     return data
 
 
-_OF_RUNS = ("workload", "service", "turns")
+_OF_RUNS = ("workload", "service", "turns", "answered_by")
 _NAMES = tuple(field.name for field in fields(Operation) if field.name not in _OF_RUNS)
 _FIELDS = frozenset((*_NAMES, *_OF_RUNS))
 _NEEDED = ("client", "process", "kind", "key", "start", "outcome")
@@ -319,7 +326,7 @@ _PLAIN = frozenset({int, str, bool, type(None)})
 _NUMBERS = (float, int)
 _LISTS = (list, tuple)
 _Draft = make_dataclass(
-    "_Draft", [*_NAMES, ("workload", str, ""), ("service", str, ""), ("turns", Any, None)], slots=True
+    "_Draft", [*_NAMES, *((name, Any, None if name == "turns" else "") for name in _OF_RUNS)], slots=True
 )
 """An `Operation` before it is frozen: to fill a frozen dataclass takes as long as to parse its line."""
 MAX_SHARED = 4_000
@@ -334,10 +341,10 @@ class OperationBuilder:
         self._shared: dict[Any, Any] = {}
 
     def from_dict(self, data: Mapping[str, Any], place: str) -> Operation:
-        if "workload" in data or "service" in data or "turns" in data:
+        if "workload" in data or "service" in data or "turns" in data or "answered_by" in data:
             plain = self.from_dict({name: value for name, value in data.items() if name not in _OF_RUNS}, place)
-            workload, service = str(data.get("workload") or ""), str(data.get("service") or "")
-            return replace(plain, workload=workload, service=service, turns=_read_turns(data.get("turns"), place))
+            texts: dict[str, Any] = {name: str(data.get(name) or "") for name in _OF_RUNS if name != "turns"}
+            return replace(plain, **texts, turns=_read_turns(data.get("turns"), place))
         whole = data if len(data) == len(_NAMES) else {**_DEFAULTS, **data}
         try:
             values = _in_order(whole)

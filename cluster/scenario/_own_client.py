@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from importlib.util import find_spec
 
+from cluster.scenario._federation import member_shape
 from cluster.scenario._limits import MAX_OWN_CLIENTS
 from cluster.scenario._ready_clients import READY_CLIENTS
 from cluster.scenario.model import Scenario, Workload
@@ -19,7 +20,8 @@ def problems(workload: Workload, scenario: Scenario) -> Iterator[tuple[str, str]
         yield f"workload {workload.type} cannot have a client", f"a workload of type {' or '.join(TYPES)}"
     if "proc" not in scenario.worlds:
         yield NOT_SIMULATED, "worlds: [proc]"
-    if scenario.shape.only == "store" or not scenario.shape.workers or scenario.shape.pack:
+    shape = member_shape(scenario.shape, workload.cluster)
+    if shape.only == "store" or not shape.workers or shape.pack:
         yield "a client needs a cluster whose workers run real pods", "cluster: {only: cluster, workers: 1, pack: 0}"
     if workload.at and workload.client is not None and workload.client.pod is not None:
         yield "a client runs either in a `pod` or `at` a machine", "leave out one of the two"

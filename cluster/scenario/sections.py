@@ -245,7 +245,7 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
     "http": WorkloadSpec(
         "HTTP requests to a Service or an Ingress, on schedule",
         {
-            "service": FieldSpec("text", "name of the Service", "nginx"),
+            "service": FieldSpec("text", "name of the Service, or NAME.svc.clusterset.local in a member", "nginx"),
             "namespace": FieldSpec("text", "namespace of the Service", "default"),
             "port": FieldSpec("word", "name or number of the Service's port; default: its first", ""),
             "method": FieldSpec("word", "HTTP method", "GET"),

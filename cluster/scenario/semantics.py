@@ -223,6 +223,10 @@ def _workloads(scenario: Scenario, reading: ParseContext) -> None:
         for option, addon in (("host", "ingress"), ("resolve", "dns")):
             if workload.options.get(option) and addon not in scenario.shape.addons:
                 reading.problems.add(part, f"the option {option} needs an add-on", f"cluster.addons: [{addon}]")
+        if scenario.shape.members and not workload.cluster and (workload.type == "http" or workload.client):
+            text = f"workload {workload.type} needs pods that answer, and a hub runs none"
+            reading.problems.add(part, text, f"name a member, as in `cluster: {next(iter(scenario.shape.members))}`")
+            continue
         for text, remedy in _http_options.problems(workload.options) if workload.type == "http" else ():
             reading.problems.add(part, text, remedy)
         for text, remedy in _own_client.problems(workload, scenario) if workload.client else ():

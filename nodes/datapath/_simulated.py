@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from random import Random
 
-from cluster._cluster_names import cluster_of, in_world
+from cluster._cluster_names import cluster_of, in_world, split
 from cluster.world._container_rules import PauseContainer, container_label
 from cluster.world.faults import OUTSIDE
 from cluster.world.host import Bus, Links
@@ -70,12 +70,13 @@ class SimulatedDataPath:
         to: tuple[str, int],
         sizes: tuple[int, int],
         listens: Callable[[str, str, int], bool],
-    ) -> tuple[str, str, int]:
+    ) -> tuple[str, str, int, str]:
         """Connects from an address and machine, sends a request and waits for the answer, for ever if need be.
 
         `sizes` are the bytes of both. `listens` says of a pod's uid, a container's name and a port whether there is a
-        server. Returns those three for the one that answered. Raises ConnectionRefusedError if the Service has no
-        endpoint, and ConnectionResetError if no server listens at the endpoint or it ends before it has answered."""
+        server. Returns those three for the one that answered, and its cluster if that is a federation's member. Raises
+        ConnectionRefusedError if the Service has no endpoint, and ConnectionResetError if no server listens at the
+        endpoint or it ends before it has answered."""
         route, flow = await self._connect(End(source[0], source[1] or OUTSIDE), ServiceAddress(*to, "TCP"))
         now = asyncio.get_running_loop().time()
         here = (each for each in self._running.values() if each.end == route.hops[-1] and each.listens_from <= now)
@@ -93,7 +94,7 @@ class SimulatedDataPath:
             await self._carry(flow, BACK, sizes[1])
         finally:
             route.count_open(-1)
-        return (*server.key, route.port)
+        return (*server.key, route.port, split(server.end.machine)[0])
 
     def power_off(self, machines: Collection[str]) -> None:
         """Forgets the rules and containers of these machines."""

@@ -5,6 +5,7 @@
     pods {pods: [origin]}   poweroff {machine}   unreached {why}    from the interceptor
     open {protocol, from: ip, to: [ip, port], port?} -> {port, handshake, ip?} to connect to, or {errno}
     trace {protocol, from, to} -> see trace.py                      status {} -> {connections, unreached, ...}
+    member {from: [ip, port], to: ip} -> {member} of a federation in which that recent TCP connection ended
 
 A proxy or the interceptor has the supervisor start it whenever none runs. It is no target of faults.
 """
@@ -94,6 +95,7 @@ class DataPath:
             "unreached": lambda message: self._note_unreached(message["why"]),
             "open": self._open,
             "trace": self._trace,
+            "member": lambda message: {"member": self._streams._members.get((*message["from"], message["to"]), "")},
             "status": self._status,
         }
         self._network.on_rules(self._rules_changed)

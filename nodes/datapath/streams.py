@@ -9,11 +9,12 @@ from __future__ import annotations
 import asyncio
 import errno
 import socket
-from collections import deque
+from collections import OrderedDict, deque
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
+from cluster._cluster_names import split
 from cluster.backoff import Backoff
 from cluster.world.proc.network.ports import bind_source, local_port
 from nodes.datapath._http_faults import filters, rules_on
@@ -34,6 +35,8 @@ ARRIVAL_SECONDS = 10.0
 MAX_WAITING = 4096
 """Connections that hang. Beyond it the oldest is refused."""
 _TCP_ESTABLISHED = 1
+_MEMBERS_KEPT = 16_384
+"""Connections to members of a federation that are remembered, so that a workload can ask which one answered."""
 
 
 @dataclass(eq=False, slots=True)
@@ -63,6 +66,8 @@ class Streams:
         self._faults = faults
         self._waiting: dict[_Attempt, None] = {}
         self._expected: dict[tuple[ServiceAddress, str], deque[_Attempt]] = {}
+        self._members: OrderedDict[tuple[str, int, str], str] = OrderedDict()
+        """The member that served a connection, by the client's address and port and the address that it asked for."""
 
     def open(self, source: End, to: ServiceAddress) -> tuple[Listener, float]:
         """Where the client has to connect, and the seconds of its handshake. OSError if it is refused."""
@@ -211,10 +216,20 @@ class Streams:
         assert flow is not None
         assert isinstance(route, Route)
         client.setblocking(False)
+        if member := split(route.hops[-1].machine)[0]:
+            self._remember(client, attempt.to, member)
         relay = Relay(self._readers, client, server, flow, attempt.handshake or 0.0, self._on_close)
         self.relays[relay] = route
         route.count_open(1)
         self._follow_rules(relay)
+
+    def _remember(self, client: socket.socket, to: ServiceAddress, member: str) -> None:
+        with suppress(OSError):  # the client has gone
+            ip, port = client.getpeername()
+            self._members[ip, port, to.ip] = member
+            self._members.move_to_end((ip, port, to.ip))
+        if len(self._members) > _MEMBERS_KEPT:
+            self._members.popitem(last=False)
 
     def _follow_rules(self, relay: Relay) -> None:
         route = self.relays[relay]

@@ -12,13 +12,13 @@ from ipaddress import IPv4Address, IPv6Address, ip_address
 from typing import Any, NamedTuple
 
 from cluster.addresses import CLUSTER_DOMAIN
-from cluster.api._federation.names import IMPORTED_SERVICE, SOURCE_CLUSTER
+from cluster.api._federation.names import CLUSTERSET_DOMAIN, IMPORTED_SERVICE, SOURCE_CLUSTER
 from cluster.api.meta import key_of, labels_of, name_of, namespace_of
 from cluster.api.views import _slice_ports
 
 Object = dict[str, Any]
 ZONE = f"{CLUSTER_DOMAIN}."
-_CLUSTERSET_ZONE = "clusterset.local."
+_CLUSTERSET_ZONE = f"{CLUSTERSET_DOMAIN}."
 TTL = 5
 
 

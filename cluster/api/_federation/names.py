@@ -37,6 +37,8 @@ IMPORTED_SERVICE = "multicluster.kubernetes.io/service-name"
 SOURCE_CLUSTER = "multicluster.kubernetes.io/source-cluster"
 """These two labels say for which Service, and from which member, a Service or an EndpointSlice was imported."""
 
+CLUSTERSET_DOMAIN = "clusterset.local"
+
 _EXECUTION_SPACE = "karmada-es-"
 
 
@@ -58,3 +60,10 @@ def readiness(cluster: meta.Object | None) -> str:
 def pulls(cluster: meta.Object) -> bool:
     """Returns whether an agent fetches the Works of a Cluster's member."""
     return bool(cluster["spec"]["syncMode"] == "Pull")
+
+
+def imported_service(host: str, namespace: str) -> tuple[str, str] | None:
+    """Returns the namespace and the name in NAME[.NAMESPACE].svc.clusterset.local, or None for another host name."""
+    front, suffix, rest = host.removesuffix(".").partition(f".svc.{CLUSTERSET_DOMAIN}")
+    name, _, stated = front.partition(".")
+    return (stated or namespace, name) if name and suffix and not rest and "." not in stated else None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import socket
+from dataclasses import replace
 from pathlib import Path
 
 from aiohttp import ClientError, ServerDisconnectedError
@@ -21,7 +22,7 @@ from cluster.experiments.workloads._http_request import (
     failure,
     refused,
 )
-from cluster.world.proc.network.client import connect
+from cluster.world.proc.network.client import ask, connect
 
 OUR_LIMITS = (errno.EMFILE, errno.ENFILE, errno.EADDRNOTAVAIL, errno.ENOBUFS)
 """Errors that say that the client has run out of sockets. They end the run, as they are not the service's failures."""
@@ -29,9 +30,11 @@ OUR_LIMITS = (errno.EMFILE, errno.ENFILE, errno.EADDRNOTAVAIL, errno.ENOBUFS)
 
 class RealNetwork:
     """Sends requests over real connections. `data_path` is the socket at which connections to pods' own addresses are
-    announced. Services need none."""
+    announced. Services need none. In a federation, `members_at` is the same socket, and says which member has
+    answered."""
 
-    def __init__(self, subnet: int, data_path: Path | None, longest_line: int) -> None:
+    def __init__(self, subnet: int, data_path: Path | None, longest_line: int, members_at: Path | None = None) -> None:
+        self._members_at = members_at
         self._longest_line = longest_line
         self._subnet = subnet
         self._data_path = data_path
@@ -39,15 +42,18 @@ class RealNetwork:
     async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
         source = machine_ip(self._subnet, site) if site else ""
         try:
-            return await exchange(
-                await connect(*address, source, self._data_path), address[0], request, self._longest_line
-            )
+            sock = await connect(*address, source, self._data_path)
+            connection = {"from": sock.getsockname(), "to": address[0]}
+            answer = await exchange(sock, address[0], request, self._longest_line)
         except ConnectionRefusedError:
             raise refused() from None
         except OSError as error:
             if error.errno in OUR_LIMITS:
                 raise
             raise failure(RESET if isinstance(error, ConnectionError) else error.strerror or RESET) from None
+        if self._members_at is None:
+            return answer
+        return replace(answer, member=(await ask(self._members_at, "member", connection)).get("member", ""))
 
     async def probe(self, site: str, address: tuple[str, int]) -> None:
         (await connect(*address, machine_ip(self._subnet, site) if site else "", self._data_path)).close()

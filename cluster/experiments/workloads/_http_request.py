@@ -61,11 +61,12 @@ class HttpRequest:
 @dataclass(frozen=True, slots=True)
 class HttpAnswer:
     """An answer that has arrived whole. `has_text`: its body contains the expected text. `guessed_by` names a built-in
-    image that has answered where the real one would not."""
+    image that has answered where the real one would not. `member` is the answering pod's cluster in a federation."""
 
     status: int
     has_text: bool = True
     guessed_by: str = ""
+    member: str = ""
 
 
 class Network(Protocol):

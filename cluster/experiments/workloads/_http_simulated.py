@@ -7,9 +7,11 @@ goes into the journal and makes the verdict unknown unless the scenario accepts 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
+from dataclasses import replace
 from pkgutil import resolve_name
 from typing import Any, Protocol
 
+from cluster._cluster_names import in_world
 from cluster._simulated.manifest import Handler, manifest_of
 from cluster._simulated.model import Model, model_of
 from cluster.addresses import machine_ip
@@ -32,7 +34,7 @@ Listens = Callable[[str, str, int], bool]
 class DataPath(Protocol):
     async def exchange(
         self, source: tuple[str, str], to: tuple[str, int], sizes: tuple[int, int], listens: Listens
-    ) -> tuple[str, str, int]: ...
+    ) -> tuple[str, str, int, str]: ...
 
     def power_off(self, machines: Collection[str]) -> None: ...
 
@@ -42,16 +44,19 @@ class SimulatedNetwork:
     noted."""
 
     def __init__(self, context: RunContext, host: Host) -> None:
-        assert isinstance(context.world, SimWorld)
-        network = context.world.network
+        whole = context._hub
+        assert isinstance(whole.world, SimWorld)
+        network = whole.world.network
+        self._clusters = whole._clusters()
+        """The clusters whose pods may answer."""
         rng = context.rng(f"data-path/{host.name}")
         self._path: DataPath = resolve_name(DATA_PATH)(network.rules, network.records, rng, host.links, host.bus)
-        context._on_power.append(lambda: self._path.power_off(context._switched_off))
+        whole._on_power.append(lambda: self._path.power_off(whole._switched_off))
         self._context = context
         self._host = host
         self._pods: dict[str, Object] = {}
         self._models: dict[tuple[str, str], Model] = {}
-        self._events_read = 0
+        self._events_read = [0] * len(self._clusters)
         self._guessed: set[str] = set()
         self._unseen: dict[str, tuple[str, str, int, HttpRequest]] = {}
         """Answers that were assumed because the observer had not seen their pod yet, by the id of their guess."""
@@ -60,11 +65,14 @@ class SimulatedNetwork:
         self._confirm_answers()
         sizes = len(request.encode(address[0])), ANSWER_BYTES
         try:
-            uid, name, port = await self._path.exchange(self._source(site), address, sizes, self._listens)
+            uid, name, port, member = await self._path.exchange(self._source(site), address, sizes, self._listens)
         except ConnectionRefusedError:
             raise refused() from None
         except ConnectionResetError:
             raise failure(RESET) from None
+        return replace(self._answer(uid, name, port, request), member=member)
+
+    def _answer(self, uid: str, name: str, port: int, request: HttpRequest) -> HttpAnswer:
         if not self._container(uid, name):
             return self._assume_answer(uid, name, port, request)
         answers = self._model(uid, name).answers(Handler("", "httpGet", port=port, path=request.path))
@@ -79,7 +87,9 @@ class SimulatedNetwork:
         await self._path.exchange(self._source(site), address, (0, 0), lambda *_: True)
 
     def _source(self, site: str) -> tuple[str, str]:
-        return (machine_ip(self._context.spec.subnet, site), site) if site else ("127.0.0.1", "")
+        if not site:
+            return "127.0.0.1", ""
+        return machine_ip(self._context.spec.subnet, site), in_world(self._context._cluster, site)
 
     def _assume_answer(self, uid: str, name: str, port: int, request: HttpRequest) -> HttpAnswer:
         """Answers for a pod that the observer has not seen, as behind a stale apiserver. That counts as a guess unless
@@ -114,11 +124,11 @@ class SimulatedNetwork:
         return self._models[uid, name]
 
     def _container(self, uid: str, name: str) -> Object:
-        events = self._context.log.events
-        for event in events[self._events_read :]:
-            if event.kind == "Pod":
-                self._pods[meta.uid_of(event.object)] = event.object
-        self._events_read = len(events)
+        for at, events in enumerate(each.log.events for each in self._clusters):
+            for event in events[self._events_read[at] :]:
+                if event.kind == "Pod":
+                    self._pods[meta.uid_of(event.object)] = event.object
+            self._events_read[at] = len(events)
         pod = self._pods.get(uid, {"spec": {}})
         return next((c for c in (*views.containers(pod), *views.init_containers(pod)) if c["name"] == name), {})
 

@@ -15,6 +15,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from cluster._cluster_names import in_world
 from cluster.api import meta, views
 from cluster.errors import StatusError, UsageError
 from cluster.experiments._container_logs import clipped
@@ -316,9 +317,10 @@ class _Driver:
         wanted = owner.program.container or next(iter(known), "")
         if pod and wanted not in known:
             raise NoAnswer(f"pod {namespace}/{name} has no container {wanted}; it has {', '.join(known)}")
-        for each in await containers_of(owner.socket, views.pod_node(pod)) if pod else ():
+        machine = in_world(client.context._cluster, views.pod_node(pod)) if pod else ""
+        for each in await containers_of(owner.socket, machine) if pod else ():
             if each["id"].startswith(f"{meta.uid_of(pod)}/{wanted}/") and each["exit"] is None:
-                client.site = each["machine"]
+                client.site = views.pod_node(pod)
                 return str(each["id"])
         raise _NoContainerYet(f"the client's container does not run in pod {namespace}/{name}")
 

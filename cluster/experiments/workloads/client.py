@@ -56,6 +56,8 @@ class OperationResult:
 
     result: Any = None
     revision: int = 0
+    answered_by: str = ""
+    """The member of a federation whose pod has answered."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -210,6 +212,8 @@ class WorkloadClient:
         revision = answer.revision if self.context.spec.engine != "eventual" else 0  # each replica counts its own
         end = log.now()
         recorder._stands_for(number, settled(turns, self._last_answer, end, self.workload.timeout))
+        if answer.answered_by:
+            recorder._answered_by(number, answer.answered_by)
         recorder.ok(number, end, answer.result, revision)
         self._last_answer = end
         log.count_operation(label, "ok")

@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from cluster._cluster_names import in_world, split
+from cluster.api._federation.names import imported_service
 from cluster.errors import StatusError, UsageError
 from cluster.experiments.context import CLIENTS, RunContext
 from cluster.experiments.observer import Observer
@@ -154,7 +155,9 @@ class WorkloadRunner:
 
     async def _sites(self, workload: Workload, resolver: TargetResolver) -> tuple[str, ...]:
         if not workload.at:
-            return ()
+            # Only a member's pods know such a name, and a client outside would pass by a cut between two members.
+            is_imported = imported_service(str(workload.options.get("service", "")), "")
+            return tuple(resolver.context.workers) if is_imported else ()
         try:
             sites = await resolver.resolve(workload.at, self.context.rng("sites"), "machines")
         except UsageError as error:
