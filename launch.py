@@ -22,7 +22,8 @@ def main() -> None:
 
     if warning := compiled.unmet_wish():
         print(f"warning: {warning}", file=sys.stderr)
-    command = _split_folder(sys.argv[1:])[1][:1]
+    words = _split_folder(sys.argv[1:])[1]
+    command = words[:1]
     if command in (["lab"], ["zoo"]):  # they patch and extend the cores
         os.environ[compiled.VARIABLE] = compiled.PLAIN
         if compiled.in_use():
@@ -30,7 +31,7 @@ def main() -> None:
     compiled.select(compiled.COMPILED)
     from cluster.world.proc.supervisor.prefork import PreforkProcess, prefork_pool
 
-    if command in (["up"], ["tour"]):
+    if command in (["up"], ["tour"]) or words[:2] == ["federation", "up"]:
         # It imports what the cluster's processes need, while this process imports what the command needs.
         prefork_pool.append(PreforkProcess("cluster.topology:MODULES"))
     from cluster.cli.main import main as run

@@ -16,6 +16,9 @@ from capstan._exports import load as _load
 
 if TYPE_CHECKING:
     from cluster._admin.blocking import Cluster, Fault
+    from cluster._admin.federation.blocking import Federation
+    from cluster._admin.federation.handle import AsyncFederation
+    from cluster._admin.federation.status import MemberStatus
     from cluster._admin.handle import AsyncCluster, AsyncFault
     from cluster._admin.results import Result, Status
     from cluster._admin.runs import run
@@ -23,7 +26,20 @@ if TYPE_CHECKING:
 
     __version__: str
 
-__all__ = ["AsyncCluster", "AsyncFault", "Cluster", "Fault", "Result", "Status", "StatusError", "UsageError", "run"]
+__all__ = [
+    "AsyncCluster",
+    "AsyncFault",
+    "AsyncFederation",
+    "Cluster",
+    "Fault",
+    "Federation",
+    "MemberStatus",
+    "Result",
+    "Status",
+    "StatusError",
+    "UsageError",
+    "run",
+]
 
 if not TYPE_CHECKING:  # a type checker that saw this would accept any name
 

@@ -10,8 +10,11 @@ from pathlib import Path
 PLACES = {
     "AsyncCluster": "cluster._admin.handle",
     "AsyncFault": "cluster._admin.handle",
+    "AsyncFederation": "cluster._admin.federation.handle",
     "Cluster": "cluster._admin.blocking",
     "Fault": "cluster._admin.blocking",
+    "Federation": "cluster._admin.federation.blocking",
+    "MemberStatus": "cluster._admin.federation.status",
     "Result": "cluster._admin.results",
     "Status": "cluster._admin.results",
     "StatusError": "cluster.errors",

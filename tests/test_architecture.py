@@ -82,7 +82,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster.wire": ("cluster.world.host",),
     "cluster.world": GROUND,
     "cluster.world.sim": GROUND,
-    "cluster.world.proc": ("cluster.compiled", "cluster.durable", *GROUND),
+    "cluster.world.proc": ("cluster.compiled", "cluster.durable", "cluster.world._member_world", *GROUND),
     "cluster.rpc": ("cluster.rpc_batching", "cluster.stream", *GROUND),
     "cluster.rpc_batching": GROUND,
     "cluster.stream": GROUND,

@@ -7,7 +7,7 @@ import os
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -25,6 +25,8 @@ from cluster._admin.session import (
     SPEC,
     Session,
     has_run,
+    load_members,
+    load_spec,
     save_spec,
     suggest,
 )
@@ -33,8 +35,10 @@ from cluster.api.meta import name_of, parse_time
 from cluster.config import ClusterSpec
 from cluster.errors import StatusError, UsageError
 from cluster.experiments.cluster_setup import _wait_controllers, wait_nodes_ready
+from cluster.experiments.context import RunEnvironment
 from cluster.images.registry import REGISTRY
 from cluster.topology import (
+    _FEDERATION,
     ENGINE_MODULES,
     MODULES,
     PORTS,
@@ -86,6 +90,21 @@ class Booted:
 
 def plan(where: Path, given: Mapping[str, Any]) -> Boot:
     """Completes the given options of `up` with those that the cluster had, or the defaults. Raises UsageError."""
+    Layout.of(where)._refuse_member("does not start alone", "federation up")
+    if is_hub(where):
+        text = f"{where.name!r} is the hub of a federation"
+        raise UsageError(text, remedy=f"start it with {suggest(where, 'federation up')}, or take another name")
+    return _plan(where, given)
+
+
+def is_hub(where: Path) -> bool:
+    try:
+        return (where / SPEC).exists() and load_spec(where).federation is not None
+    except UsageError:  # the file is damaged
+        return bool(Layout.of(where)._members())
+
+
+def _plan(where: Path, given: Mapping[str, Any]) -> Boot:
     flags = options.defaults() | dict(given)
     rest = [flags.pop(name) for name in ("audit_policy", "cert_days", "log_level", "wait")]
     policy = audit_policy.read(rest[0])
@@ -100,6 +119,23 @@ async def up(where: Path, boot: Boot, *, stop_on_failure: bool = False) -> Boote
     """Checks that the cluster can start, starts it, waits for its nodes and installs its add-ons. Raises UsageError;
     processes that have started by then go on for `doctor` to look at, unless `stop_on_failure` is set."""
     spec, stamp = boot.spec, time.time()
+    await check(where, boot)
+    world, placed = await start_cluster(spec, where, boot.audit, boot.cert_days, boot.log_level)
+    started = time.monotonic()
+    try:
+        await world.close()
+        async with Session.at(where) as session:
+            await complete(session, [p.name for p in placed], stamp, wait=boot.wait)
+    except BaseException:
+        if stop_on_failure and is_running(Layout.of(where)):
+            down(where)
+        raise
+    return Booted(count_processes(spec, placed), started, time.monotonic())
+
+
+async def check(where: Path, boot: Boot) -> None:
+    """Raises UsageError if the cluster cannot start, and prints what its user should know."""
+    spec = boot.spec
     check_programs(_programs(spec).values())
     if spec.pack:
         notice(describe_packs(spec))
@@ -110,32 +146,26 @@ async def up(where: Path, boot: Boot, *, stop_on_failure: bool = False) -> Boote
     if not is_running(Layout.of(where)):  # else starting says so
         await startup.check_before_start(where, spec)
         startup.report(check_audit_policy(where) if boot.audit is None else ())
-    world, placed = await start_cluster(spec, where, boot.audit, boot.cert_days, boot.log_level)
-    started = time.monotonic()
+
+
+async def complete(session: Session, hosts: list[str], stamp: float, *, wait: bool = True) -> None:
+    """Waits for hosts that were started after the wall time `stamp` and for the nodes, and installs the add-ons."""
+    await startup.wait_started(session, hosts)
+    if session.spec.addons:
+        await session.client()  # once, before two tasks use it
+    # The add-ons' pods are made while the nodes register, and start as soon as one is Ready.
+    installing = asyncio.create_task(_install_addons(session))
     try:
-        await world.close()
-        async with Session.at(where) as session:
-            await startup.wait_started(session, [p.name for p in placed])
-            if spec.addons:
-                await session.client()  # once, before two tasks use it
-            # The add-ons' pods are made while the nodes register, and start as soon as one is Ready.
-            installing = asyncio.create_task(_install_addons(session))
-            try:
-                if boot.wait:
-                    await _wait_booted(session, [p.name for p in placed], stamp)
-                await installing
-            finally:
-                installing.cancel()
-    except BaseException:
-        if stop_on_failure and is_running(Layout.of(where)):
-            down(where)
-        raise
-    return Booted(count_processes(spec, placed), started, time.monotonic())
+        if wait:
+            await _wait_booted(session, hosts, stamp)
+        await installing
+    finally:
+        installing.cancel()
 
 
 async def _install_addons(session: Session) -> None:
     spec = session.spec
-    if spec.dns and spec.runtime != "simulated":
+    if spec.dns and spec.runtime != "simulated" and spec.federation is None:  # a hub's option is for its members
         await install_dns(await session.client(), spec)
     if spec.ingress:
         from cluster.addons import ingress
@@ -145,11 +175,13 @@ async def _install_addons(session: Session) -> None:
 
 def stop(where: Path, *, wipe: bool = False) -> None:
     """Ends every process of a cluster; `wipe` deletes its files too. Raises UsageError if there is nothing to do."""
+    Layout.of(where)._refuse_member("does not stop alone", "federation down")
     if not is_running(Layout.of(where)):
         if not _is_cluster(where):
             raise UsageError(f"there is no cluster {where.name!r} here", remedy="nothing to stop", status=1)
         if not wipe:
-            end_strays_of_cluster(where)
+            for each in (Layout.of(where), *Layout.of(where)._members().values()):
+                end_strays_of_cluster(each.root)
             remedy = f"{suggest(where, 'down --wipe')} deletes its files"
             raise UsageError(f"cluster {where.name!r} is down already", remedy=remedy, status=1)
     down(where, wipe=wipe)
@@ -194,7 +226,7 @@ def proc_config(spec: ClusterSpec) -> ProcConfig:
     places = {p.name: p.machine for p in placed}
     preload = (*MODULES, *ENGINE_MODULES.get(spec.engine, ()), *(["cluster._upstream.hosts"] * bool(_programs(spec))))
     return ProcConfig(
-        preload=preload,
+        preload=preload if spec.federation is None else (*preload, _FEDERATION),
         machines=machines,
         ports=ports,
         places=places,
@@ -236,6 +268,11 @@ def _launch(spec: ClusterSpec, where: Path, log_level: str) -> ProcWorld:
         raise
 
 
+async def attach(world: ProcWorld, where: Path, spec: ClusterSpec) -> None:
+    """Makes the cluster in `where` a member of a hub's world, with the addresses that it would have alone."""
+    await world.call("attach", folder=str(where), config=asdict(proc_config(spec)))
+
+
 def folders(where: Path, world: ProcWorld) -> ClusterPaths:
     return replace(worker_folders(where, world), audit=audit_policy.load_policy(where))
 
@@ -246,9 +283,17 @@ def worker_folders(where: Path, world: ProcWorld) -> ClusterPaths:
     return ClusterPaths(*containers, str(where / PKI), registry=str(where.parent / REGISTRY))
 
 
+def member_environments(hub: Path, world: ProcWorld) -> dict[str, RunEnvironment]:
+    """Returns where each member of a running federation is. A single cluster has none."""
+    return {
+        name: RunEnvironment("proc", spec, worker_folders(hub.parent / name, world), spec.subnet)
+        for name, spec in load_members(hub).items()
+    }
+
+
 def scenario_folders(where: Path, world: ProcWorld, spec: ClusterSpec) -> ClusterPaths:
     """The cluster of a run serves HTTPS only if the pods of an add-on or Kubernetes' own programs need it."""
-    if not (spec.dns or spec.ingress or _programs(spec)):
+    if not ((spec.dns and spec.federation is None) or spec.ingress or _programs(spec)):
         return replace(folders(where, world), pki="")
     make_identities(where, spec)
     return folders(where, world)

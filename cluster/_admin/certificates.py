@@ -7,6 +7,8 @@ from ipaddress import IPv4Network
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cluster._admin.session import load_members, load_spec
+from cluster._cluster_names import HUB
 from cluster.addresses import BALANCER, _host_ip, machine_ip, service_cidr
 from cluster.config import ClusterSpec
 from cluster.durable import replace_file
@@ -14,6 +16,7 @@ from cluster.errors import UsageError
 from cluster.pki import encryption_at_rest
 from cluster.pki.certificate_store import ENCRYPTION_FILE, CertificateStore
 from cluster.topology import API_PORT, masters, members, workers
+from cluster.world.proc.layout import Layout
 
 if TYPE_CHECKING:
     from cluster.pki.certificate_store import CertificateRequest, CertificateStore
@@ -64,6 +67,8 @@ def write_kubeconfig(where: Path, spec: ClusterSpec, store: CertificateStore) ->
     from cluster.pki.certificate_store import CA
     from cluster.pki.kubeconfig import kubeconfig
 
+    if spec.federation is not None:
+        return write_federation_kubeconfig(where, spec)
     name = where.name
     servers = {
         name if machine == BALANCER else f"{name}-{machine}": f"https://{machine_ip(spec.subnet, machine)}:{API_PORT}"
@@ -71,6 +76,21 @@ def write_kubeconfig(where: Path, spec: ClusterSpec, store: CertificateStore) ->
     }
     text = kubeconfig(name, servers, store.read_pair(CA).cert, store.read_pair(ADMIN))
     replace_file(where / KUBECONFIG, text.encode(), 0o600, sync=False)
+    if (layout := Layout.of(where))._member and name in load_members(layout._world.root):
+        write_federation_kubeconfig(layout._world.root)
+
+
+def write_federation_kubeconfig(hub: Path, hub_spec: ClusterSpec | None = None) -> None:
+    """Writes the hub's kubeconfig, which has the context `hub` and one for each member."""
+    from cluster.pki.certificate_store import CA
+    from cluster.pki.kubeconfig import _of_clusters
+
+    clusters, folders = {}, {HUB: Layout.of(hub), **Layout.of(hub)._members()}
+    for name, spec in {HUB: hub_spec or load_spec(hub), **load_members(hub)}.items():
+        store = CertificateStore(folders[name].root / PKI)
+        server = f"https://{machine_ip(spec.subnet, BALANCER)}:{API_PORT}"
+        clusters[name] = {name: server}, store.read_pair(CA).cert, store.read_pair(ADMIN)
+    replace_file(hub / KUBECONFIG, _of_clusters(clusters).encode(), 0o600, sync=False)
 
 
 def import_keys(where: Path, file: Path) -> None:

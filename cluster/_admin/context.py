@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import fcntl
 import os
+from collections.abc import Callable, Mapping
 from dataclasses import replace
+from types import MappingProxyType
 
-from cluster._admin.boot import folders, worker_folders
+from cluster._admin.boot import folders, member_environments, worker_folders
 from cluster._admin.certificates import make_identities
 from cluster._admin.session import Session, load_spec, save_spec, unique
 from cluster._admin.startup import wait_started
@@ -14,18 +16,29 @@ from cluster.addresses import split_machine
 from cluster.client.client import Client
 from cluster.config import ClusterSpec
 from cluster.experiments._standing import StandingContext
-from cluster.experiments.context import OBSERVER, RunEnvironment
+from cluster.experiments.context import OBSERVER, RunContext, RunEnvironment
 from cluster.rpc import Rpc
 from cluster.scenario.model import ClusterShape
 from cluster.topology import Placement, placements, store_machines, workers
+from cluster.world._member_world import MemberWorld
 from cluster.world.host import Address
 
 
 class SimulatedContext(StandingContext):
     """Leaves the plain names of hosts to a scenario that is run in the same world."""
 
+    _standing_members: Mapping[str, RunContext] = MappingProxyType({})
+    """The contexts through which the members of this hub are used, and their workers changed."""
+
     async def connect(self, name: Address, machine: str) -> Rpc:
-        return await super().connect(f"{name}-0", machine)
+        # The hub's context joins in a member too, for conditions and actions there.
+        return await super().connect(f"{name}-{int(isinstance(self.world, MemberWorld))}", machine)
+
+    async def _shape(self) -> ClusterShape:
+        if self.spec.federation is not None:
+            specs = {name: member.spec for name, member in self._standing_members.items()}
+            _set_members(self, {name: RunEnvironment(spec=spec, subnet=spec.subnet) for name, spec in specs.items()})
+        return await super()._shape()
 
     async def _save(self) -> None:
         self.spec = _with_workers(self.spec, set(self.workers))
@@ -40,6 +53,7 @@ class LiveContext(StandingContext):
         self.session = session
         self._saved = session.spec
         self._names: dict[Address, Address] = {}
+        self._adopt(session.spec)
 
     async def connect(self, name: Address, machine: str) -> Rpc:
         if name == OBSERVER:
@@ -59,6 +73,8 @@ class LiveContext(StandingContext):
         self.spec = self._saved = self.session.spec = spec
         self.workers = dict.fromkeys(workers(spec))
         self.workers_ever |= self.workers
+        if spec.federation is not None:
+            _set_members(self, member_environments(self.session.folder, self.session.world))
 
     async def _shape(self) -> ClusterShape:
         shape_of_hosts = await super()._shape()
@@ -69,18 +85,23 @@ class LiveContext(StandingContext):
 
     async def _save(self) -> None:
         """Writes the changes for `up` and for other commands, and passes new members on to the supervisor."""
+        before = self._saved
+        self._change(self._merged)
+        if self.spec.stores != before.stores:
+            await self._configure()
+
+    def _change(self, change: Callable[[ClusterSpec], ClusterSpec]) -> None:
+        """Changes the cluster's file, which no other command writes meanwhile."""
         where, before = self.session.folder, self._saved
         lock = os.open(where, os.O_RDONLY)
         try:
             fcntl.flock(lock, fcntl.LOCK_EX)
-            self._adopt(self._merged(load_spec(where)))
+            self._adopt(change(load_spec(where)))
             save_spec(where, self.spec)
             if set(workers(self.spec)) - set(workers(before)):
                 make_identities(where, self.spec)
         finally:
             os.close(lock)
-        if self.spec.stores != before.stores:
-            await self._configure()
 
     async def _boot_anew(self, placed: Placement) -> None:
         await self.world.restart(placed.name)  # `_configure` has renewed what it starts with
@@ -103,6 +124,10 @@ class LiveContext(StandingContext):
             if placed.component in ("store", "apiserver") and placed.name in hosts:
                 config = dict(placed.spec.config)
                 await world.call("configure", name=placed.name, target=placed.spec.target, config=config)
+
+
+def _set_members(hub: RunContext, members: dict[str, RunEnvironment]) -> None:
+    hub.environment = replace(hub.environment, spec=hub.spec, _members=members)
 
 
 def _with_workers(spec: ClusterSpec, machines: set[str]) -> ClusterSpec:

@@ -159,7 +159,11 @@ class AsyncCluster:
 
     @classmethod
     async def _simulated(cls, world: SimWorld, given: Mapping[str, Any]) -> Self:
-        cluster = cls(SimulatedContext(world, options.simulated_spec(given), world.seed))
+        return await cls._simulated_as(world, options.simulated_spec(given))
+
+    @classmethod
+    async def _simulated_as(cls, world: SimWorld, spec: ClusterSpec) -> Self:
+        cluster = cls(SimulatedContext(world, spec, world.seed))
         for placed in map(cluster._context._for_this_run, placements(cluster.spec)):
             await world.start(placed.name, placed.machine, placed.spec)
         client = await cluster._prepare_client()
@@ -177,7 +181,7 @@ class AsyncCluster:
         """Ends what began this object, as the end of its block does: stops the cluster that `up` has started, or
         heals the faults that it has injected into one that it has connected to."""
         if self._started_here:
-            await self.down()
+            await AsyncCluster.down(self)  # the hub of a federation refuses `down` to its user
         elif not self._closed:
             try:
                 if self._is_up():
@@ -262,8 +266,7 @@ class AsyncCluster:
         if isinstance(context, LiveContext):
             rules = await context.session.world.call("rules")
         else:
-            world: Any = context.world
-            rules = [to_data(rule) for rule in world.network.rules.rules]
+            rules = [to_data(rule) for rule in await context.world._rules_in_force()]
         hosts = await context.world.host_statuses()
         return Status(hosts, context.members, tuple(context.workers), leader, tuple(rules))
 

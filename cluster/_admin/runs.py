@@ -20,6 +20,7 @@ from cluster._admin.runtime_choice import default_runtime
 from cluster._admin.session import STATE, load_spec
 from cluster.checkers.checker import Verdict
 from cluster.checkers.registry import CHECKS, evaluate
+from cluster.config import ClusterSpec
 from cluster.errors import UsageError
 from cluster.experiments import run_directory
 from cluster.experiments.cluster_setup import check_supported
@@ -31,7 +32,9 @@ from cluster.scenario import files
 from cluster.scenario._upstream import component_options, with_components
 from cluster.scenario.model import WORLDS, Scenario
 from cluster.scenario.semantics import possible_worlds, walk_steps
+from cluster.topology import _member_spec
 from cluster.world.proc._platform import require_linux
+from cluster.world.proc.layout import Layout
 from cluster.world.proc.world import ProcWorld
 
 PAGE, COMPARISON = "report.html", "comparison.html"
@@ -120,12 +123,17 @@ async def on_cluster(
     drive: Drive = Runner.run,
 ) -> Run:
     """Runs a scenario in the cluster that is up in `where`. Its faults are healed even if this process is killed."""
-    from cluster._admin.boot import folders  # a slow import that simulated runs do without
+    from cluster._admin.boot import folders, member_environments  # a slow import that simulated runs do without
 
-    spec = load_spec(where)
+    spec, layout = load_spec(where), Layout.of(where)
+    if layout._member:
+        text = f"a run ends every fault in its world, and {where.name!r} shares that with a federation"
+        remedy = f"run it --on {layout._world.root.name}, with `cluster: {where.name}` in its entries and checks"
+        raise UsageError(text, remedy=remedy)
     world = await ProcWorld.connect(where)
     try:
         there = replace(environment, spec=spec, folders=folders(where, world), subnet=spec.subnet)
+        there = replace(there, _members=member_environments(where, world))
         runner = Runner(world, scenario, seed, there, on_progress)  # first: a run that is refused heals nothing
         await world.call("leash", end="heal")
         run = await carry_out(runner, drive)
@@ -152,7 +160,7 @@ async def on_own_processes(
     where, images = (place / "cluster").absolute(), Path.cwd() / STATE / REGISTRY
     environment = replace(environment, subnet=free_subnet(str(where)))
     spec = cluster_spec(scenario, environment)
-    if spec.workers and not spec.pack:
+    if (spec.workers and not spec.pack) or spec.federation:
         environment = with_names(replace(environment, runtime=default_runtime()), scenario, images)
         spec = cluster_spec(scenario, environment)
     drifting = any(step.action == "clockDrift" for step in walk_steps(scenario.timeline))
@@ -163,13 +171,29 @@ async def on_own_processes(
         try:
             await world.call("leash", end="down")
             folders = replace(boot.scenario_folders(where, world, spec), registry=str(images))
-            there = replace(environment, folders=folders)
+            there = replace(environment, folders=folders, _members=await _prepare_members(world, spec, images))
             return await carry_out(Runner(world, scenario, seed, there, on_progress), drive)
         finally:
             with contextlib.suppress(UsageError):
                 await world.close()
-            with contextlib.suppress(OSError):
-                shutil.copytree(where / "log", place / "log", dirs_exist_ok=True)
+            for logs in (where / "log", *where.glob("members/*/log")):
+                with contextlib.suppress(OSError):
+                    shutil.copytree(logs, place / logs.relative_to(where), dirs_exist_ok=True)
+
+
+async def _prepare_members(world: ProcWorld, hub: ClusterSpec, images: Path) -> dict[str, RunEnvironment]:
+    """Gives each member of a run's hub a subnet, a folder inside of the hub's, and the certificates that it needs."""
+    from cluster._admin import boot
+    from cluster._admin.subnets import free_subnet
+
+    found: dict[str, RunEnvironment] = {}
+    for name, member in hub.federation.members.items() if hub.federation else ():
+        where = world.layout.root / "members" / name
+        spec = _member_spec(hub, member, free_subnet(str(where), [hub.subnet, *(e.subnet for e in found.values())]))
+        await boot.attach(world, where, spec)
+        folders = replace(boot.scenario_folders(where, world, spec), registry=str(images))
+        found[name] = RunEnvironment("proc", folders=folders, subnet=spec.subnet)
+    return found
 
 
 def world_for(scenario: Scenario, wanted: str, option: str) -> str:

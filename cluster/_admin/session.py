@@ -88,6 +88,14 @@ def load_spec(path: Path, name: str = SPEC) -> ClusterSpec:
     raise UsageError(problem, place=str(file), remedy=f"{suggest(path, 'doctor')} shows the way back", status=1)
 
 
+def load_members(hub: Path) -> dict[str, ClusterSpec]:
+    """Returns the spec of each cluster that runs in a hub's world, also of one that has left the hub."""
+    folders = Layout.of(hub)._members()
+    federation = load_spec(hub).federation if folders and (hub / SPEC).exists() else None
+    names = [name for name in (federation.members if federation else ()) if name in folders]
+    return {name: load_spec(folders[name].root) for name in names if (folders[name].root / SPEC).exists()}
+
+
 def save_spec(path: Path, spec: ClusterSpec) -> None:
     """The next `up` and every command read the file; `doctor --fix` reads the copy."""
     data = json.dumps(asdict(spec), indent=1).encode()
@@ -123,7 +131,9 @@ class Session:
         except UsageError:
             if is_running(Layout.of(self.folder)):
                 raise
-            remedy = f"start it with {suggest(self.folder, 'up')}"
+            hub = Layout.of(self.folder)._world.root
+            words = "up" if hub == self.folder and self.spec.federation is None else "federation up"
+            remedy = f"start it with {suggest(hub, words)}"
             raise UsageError("no cluster is up here", place=str(self.folder), remedy=remedy, status=1) from None
         self._stack.push_async_callback(self._world.close)
         return self

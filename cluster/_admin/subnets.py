@@ -6,6 +6,7 @@ import os
 import socket
 import time
 import zlib
+from collections.abc import Collection
 from contextlib import suppress
 
 from cluster.addresses import machine_ip
@@ -20,13 +21,15 @@ _claims: dict[int, tuple[str, float, int]] = {}
 """By subnet: the cluster for which this process has claimed it, when, and the descriptor that holds the claim."""
 
 
-def free_subnet(name: str) -> int:
-    """Returns the second octet of addresses that are not in use; the same one for the same cluster if possible."""
+def free_subnet(name: str, taken: Collection[int] = ()) -> int:
+    """Returns the second octet of addresses that are not in use; the same one for the same cluster if possible.
+
+    `taken` are the subnets of clusters that count although their processes may not run now."""
     for subnet, (owner, since, _) in list(_claims.items()):
         if (owner == name or time.monotonic() > since + CLAIM_SECONDS) and (claim := _claims.pop(subnet, None)):
             os.close(claim[2])
     first = zlib.crc32(os.fsencode(name)) % 200
-    subnets = [20 + (first + step) % 200 for step in range(200)]
+    subnets = [20 + (first + step) % 200 for step in range(200) if 20 + (first + step) % 200 not in taken]
     found = next((subnet for subnet in subnets if _is_unused(subnet) and _claim(subnet, name)), 0)
     found = found or next(filter(_is_unused, subnets), 0)  # where nothing can be claimed
     if not found:

@@ -29,6 +29,7 @@ from cluster.cli import output as out
 from cluster.cli.session import command
 from cluster.config import _LAB
 from cluster.errors import UsageError
+from cluster.world.proc.layout import Layout
 
 _ui_option = click.option("--ui", is_flag=True, help="Then serve the live page, as `ui` does.")
 
@@ -42,7 +43,12 @@ async def up_command(cluster: str, output: str, ui: bool, **options: Any) -> int
     """Start a cluster and wait until its nodes are Ready.
 
     A cluster that was stopped with `down` goes on with its data, and with the options that it had."""
-    return await _start(cluster, given_in(click.get_current_context()), output, ui)
+    given = given_in(click.get_current_context())
+    if boot.is_hub(folder(cluster)) and not given:
+        from cluster.cli._federation import start
+
+        return await start(cluster, None, {}, output, ui)
+    return await _start(cluster, given, output, ui)
 
 
 async def _start(cluster: str, given: dict[str, Any], output: str, ui: bool) -> int:
@@ -85,18 +91,25 @@ async def _start(cluster: str, given: dict[str, Any], output: str, ui: bool) -> 
 @click.option("--wipe", is_flag=True, help="Delete its files too, with all stored objects.")
 @command
 async def down_command(cluster: str, wipe: bool) -> int:
-    """Stop every process of the cluster. `up` starts it again with its data."""
+    """Stop every process of the cluster. `up` starts it again with its data.
+
+    The hub of a federation stops together with its members."""
+    _stop(cluster, wipe)
+    return 0
+
+
+def _stop(cluster: str, wipe: bool) -> None:
     where = folder(cluster)
-    outside = False
+    outside, members = False, ", ".join(Layout.of(where)._members())
     with suppress(UsageError):  # a damaged folder can be wiped too
         outside = wipe and load_spec(where).etcd is not None
     boot.stop(where, wipe=wipe)
-    print(f"cluster {cluster!r} is down{', its files are removed' if wipe else ''}")
+    what = f"federation {cluster!r} ({members})" if members else f"cluster {cluster!r}"
+    print(f"{what} is down{', its files are removed' if wipe else ''}")
     if outside:
         print(
             "etcd still has its objects: `etcdctl del --prefix /registry/` deletes them, for another cluster to use it"
         )
-    return 0
 
 
 def _memory(host: dict[str, Any]) -> str:

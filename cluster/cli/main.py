@@ -35,6 +35,7 @@ SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
         "ui": ("ui", "See the cluster in a browser, and break it with a click."),
         "doctor": ("doctor.command", "Say what is wrong with a cluster, what is lost, and what mends it."),
         "node": ("lifecycle", "Add a worker to the running cluster, or remove one."),
+        "federation": ("_federation", "Run several clusters under one hub: up, status, join, leave, down."),
         "tour": ("tour", "See it all at work: start, deploy, partition, failover, stop."),
     },
     "Objects, as with kubectl": {

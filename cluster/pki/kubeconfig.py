@@ -13,20 +13,27 @@ from cluster.pki.ca import CertificateKeyPair
 
 def kubeconfig(name: str, servers: Mapping[str, str], ca: bytes, user: CertificateKeyPair) -> str:
     """YAML. `servers`: URLs by the name of their context; the first is the current context."""
-    admin = f"{name}-admin"
-    clusters = [
-        {"name": context, "cluster": {"server": url, "certificate-authority-data": _text(ca)}}
-        for context, url in servers.items()
-    ]
-    contexts = [{"name": context, "context": {"cluster": context, "user": admin}} for context in servers]
-    credentials = {"client-certificate-data": _text(user.cert), "client-key-data": _text(user.key)}
+    return _of_clusters({name: (servers, ca, user)})
+
+
+def _of_clusters(given: Mapping[str, tuple[Mapping[str, str], bytes, CertificateKeyPair]]) -> str:
+    """Returns one kubeconfig for several clusters. Each name maps to the other arguments of `kubeconfig`."""
+    clusters: list[dict[str, Any]] = []
+    contexts, users = [], []
+    for name, (servers, ca, user) in given.items():
+        admin = f"{name}-admin"
+        for context, url in servers.items():
+            clusters.append({"name": context, "cluster": {"server": url, "certificate-authority-data": _text(ca)}})
+            contexts.append({"name": context, "context": {"cluster": context, "user": admin}})
+        credentials = {"client-certificate-data": _text(user.cert), "client-key-data": _text(user.key)}
+        users.append({"name": admin, "user": credentials})
     config: dict[str, Any] = {
         "apiVersion": "v1",
         "kind": "Config",
-        "current-context": next(iter(servers)),
+        "current-context": clusters[0]["name"],
         "clusters": clusters,
         "contexts": contexts,
-        "users": [{"name": admin, "user": credentials}],
+        "users": users,
         "preferences": {},
     }
     text: str = yaml.safe_dump(config, sort_keys=False)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
+from pathlib import Path
 
 from cluster.world.proc.layout import Layout
 
@@ -19,12 +20,13 @@ class BootCounter:
 
     def next(self, name: str, *, client: bool = False) -> int:
         """OSError, but not for a client: commands must work on a full disk."""
-        boot = self._read(name)
+        file = self._of_client(name) if client else self._layout.boots(name)
+        boot = self._read(file)
         if client:
-            boot = max(boot or self._read(FORGOTTEN), self._unwritten)
+            boot = max(boot or self._read(self._of_client(FORGOTTEN)), self._unwritten)
         boot += 1
         try:
-            self._write(name, boot)
+            self._write(file, boot)
         except OSError:
             if not client:
                 raise
@@ -32,19 +34,24 @@ class BootCounter:
         return boot
 
     def forget(self, clients: Sequence[str]) -> None:
-        if clients:
-            self._write(FORGOTTEN, max(map(self._read, (FORGOTTEN, *clients))))
-        for name in clients:
-            self._layout.boots(name).unlink(missing_ok=True)
+        forgotten, *files = map(self._of_client, (FORGOTTEN, *clients))
+        if files:
+            self._write(forgotten, max(map(self._read, (forgotten, *files))))
+        for file in files:
+            file.unlink(missing_ok=True)
 
-    def _read(self, name: str) -> int:
+    def _of_client(self, name: str) -> Path:
+        """Returns a client's file. That of a member's client is in the hub's folder too, where old ones are removed."""
+        return self._layout.root / "boots" / name
+
+    def _read(self, file: Path) -> int:
         try:
-            return int(self._layout.boots(name).read_bytes())
+            return int(file.read_bytes())
         except (FileNotFoundError, ValueError):
             return 0
 
-    def _write(self, name: str, boot: int) -> None:
+    def _write(self, path: Path, boot: int) -> None:
         """Over the old number, which needs no free space and never leaves the file empty."""
-        with open(os.open(self._layout.boots(name), os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o644), "wb") as file:
+        with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o644), "wb") as file:
             file.write(b"%d" % boot)
             file.truncate()

@@ -39,6 +39,7 @@ def launch(
     require_linux()
     layout = Layout.of(directory)
     config = config if isinstance(config, ProcConfig) else parse(ProcConfig, config or {}, place="proc")
+    layout._refuse_member("does not start alone", "federation up")
     end_orphans(layout)
     lock = take_folder(layout)
     try:
@@ -131,8 +132,11 @@ def down(directory: Path | str, *, wipe: bool = False) -> None:
     """SIGKILL to all processes, and wait until they have ended; `wipe`: remove the folder too. UsageError if the
     cluster is not up, unless there is something to wipe, and if the wipe leaves something."""
     layout = Layout.of(directory)
+    layout._refuse_member("does not stop alone", "federation down")
+    members = layout._members().values()
     if not is_running(layout):
-        end_strays_of_cluster(layout.root)
+        for each in (layout, *members):
+            end_strays_of_cluster(each.root)
     roots = root_processes(layout.root)
     if roots or layout.is_up():
         end_orphans(layout)
@@ -148,7 +152,8 @@ def down(directory: Path | str, *, wipe: bool = False) -> None:
         with suppress(ChildProcessError):  # a child of this process if it called `launch`: leave no zombie
             os.waitpid(process.pid, 0)
     if wipe:
-        _wipe(layout)
+        for each in (*members, layout):
+            _wipe(each)
     else:
         layout.clear_all()
 

@@ -5,6 +5,10 @@ Below the folder DIR:
     VERSION   lock   log/NAME.log   data/NAME/...   boots/NAME   journal/NAME.BOOT   pki/bus/NAME.key
     run/{control,containers,network}.sock
     run/rules.page   run/socket-folder (only if the path of DIR is too long for unix sockets: where they are instead)
+
+The hub of a federation also has members/MEMBER, which is a member's folder or a link to it. Logs, data and boots of the
+hosts MEMBER.NAME are there, while journals, keys of the bus and sockets are the hub's. A member's file `hub` holds the
+path back.
 """
 
 from __future__ import annotations
@@ -18,6 +22,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from cluster._cluster_names import in_world, split
 from cluster.durable import make_folder, replace_file, sync_folder
 from cluster.errors import UsageError
 from cluster.program import _cluster_command
@@ -32,6 +37,7 @@ FOLDERS = ("log", "data", "boots", "journal", "run")
 CONTROL_SOCKET, NETWORK_SOCKET = "control.sock", "network.sock"
 _CONTAINER_SOCKET = "containers.sock"
 SOCKETS = (CONTROL_SOCKET, _CONTAINER_SOCKET, NETWORK_SOCKET)
+_MEMBERS, _HUB = "members", "hub"
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,16 +63,74 @@ class Layout:
         return self.root / "run" / "rules.page"
 
     def log(self, name: str) -> Path:
-        return self.root / "log" / f"{name}.log"
+        root, name = self._home(name)
+        return root / "log" / f"{name}.log"
 
     def data(self, name: str) -> Path:
-        return self.root / "data" / name
+        root, name = self._home(name)
+        return root / "data" / name
 
     def boots(self, name: str) -> Path:
-        return self.root / "boots" / name
+        root, name = self._home(name)
+        return root / "boots" / name
 
     def journal(self, name: str, boot: int) -> Path:
-        return self.root / "journal" / f"{name}.{boot}"
+        world = self._world
+        return world.root / "journal" / f"{name if world is self else in_world(self.root.name, name)}.{boot}"
+
+    def _home(self, host: str) -> tuple[Path, str]:
+        """Returns the folder of the cluster that a host belongs to, and the host's name there."""
+        member, plain = split(host)
+        if member and (folder := self.root / _MEMBERS / member).is_dir():
+            return folder, plain
+        return self.root, host
+
+    @property
+    def _world(self) -> Layout:
+        """The folder whose supervisor runs this cluster. For a member of a federation that is the hub's."""
+        with suppress(OSError, ValueError):
+            hub = Path(os.path.normpath(self.root / (self.root / _HUB).read_text().strip()))
+            if (hub / _MEMBERS / self.root.name).samefile(self.root):
+                return Layout(hub)
+        return self
+
+    @property
+    def _member(self) -> str:
+        """The cluster's name in the federation that it is a member of, or ""."""
+        return "" if self._world is self else self.root.name
+
+    def _members(self) -> dict[str, Layout]:
+        """Returns the folders of a hub's members, by name."""
+        found = {}
+        for path in sorted(self.root.glob(f"{_MEMBERS}/*")):
+            member = Layout(self.root.parent / path.name if path.is_symlink() else path)
+            if member._member and member._world.root.samefile(self.root):
+                found[path.name] = member
+        return found
+
+    def _link(self, member: Layout) -> None:
+        """Makes a folder that of a member. It is either beside the hub's folder, or in its `members`."""
+        link = self.root / _MEMBERS / member.root.name
+        link.parent.mkdir(exist_ok=True)
+        replace_file(member.root / _HUB, f"{os.path.relpath(self.root, member.root)}\n".encode())
+        if link != member.root:
+            link.unlink(missing_ok=True)
+            link.symlink_to(os.path.relpath(member.root.resolve(), link.parent.resolve()))
+        sync_folder(link.parent)
+
+    def _unlink(self, member: Layout) -> None:
+        if (link := self.root / _MEMBERS / member.root.name).is_symlink():
+            link.unlink()
+        (member.root / _HUB).unlink(missing_ok=True)
+
+    def _refuse_member(self, what: str, remedy: str) -> None:
+        """Raises UsageError for a member of a federation. `remedy` are the words of a command for its hub."""
+        if self._member:
+            hub, name = self._world.root, self._member
+            leave = _cluster_command(hub, "federation", "leave", name, "--stop")
+            text = f"{name!r} is a member of the federation {hub.name!r}, and {what}"
+            both = f"`{_cluster_command(hub, *remedy.split())}` does that for all clusters; `{leave}` takes it out"
+            raise UsageError(text, remedy=both, status=1)
 
     @property
     def bus_keys(self) -> Path:
@@ -76,6 +140,10 @@ class Layout:
     @property
     def sockets(self) -> Path:
         """The folder of the unix sockets: DIR/run, or a private one in the system's temporary folder."""
+        return self._world._own_sockets
+
+    @property
+    def _own_sockets(self) -> Path:
         run = self.root / "run"
         if len(os.fsencode(run / max(SOCKETS, key=len))) <= MAX_SOCKET_PATH:
             return run
@@ -86,7 +154,7 @@ class Layout:
 
     def _socket_folders_outside(self) -> set[Path]:
         """The private folder of the sockets, if there is one, and the one of a start with another TMPDIR."""
-        sockets, run = self.sockets, self.root / "run"
+        sockets, run = self._own_sockets, self.root / "run"
         if sockets == run:
             return set()
         with suppress(OSError, ValueError):
@@ -110,13 +178,8 @@ class Layout:
     def prepare(self) -> None:
         """Make the folders and the version file, and remove what a killed cluster left. Call it with the lock held.
         Only its owner may read the folder: it holds Secrets that pods mount, tokens, logs and audit logs."""
-        self.root.chmod(0o700)
-        if not self.version.exists():  # first: data without it is refused
-            replace_file(self.version, f"{VERSION}\n".encode())
-        for name in FOLDERS:
-            (self.root / name).mkdir(exist_ok=True)
-        sync_folder(self.root)
-        sockets, run = self.sockets, self.root / "run"
+        self._make_folders()
+        sockets, run = self._own_sockets, self.root / "run"
         if sockets != run:
             sockets.mkdir(mode=0o700, exist_ok=True)
             found = sockets.lstat()
@@ -126,17 +189,25 @@ class Layout:
         self.clear()
         self.page.write_bytes(bytes(4096))
 
+    def _make_folders(self) -> None:
+        self.root.chmod(0o700)
+        if not self.version.exists():  # first: data without it is refused
+            replace_file(self.version, f"{VERSION}\n".encode())
+        for name in FOLDERS:
+            (self.root / name).mkdir(exist_ok=True)
+        sync_folder(self.root)
+
     def clear(self) -> None:
         """Remove the sockets."""
         for name in SOCKETS:
-            (self.sockets / name).unlink(missing_ok=True)
+            (self._own_sockets / name).unlink(missing_ok=True)
         self.page.unlink(missing_ok=True)
 
     def clear_all(self) -> None:
         """Remove the sockets, and the folder that was made for them."""
         self.clear()
-        if self.sockets != self.root / "run" and self.sockets.is_dir():
-            self.sockets.rmdir()
+        if (sockets := self._own_sockets) != self.root / "run" and sockets.is_dir():
+            sockets.rmdir()
 
     def is_working_directory(self) -> bool:
         """For the cluster's own processes, which work in its folder: False once that was deleted or moved. What has
@@ -185,7 +256,7 @@ class Layout:
         return fd
 
     def _up_already(self) -> UsageError:
-        remedy = f"use it, or `{_cluster_command(self.root, 'down')}` first"
+        remedy = f"use it, or `{_cluster_command(self._world.root, 'down')}` first"
         return UsageError("the cluster is up already", place=str(self.root), remedy=remedy, status=1)
 
     def is_up(self) -> bool:

@@ -50,4 +50,4 @@ def _clients_that_left(layout: Layout, live: Mapping[str, int]) -> list[str]:
     """The latest first. Unlike a host, a client has neither a log nor, once it has left, a disk."""
     logs = {name.removesuffix(".log") for name in os.listdir(layout.root / "log")}
     names = set(os.listdir(layout.root / "boots")) - {FORGOTTEN, *live, *logs, *os.listdir(layout.root / "data")}
-    return sorted(names, key=lambda name: (layout.boots(name).stat().st_mtime, name), reverse=True)
+    return sorted(names, key=lambda name: ((layout.root / "boots" / name).stat().st_mtime, name), reverse=True)

@@ -53,6 +53,10 @@ class ProcWorld:
     async def connect(cls, directory: Path | str) -> ProcWorld:
         """UsageError if no cluster is up in `directory`."""
         world = cls(directory)
+        if world.layout._member:
+            from cluster.world.proc._member_world import MemberProcWorld
+
+            world = MemberProcWorld(world.layout)
         try:
             await asyncio.wait_for(world.call("ping"), PING_TIMEOUT)
         except TimeoutError:

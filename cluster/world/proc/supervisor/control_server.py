@@ -13,6 +13,7 @@ Operations, each {op, req, ...} -> ok:
     leash {end} -> {}: do "down" or "heal" when this connection ends; "": nothing
     hosts {} -> {name: {machine, ip, port, state, boot, reached, reason}}     address {machine} -> {ip}
     guest {machine, pid} -> {}: the descendants of pid pause and end with the machine; then event: {event: off}
+    attach {folder, config} -> {}: its cluster becomes a member       detach {member} -> {}: it ends, its disks stay
     clear {limits} -> {}: remove old journals now (`retention.py`), unless a run needs them
     status {} -> {hosts: {...}, daemons, seats, rules: [...], started, now, config, ...}   ping {} -> {pid, time, epoch}
     wait-events {after: n, timeout} -> {events: [...], last: n}                          down {} -> {}
@@ -31,6 +32,7 @@ from typing import Any
 from cluster.errors import UsageError
 from cluster.wire import pack
 from cluster.world.proc.retention import Retention
+from cluster.world.proc.supervisor._members import Members
 from cluster.world.proc.supervisor.control_protocol import FrameProtocol, Message, error_body
 from cluster.world.proc.supervisor.os_process import resident_bytes, set_process_name
 from cluster.world.proc.supervisor.registry import HostRecord, ProcessChannel
@@ -88,8 +90,10 @@ class ControlServer:
         self.runs: set[Connection] = set()
         """Connections with a leash: runs, whose checks need every record of the journals."""
         self._tasks: set[asyncio.Task[Any]] = set()
-        s = supervisor
+        s, members = supervisor, Members(supervisor)
         self.verbs: dict[str, Handler] = {
+            "attach": lambda c, m: members.attach(m["folder"], m["config"]),
+            "detach": lambda c, m: members.detach(m["member"]),
             "start": self._start,
             "daemon": lambda c, m: s.daemon(m["name"], m["target"], m["config"]),
             "configure": self._configure,

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from cluster._cluster_names import split
 from cluster.addresses import machine_ip, pack_of
 from cluster.errors import UsageError
 from cluster.world.proc.boots import BootCounter
@@ -159,6 +160,9 @@ class Registry:
         self._boots = BootCounter(layout)
         self._config = config
         self._extra = 0
+        self._ports = dict(config.ports)
+        self._subnets: dict[str, int] = {}
+        """The subnet of each member of a federation."""
         self._keys = KeyFolder(layout.bus_keys) if config.curve else None
 
     def add(self, name: str, machine: str, *, client: bool = False) -> HostRecord:
@@ -225,12 +229,23 @@ class Registry:
 
     def _new_address(self, machine: str) -> str:
         self._extra += 1
+        member, plain = split(machine)
+        if member in self._subnets:
+            return default_address(plain, self._subnets[member], self._extra)
         return default_address(machine, self._config.subnet, self._extra)
 
+    def _add_member(self, member: str, config: ProcConfig) -> None:
+        """Takes over the addresses and ports that a member of a federation would have alone."""
+        self._subnets[member] = config.subnet
+        self.machines = {machine: ip for machine, ip in self.machines.items() if split(machine)[0] != member}
+        self.machines |= {f"{member}.{machine}": ip for machine, ip in config.machines.items()}
+        self._ports = {name: port for name, port in self._ports.items() if split(name)[0] != member}
+        self._ports |= {f"{member}.{name}": port for name, port in config.ports.items()}
+
     def _port(self, name: str, ip: str) -> int:
-        if name in self._config.ports:
-            return self._config.ports[name]
-        taken = {r.port for r in self.records.values() if r.ip == ip} | set(self._config.ports.values())
+        if name in self._ports:
+            return self._ports[name]
+        taken = {r.port for r in self.records.values() if r.ip == ip} | set(self._ports.values())
         port = FIRST_PORT
         while port in taken or not is_free(ip, port):
             port += 1

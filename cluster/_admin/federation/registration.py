@@ -1,0 +1,60 @@
+"""Creates, reads and deletes the Clusters of a hub on behalf of a user."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import suppress
+
+from cluster._admin.objects.access import unless_missing
+from cluster.api._federation import names
+from cluster.api.meta import name_of
+from cluster.client.client import Client, Object
+from cluster.config import ClusterSpec, _Member
+from cluster.errors import StatusError, UsageError
+from cluster.experiments import _federation
+
+KIND = names.CLUSTER
+LIMIT, PATIENCE = 60.0, 15.0
+"""Seconds for which a hub is waited for while it works, and for which one that is up may stay silent."""
+_POLL = 0.05
+_SEE = "see `federation status`"
+
+
+async def register(hub: Client, name: str, member: _Member, spec: ClusterSpec) -> None:
+    try:
+        await _federation.register(hub, name, member, spec)
+    except (StatusError, TimeoutError) as error:
+        why = str(error) or "no answer in time"
+        raise UsageError(f"the hub has not accepted its Cluster: {why}", place=name, status=1) from None
+
+
+async def wait_ready(hub: Client, members: Sequence[str]) -> None:
+    try:
+        await _federation.wait_ready(hub, members)
+    except TimeoutError as error:
+        raise UsageError(str(error), remedy=_SEE, status=1) from None
+
+
+async def clusters(hub: Client, within: float = LIMIT) -> dict[str, Object]:
+    """Returns the Clusters by name. A hub that has just started is asked again. Raises UsageError."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(within):
+            while True:
+                with suppress(StatusError):
+                    return {name_of(each): each for each in (await hub.list(names.CLUSTER))["items"]}
+                await asyncio.sleep(_POLL)
+    raise UsageError(f"the hub has not listed its Clusters within {within:g} s", remedy="see `status`", status=1)
+
+
+async def unregister(hub: Client, name: str, *, force: bool, within: float = LIMIT) -> None:
+    """Deletes a Cluster, and waits until the hub has cleaned up. With `force` the member keeps what it has.
+
+    Raises TimeoutError; the Cluster then goes once the member can be reached."""
+    await unless_missing(hub.delete(names.CLUSTER, name))
+    if force:
+        await unless_missing(hub.patch(names.CLUSTER, name, {"metadata": {"finalizers": None}}))
+    async with asyncio.timeout(within):
+        for kind, each in ((names.CLUSTER, name), ("Namespace", names.execution_space(name))):
+            while await unless_missing(hub.get(kind, each)):  # noqa: ASYNC110
+                await asyncio.sleep(_POLL)

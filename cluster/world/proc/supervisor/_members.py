@@ -1,0 +1,54 @@
+"""Takes the members of a federation into the supervisor's world, and out of it."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from collections.abc import Mapping
+from typing import Any
+
+from cluster._cluster_names import split
+from cluster.config import parse
+from cluster.world.proc.journal import journal_files
+from cluster.world.proc.layout import Layout
+from cluster.world.proc.supervisor.registry import ProcConfig
+from cluster.world.proc.supervisor.supervisor import Supervisor
+
+
+class Members:
+    """Holds the lock of each member's folder, so that nothing else starts that cluster or changes its disks."""
+
+    def __init__(self, supervisor: Supervisor) -> None:
+        self._supervisor = supervisor
+        self._held: dict[str, tuple[Layout, int]] = {}
+
+    async def attach(self, folder: str, config: Mapping[str, Any]) -> None:
+        """Prepares a member's folder and addresses. Raises UsageError if that cluster is up."""
+        member, addresses = Layout.of(folder), parse(ProcConfig, config, place="attach")
+        lock = member.take_lock()
+        try:
+            member.check_version()
+            member._make_folders()
+            self._supervisor.layout._link(member)
+        except BaseException:
+            os.close(lock)
+            raise
+        self._held[member.root.name] = member, lock
+        self._supervisor.registry._add_member(member.root.name, addresses)
+
+    async def detach(self, name: str) -> None:
+        """Ends a member's hosts and containers, and leaves its folder as that of a cluster that is down."""
+        if name not in self._held:
+            return
+        supervisor = self._supervisor
+        hosts = [record.name for record in supervisor.registry.sorted() if split(record.name)[0] == name]
+        await asyncio.gather(*(supervisor.remove(host, keep_disk=True) for host in hosts))
+        for rule in supervisor.faults.data():  # a later member of this name starts without them
+            if any({split(end)[0] for end in rule[side]} == {name} for side in ("src", "dst")):
+                await supervisor.faults.heal(rule["id"])
+        for file in journal_files(supervisor.layout.root / "journal"):  # and may count its boots from 1 again
+            if split(file.host)[0] == name:
+                file.path.unlink(missing_ok=True)
+        member, lock = self._held.pop(name)
+        supervisor.layout._unlink(member)
+        os.close(lock)
