@@ -9,7 +9,7 @@ from contextlib import suppress
 from cluster.addons.install import install
 from cluster.addresses import BALANCER, machine_ip
 from cluster.api._federation import names
-from cluster.api.meta import condition, name_of
+from cluster.api.meta import name_of
 from cluster.client.client import Client, Object
 from cluster.config import ClusterSpec, _Member
 from cluster.errors import StatusError
@@ -55,7 +55,7 @@ async def wait_ready(hub: Client, members: Sequence[str], within: float = READY_
     while True:
         with suppress(StatusError):
             clusters = [each for each in (await hub.list(names.CLUSTER))["items"] if name_of(each) in members]
-            missing = [name_of(each) for each in clusters if (condition(each, "Ready") or {}).get("status") != "True"]
+            missing = [name_of(each) for each in clusters if not names.is_available(each)]
         if not missing:
             return
         if loop.time() >= end:

@@ -146,8 +146,8 @@ def policy(add=None, remove=None, year=2026, taint=DOWN, **spec):
     ("ready", "has", "policies", "wanted"),
     [
         ("", [], [], "not-ready:NoSchedule"),
-        ("Unknown", [{"key": cluster_taints.NOT_READY, "effect": "NoSchedule"}], [], "unreachable:NoSchedule"),
-        ("True", [{"key": cluster_taints.UNREACHABLE, "effect": "NoSchedule"}, DOWN], [], "down:NoExecute"),
+        ("Unknown", [{"key": names.NOT_READY, "effect": "NoSchedule"}], [], "unreachable:NoSchedule"),
+        ("True", [{"key": names.UNREACHABLE, "effect": "NoSchedule"}, DOWN], [], "down:NoExecute"),
         ("True", [], [policy(add="Ready NotIn False")], "down:NoExecute"),
         ("True", [], [policy(add="Network NotIn True")], ""),
         ("True", [], [policy(add="Ready In True", targetClusters={"clusterNames": ["west"]})], ""),
@@ -158,7 +158,7 @@ def policy(add=None, remove=None, year=2026, taint=DOWN, **spec):
         (
             "False",
             [],
-            [policy(remove="Ready In False", taint={"key": cluster_taints.NOT_READY, "effect": "NoSchedule"})],
+            [policy(remove="Ready In False", taint={"key": names.NOT_READY, "effect": "NoSchedule"})],
             "not-ready:NoSchedule",
         ),
     ],
@@ -167,6 +167,12 @@ def test_taints_follow_the_condition_and_the_policies_and_then_stay(ready, has, 
     taints = cluster_taints.wanted_taints(member(ready=ready, taints=has), policies, "now")
     assert " ".join(f"{taint['key'].rpartition('/')[2]}:{taint['effect']}" for taint in taints) == wanted
     assert cluster_taints.wanted_taints(member(ready=ready, taints=taints), policies, "later") == taints
+
+
+def test_a_member_is_available_once_it_is_ready_and_the_hubs_taint_is_gone():
+    stale = {"key": names.NOT_READY, "effect": "NoSchedule"}
+    clusters = member(ready="False"), member(taints=[stale]), member(taints=[DOWN])
+    assert list(map(names.is_available, clusters)) == [False, False, True]
 
 
 def binding(name="web", clusters=("east", "west"), health=None, tolerations=(), seen=(1, 1), namespace="a", **spec):

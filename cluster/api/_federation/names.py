@@ -39,6 +39,9 @@ SOURCE_CLUSTER = "multicluster.kubernetes.io/source-cluster"
 
 CLUSTERSET_DOMAIN = "clusterset.local"
 
+NOT_READY, UNREACHABLE = "cluster.karmada.io/not-ready", "cluster.karmada.io/unreachable"
+"""These are the keys of the NoSchedule taints that the hub gives a Cluster that is not Ready."""
+
 _EXECUTION_SPACE = "karmada-es-"
 
 
@@ -55,6 +58,12 @@ def cluster_of_space(namespace: str) -> str:
 def readiness(cluster: meta.Object | None) -> str:
     """Returns the status of a Cluster's condition Ready: "True", "False", "Unknown", or "" if it has none."""
     return str((meta.condition(cluster or {}, "Ready") or {}).get("status", ""))
+
+
+def is_available(cluster: meta.Object) -> bool:
+    """Returns whether a Cluster is Ready and has lost the hub's taints, which happens a moment later."""
+    taints = (taint["key"] for taint in cluster["spec"].get("taints", ()) if taint["effect"] == "NoSchedule")
+    return readiness(cluster) == "True" and {NOT_READY, UNREACHABLE}.isdisjoint(taints)
 
 
 def pulls(cluster: meta.Object) -> bool:

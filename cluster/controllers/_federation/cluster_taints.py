@@ -14,7 +14,6 @@ from cluster.controllers._federation.selection import cluster_matches
 from cluster.controllers.controller import Context, Controller, View, fields_changed
 from cluster.controllers.plan import DONE, Action, Create, Emit, Object, Patch, Plan
 
-NOT_READY, UNREACHABLE = "cluster.karmada.io/not-ready", "cluster.karmada.io/unreachable"
 DEFAULT_POLICY: Object = {
     "apiVersion": names.API_VERSIONS[names.TAINT_POLICY],
     "kind": "ClusterTaintPolicy",
@@ -22,7 +21,7 @@ DEFAULT_POLICY: Object = {
     "spec": {
         "addOnConditions": [{"conditionType": "Ready", "operator": "In", "statusValues": ["False", "Unknown"]}],
         "removeOnConditions": [{"conditionType": "Ready", "operator": "In", "statusValues": ["True"]}],
-        "taints": [{"key": NOT_READY, "effect": "NoExecute"}],
+        "taints": [{"key": names.NOT_READY, "effect": "NoExecute"}],
     },
 }
 _CREATED = "federation.capstan.io/default-failover"
@@ -78,8 +77,8 @@ def wanted_taints(cluster: Object, policies: Sequence[Object], now: str) -> list
                 decided |= {(taint["key"], taint["effect"]): taint for taint in spec["taints"]}
             if _all_hold(cluster, spec.get("removeOnConditions")):
                 decided |= {(taint["key"], taint["effect"]): None for taint in spec["taints"]}
-    own = {"True": "", "Unknown": UNREACHABLE}.get(names.readiness(cluster), NOT_READY)
-    for key in (NOT_READY, UNREACHABLE):
+    own = {"True": "", "Unknown": names.UNREACHABLE}.get(names.readiness(cluster), names.NOT_READY)
+    for key in (names.NOT_READY, names.UNREACHABLE):
         decided[key, "NoSchedule"] = {"key": key, "effect": "NoSchedule"} if key == own else None
     kept = [taint for identity, taint in present.items() if decided.get(identity, taint)]
     return kept + [{**new, "timeAdded": now} for identity, new in decided.items() if new and identity not in present]
