@@ -52,7 +52,7 @@ def _leave(view: View, cluster: Object, space: Object | None, warned: set[str]) 
             warned.add(meta.uid_of(cluster))
             message = (
                 f"{name} is not Ready, so its copies cannot be removed; it leaves when it is back, "
-                f"or now and with its copies by `capstan federation leave --force {name}`"
+                f"or at once with `capstan federation leave --force {name}`, which lets it keep them"
             )
             yield Emit(cluster, "Warning", "RemoveExecutionSpaceFailed", message)
         yield from (remove(names.WORK, work) for work in works if not meta.deleting(work))

@@ -27,7 +27,7 @@ DEFAULT_POLICY: Object = {
 _CREATED = "federation.capstan.io/default-failover"
 """This annotation of the hub's namespace kube-system keeps the default policy from coming back after its deletion."""
 _OF_POLICIES = "/policies"
-_REMEDY = "failover is off; it needs a hub that was created with --failover, or in a scenario with `failover: true`"
+_REMEDY = "failover is off; start the hub with `capstan federation up --failover`, or give a scenario `failover: true`"
 Warned = dict[str, set[str]]
 """The subjects for which each key has had its warning."""
 
