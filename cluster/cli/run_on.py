@@ -12,6 +12,7 @@ from contextlib import suppress
 import click
 
 from cluster._admin.session import folder, load_spec, suggest
+from cluster._cluster_names import HUB, cluster_of, in_world, seen_from
 from cluster.addresses import _SEARCH_LIKE_A_POD, dns_ip
 from cluster.errors import UsageError
 from cluster.world.proc._syscalls import pidfd_open
@@ -40,16 +41,25 @@ def run_on_command(machine: str, argv: tuple[str, ...], cluster: str, cluster_dn
     run-on worker-1 -- kubectl get pods --watch
     run-on worker-0 -- kopf run operator.py
 
-    KUBECONFIG is the cluster's, and the exit status the command's."""
-    spec = load_spec(folder(cluster))
+    KUBECONFIG is the cluster's, and the exit status the command's. In a federation MACHINE may be a member's, such as
+    east.worker-0; then KUBECONFIG and kube-dns are that member's."""
+    spec, layout = load_spec(folder(cluster)), Layout.of(folder(cluster))
+    viewer, hub = layout._member or HUB, layout._world
+    given, machine = machine, in_world(viewer, machine)
+    if cluster_of(machine) != viewer:
+        layout = hub._members().get(cluster_of(machine), hub)
+        spec = load_spec(layout.root)
+    if cluster_dns and spec.federation is not None and cluster_of(machine) == HUB:
+        raise UsageError("a hub has no kube-dns", place="--cluster-dns", remedy="name a machine of a member")
     if cluster_dns and not spec.dns:
-        remedy = f"{suggest(folder(cluster), 'down')}, then {suggest(folder(cluster), 'up --dns')}"
+        up = "federation up --dns" if spec.federation or layout._member else "up --dns"
+        remedy = f"{suggest(hub.root, 'down')}, then {suggest(hub.root, up)}"
         raise UsageError("this cluster has no kube-dns", place="--cluster-dns", remedy=remedy, status=1)
     nameserver, resolver = (dns_ip(spec.subnet), RESOLVER) if cluster_dns else ("", {})
-    layout = Layout.of(folder(cluster))
     addresses = _machines_that_are_on(layout)
     if machine not in addresses:
-        raise UsageError(f"no machine {machine!r} is on", place="MACHINE", remedy=f"one of {', '.join(addresses)}")
+        remedy = f"one of {', '.join(seen_from(viewer, each) for each in addresses)}"
+        raise UsageError(f"no machine {given!r} is on", place="MACHINE", remedy=remedy)
     if why := seccomp.unavailable():
         raise UsageError(f"faults cannot reach a command here: {why}", remedy="see docs/faults.md", status=1)
     adopt_orphans()

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import sys
-from collections.abc import Collection, Mapping
-from contextlib import suppress
+from collections.abc import AsyncIterator, Collection, Mapping
+from contextlib import asynccontextmanager, suppress
 from typing import Any
 
 import click
@@ -13,8 +13,10 @@ import click
 from cluster._admin._policies import why_not_enforced
 from cluster._admin.doctor.running import _check_data_path
 from cluster._admin.session import Session, suggest
+from cluster._cluster_names import HUB, split
 from cluster.addresses import PORT_SHIFT
 from cluster.api import addon_hints, meta, network_policy, views
+from cluster.api._federation.names import IMPORTED_SERVICE, imported_service
 from cluster.api.network_policy import Peer, PolicySet
 from cluster.cli import output as out
 from cluster.cli.session import command
@@ -79,7 +81,10 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
     trace outside worker-1:30080
 
     An end is pod/[NAMESPACE/]NAME or a machine; FROM may be `outside`, TO may be svc/[NAMESPACE/]NAME, which
-    from outside is its load balancer if it has one."""
+    from outside is its load balancer if it has one.
+
+    In a federation an end may be another cluster's: east.worker-0, pod/east.NAMESPACE/NAME or svc/east.NAMESPACE/NAME.
+    TO may also be NAME[.NAMESPACE].svc.clusterset.local."""
     source, target = (f"pod/{end[4:]}" if end.startswith("pod:") else end for end in (source, target))  # as in faults
     name, colon, given = target.partition(":")
     protocol = "UDP" if udp else "TCP"
@@ -87,7 +92,10 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
         raise UsageError("a Service opens no connections", place="FROM", remedy="pod/NAME, a machine, or outside")
     async with Session(cluster) as session:
         from_ip = "127.0.0.1" if source == OUTSIDE else (await _resolve(session, source, namespace, protocol))[0]
-        ip, ports = await _resolve(session, name, namespace, protocol, outside=source == OUTSIDE)
+        to = name
+        if imported := imported_service(name.removeprefix("svc/"), namespace):
+            to = await _derived_service(session, _cluster_of_end(session, source), *imported)
+        ip, ports = await _resolve(session, to, namespace, protocol, outside=source == OUTSIDE)
         port = int(given) if given.isdecimal() else ports.get(given, 0) if colon else next(iter(ports.values()), 0)
         if not 0 < port < 65536:
             raise UsageError(f"which {protocol} port?", place=target, remedy=f"such as {name}:80")
@@ -128,7 +136,8 @@ async def _resolve(
             )
         return machines[word], {}
     own, _, name = rest.rpartition("/")
-    obj = await (await session.client()).get(KINDS[kind], name, own or namespace)
+    async with _session_of(session, _cluster_of_end(session, word), word) as home:
+        obj = await (await home.client()).get(KINDS[kind], name, own.rpartition(".")[2] or namespace)
     if KINDS[kind] == "Pod":
         ip, ports, remedy = views.pod_ip(obj), _pod_ports(obj, protocol), "wait until it runs"
     else:
@@ -139,6 +148,41 @@ async def _resolve(
     if not ip or ip == "None":
         raise UsageError("it has no address", place=word, remedy=remedy, status=1)
     return ip, ports
+
+
+def _cluster_of_end(session: Session, word: str) -> str:
+    """Returns the cluster of a machine or an object. A dot names a cluster only before a namespace, since the name of a
+    pod may have dots too."""
+    kind, _, rest = word.partition("/")
+    name = rest.rpartition("/")[0] if kind in KINDS else word
+    return split(name)[0] or Layout.of(session.folder)._member or HUB
+
+
+@asynccontextmanager
+async def _session_of(session: Session, cluster: str, place: str) -> AsyncIterator[Session]:
+    """Yields a session of the cluster that has the objects. Raises UsageError unless it is one that can have pods."""
+    layout = Layout.of(session.folder)
+    members = layout._world._members()
+    if cluster == (layout._member or HUB) and session.spec.federation is None:
+        yield session
+    elif cluster in members:
+        async with Session(cluster) as other:
+            yield other
+    else:
+        text = "the hub runs no pods" if cluster == HUB else f"there is no member {cluster!r}"
+        first = next(iter(members), "")
+        remedy = f"name a member ({', '.join(members)}), as in --name {first} or pod/{first}.NAMESPACE/NAME"
+        raise UsageError(text, place=place, remedy=remedy if members else "pod/NAMESPACE/NAME or svc/NAMESPACE/NAME")
+
+
+async def _derived_service(session: Session, cluster: str, namespace: str, name: str) -> str:
+    """Returns the end that stands for an imported Service in the client's cluster."""
+    async with _session_of(session, cluster, "TO") as home:
+        for service in (await (await home.client()).list("Service", namespace))["items"]:
+            if meta.labels_of(service).get(IMPORTED_SERVICE) == name:
+                return f"svc/{cluster}.{meta.key_of(service)}"
+    remedy = "create a ServiceExport in a member that has the Service, and the namespace in this one"
+    raise UsageError(f"the client's cluster has not imported {namespace}/{name}", place="TO", remedy=remedy, status=1)
 
 
 def _pod_ports(pod: Object, protocol: str) -> dict[str, int]:
@@ -191,6 +235,9 @@ async def table_command(
     This is what the policies say. `trace` shows what the nodes do, which may not have received them."""
     protocol = "UDP" if udp else "TCP"
     async with Session(cluster) as session:
+        if session.spec.federation is not None:
+            members = ", ".join(session.spec.federation.members)
+            raise UsageError("the hub runs no pods", remedy=f"--name with one of its members: {members}")
         client = await session.client()
         objects = {kind: (await client.list(kind))["items"] for kind in network_policy.KINDS}
         sources = [p for p in objects["Pod"] if not views.pod_terminal(p)]
