@@ -9,7 +9,8 @@
     data          A read of a workload's own client returned a value that was written.
 
 `Grounds.judge` is the only caller of a check's function, and gives it only the kinds of objects that READS names. So
-a check cannot rest on more than is said here.
+a check cannot rest on more than is said here. In a federation, each cluster has its own observer and so its own
+history. The other grounds are those of the whole run.
 """
 
 from __future__ import annotations
@@ -20,25 +21,28 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 
-from cluster.checkers import _own_clients, run_validity
+from cluster._cluster_names import HUB
+from cluster.checkers import _clusters, _own_clients, run_validity
 from cluster.checkers._observation import Observation, observation_of
 from cluster.checkers._stand_ins import StandIn, stand_ins, unenforced
 from cluster.checkers.checker import Check, Finding
 from cluster.checkers.clients._requests import requests_of, workload_of
 from cluster.checkers.clients.availability import _of_these_clients
+from cluster.checkers.fault_windows import add_causes
 from cluster.checkers.options import Options
+from cluster.history._members import of_cluster
 from cluster.history.record import _FINAL, Operation
-from cluster.history.run import Run, TimelineEvent, _Gap
+from cluster.history.run import ObjectEvent, Run, TimelineEvent, _Gap
 
 _BY_KINDS = {
     "": "created-once finalizers-held status-apart foreground-waits namespaces-emptied garbage-collected "
-    "controllers-spare watch-tells-all caches-follow",
-    "Pod": "bound-once own-status ready-after-probe restart-policy",
+    "controllers-spare watch-tells-all caches-follow clusters-converge hub-loss-harmless cluster-failover",
+    "Pod": "bound-once own-status ready-after-probe restart-policy replicas-over-clusters runs-once",
     "Pod Node": "one-running-pod-per-identity terminating-explained ended-with-their-pods deleted-pods-end ready-again "
     "deletion-announced taints-respected placed-as-asked bound-to-what-is no-overcommit ports-distinct "
-    "nothing-new-on-not-ready-nodes proxies-follow",
+    "nothing-new-on-not-ready-nodes",
     "Pod Node DaemonSet": "daemonset-coverage",
-    "Pod Node EndpointSlice": "no-dead-endpoints",
+    "Pod Node EndpointSlice": "no-dead-endpoints proxies-follow",
     "Pod Node Event": "evicted-by-the-rules",
     "Pod Node EndpointSlice Lease Deployment StatefulSet ReplicaSet": "failover",
     "Pod Node PersistentVolumeClaim PersistentVolume": "volumes-settle scheduled-if-it-fits",
@@ -60,10 +64,15 @@ READS: Mapping[str, Sequence[str]] = {
 """The kinds whose history each check rests on. An empty list, or no entry for a check of events, means all."""
 WITHOUT_HISTORY = ("observer-never-goes-back", "one-writer-per-volume")
 """Checks of events that rest on no history: one judges the observer itself, the other only explains with events."""
-AT_THE_END = ("replicas-reached", "volumes-settle", "garbage-collected", "scheduled-if-it-fits", "ready-again")
+AT_THE_END = (
+    *("replicas-reached", "volumes-settle", "garbage-collected", "scheduled-if-it-fits", "ready-again"),
+    "clusters-converge",
+)
 """Checks of the state at the end. A gap that has closed does not matter to them, but the run has to have its end."""
 OF_PODS = ("Pod", "Deployment", "ReplicaSet", "DaemonSet", "StatefulSet", "Job", "EndpointSlice", "Event")
 """Kinds whose state depends on what containers do."""
+_OF_CONTAINERS = ("replicas-over-clusters", "runs-once", "cluster-failover")
+"""These checks judge how long containers run, which a stand-in may get wrong."""
 IN_FLIGHT = 0.25
 """Seconds before a fault in which a request may have left and still fail because of it."""
 COULD_NOT_START = "could not start"
@@ -87,19 +96,53 @@ class Grounds:
 
     def judge(self, name: str, check: Check, options: Options) -> Finding:
         """Returns what the check finds, or unknown with the ground that is missing."""
-        run, gap = self.run, None
-        if "events" in check.looks_at and name not in WITHOUT_HISTORY and (name != "failover" or options["workload"]):
-            kinds, seen = READS.get(name), self._observation
-            run = replace(run, events=tuple(e for e in seen.events if not kinds or e.kind in kinds))
-            gaps = (gap for gap in seen.gaps if not kinds or gap.kind in kinds)
-            gap = next((gap for gap in gaps if name not in AT_THE_END or gap.until == math.inf), None)
+        members = tuple(self._recorded.members)
+        kinds = _history_read(name, check, options)
+        if why := _clusters.refusal(options.values.get("cluster", ""), members, kinds or ()):
+            return Finding(name, "unknown", why)
+        clusters = _clusters.judged_by(name, options, members, kinds or ())
+        if not clusters:
+            gap = self._first_gap(name, kinds, self._parts)
+            return self._judge(name, check, options, self._whole(kinds), gap)
+        findings, idle = {}, []
+        for cluster in clusters:
+            part, gap = self._parts[cluster], self._first_gap(name, kinds, [cluster])
+            seen = part if kinds is None else replace(part, events=self._events(cluster, kinds))
+            finding = self._judge(name, check, options, seen, gap)
+            if finding.outcome == "unknown" and not finding.looked_at:
+                if gap is not None:
+                    finding = replace(finding, summary=_describe(gap))
+                elif not ("finals" in check.looks_at and part.finals.get("unanswered")):
+                    idle.append(cluster)
+            # The numbers in evidence count the operations and records of one cluster, and a report has those of all.
+            findings[cluster] = replace(finding, evidence={})
+        return _clusters.joined(findings, idle)
+
+    def _judge(self, name: str, check: Check, options: Options, run: Run, gap: _Gap | None) -> Finding:
         finding = check.judge(run, options)
         if finding.outcome == "unknown":
             return self._explained(finding, _own_clients.judged_by(name, options, run))
         if gap is not None and not (finding.outcome == "violated" and _found_before(gap, finding, check, run, options)):
             return _unknown(finding, _describe(gap))
         why = self._missing(name, options, finding)
-        return _unknown(finding, why) if why else finding
+        return _unknown(finding, why) if why else add_causes(run, finding)
+
+    def _whole(self, kinds: Sequence[str] | None) -> Run:
+        """Returns the run with each cluster's history of these kinds."""
+        if kinds is None:
+            return self.run
+        members = {name: replace(each, events=self._events(name, kinds)) for name, each in self.run.members.items()}
+        return replace(self.run, events=self._events(HUB, kinds), members=members)
+
+    def _events(self, cluster: str, kinds: Sequence[str]) -> tuple[ObjectEvent, ...]:
+        return tuple(event for event in self._observations[cluster].events if not kinds or event.kind in kinds)
+
+    def _first_gap(self, name: str, kinds: Sequence[str] | None, clusters: Iterable[str]) -> _Gap | None:
+        if kinds is None:
+            return None
+        gaps = [gap for each in clusters for gap in self._observations[each].gaps if not kinds or gap.kind in kinds]
+        counting = (gap for gap in gaps if name not in AT_THE_END or gap.until == math.inf)
+        return min(counting, key=lambda gap: gap.since, default=None)
 
     def _explained(self, finding: Finding, own: Sequence[str]) -> Finding:
         """Returns an unknown finding, which names the fault of an own client if that is why it had nothing to judge."""
@@ -115,8 +158,8 @@ class Grounds:
         meta, ok = self._recorded.meta, finding.outcome == "ok"
         measures = name in _own_clients.MEASURES and self._asks_pods(options["workload"])
         own = _own_clients.judged_by(name, options, self._recorded)
-        of_pods = measures or own or (name == "failover" and options["workload"])
-        expects_effect = name == "failover" or (name == "availability" and options["atMost"] is not None)
+        of_pods = measures or own or name in _OF_CONTAINERS or (name == "failover" and options["workload"])
+        expects_effect = name.endswith("failover") or (name == "availability" and options["atMost"] is not None)
         if ok and not finding.looked_at:
             return "there was nothing to look at"
         if name == "term-never-back" and "etcd" in meta.programs.values():
@@ -192,7 +235,8 @@ class Grounds:
         if moment.in_vain:
             # What was awaited in vain is settled by the state at the end, but "never" needs the whole time.
             since = moment.time - (0.0 if violated else moment.in_vain)
-            for gap in (*self._observation.gaps, *self._observation.delays):
+            seen = (self._observations[cluster] for cluster in _clusters_in(moment, self._recorded))
+            for gap in (gap for each in seen for gap in (*each.gaps, *each.delays)):
                 if gap.kind == moment.about and gap.since < moment.time and since < gap.until:
                     return _describe(gap)
         if moment.about == "operations" and (why := self._broken_client(self._recorded.meta.own_clients)):
@@ -241,16 +285,43 @@ class Grounds:
         return self._unenforced
 
     @cached_property
-    def _observation(self) -> Observation:
-        return observation_of(self._recorded)
+    def _recorded_parts(self) -> dict[str, Run]:
+        run = self._recorded
+        return {name: of_cluster(run, name) for name in (HUB, *run.members)} if run.members else {HUB: run}
+
+    @cached_property
+    def _parts(self) -> dict[str, Run]:
+        """The run of each cluster, with the conditions of `run`. A cluster that stands alone counts as a hub."""
+        return {name: replace(part, moments=self.run.moments) for name, part in self._recorded_parts.items()}
+
+    @cached_property
+    def _observations(self) -> dict[str, Observation]:
+        found = {name: observation_of(part) for name, part in self._recorded_parts.items()}
+        return {name: each.in_cluster(name) for name, each in found.items()} if self._recorded.members else found
 
     @cached_property
     def _stand_ins(self) -> list[StandIn]:
-        return stand_ins(self._recorded)
+        return [
+            each if cluster == HUB else replace(each, sentence=f"in {cluster}, {each.sentence}")
+            for cluster, part in self._recorded_parts.items()
+            for each in stand_ins(part)
+        ]
 
     @cached_property
     def _unenforced(self) -> str:
         return unenforced(self._recorded)
+
+
+def _history_read(name: str, check: Check, options: Options) -> Sequence[str] | None:
+    """Returns the kinds whose history a check rests on. They are empty for all kinds, and None for no history."""
+    if "events" not in check.looks_at or name in WITHOUT_HISTORY or (name == "failover" and not options["workload"]):
+        return None
+    return READS.get(name, ())
+
+
+def _clusters_in(moment: TimelineEvent, run: Run) -> list[str]:
+    """Returns the member that a condition names, or all clusters."""
+    return [name for name in run.members if re.search(rf" in {name}(?![\w-])", moment.text)][:1] or [HUB, *run.members]
 
 
 def _workload_in(moment: TimelineEvent) -> str:
@@ -266,10 +337,15 @@ def _is_condition(moment: TimelineEvent) -> bool:
 
 def _found_before(gap: _Gap, finding: Finding, check: Check, run: Run, options: Options) -> bool:
     """Returns whether the check finds one of the same violations in the part of the run before the gap."""
+
+    def until_gap(events: Iterable[ObjectEvent]) -> tuple[ObjectEvent, ...]:
+        return tuple(event for event in events if event.time < gap.since)
+
     before = replace(
         run,
         meta=replace(run.meta, seconds=gap.since),
-        events=tuple(event for event in run.events if event.time < gap.since),
+        events=until_gap(run.events),
+        members={name: replace(each, events=until_gap(each.events)) for name, each in run.members.items()},
         records=tuple(record for record in run.records if record[0] < gap.since),
     )
     early = check.judge(before, options)

@@ -38,11 +38,18 @@ class Observation:
     gaps: Sequence[_Gap]
     delays: Sequence[_Gap]
 
+    def in_cluster(self, name: str) -> Observation:
+        """Returns the same with the cluster's name in the reason of each gap and delay."""
+        gaps, delays = ([replace(g, why=f"in {name}, {g.why}") for g in each] for each in (self.gaps, self.delays))
+        return Observation(self.events, gaps, delays)
+
 
 def observation_of(run: Run) -> Observation:
     seen = list(observer_events(run))
+    # A note has the bare name of a custom kind, and an event has it with its group.
+    keys = {kind.partition(".")[0]: kind for kind in {event.kind for event in seen}}
     writes = [
-        _Write(time, data["kind"], data["key"], data["revision"])
+        _Write(time, keys.get(data["kind"], data["kind"]), data["key"], data["revision"])
         for time, _, data, _ in journal_events(run, "write")
         if "kind" in data and "key" in data
     ]

@@ -170,7 +170,7 @@ def add_causes(run: Run, finding: Finding) -> Finding:
         return finding
     text = " ".join((finding.summary, *finding.because))
     known = {*run.meta.machines, *run.meta.machines.values()} - {o.client for o in run.operations}
-    named = [name for name in sorted(known) if re.search(rf"(?<![\w-]){re.escape(name)}(?![\w-])", text)]
+    named = [name for name in sorted(known) if re.search(rf"(?<![\w.-]){re.escape(name)}(?![\w-])", text)]
     causes = dict.fromkeys(sentence for name in named for sentence in explain_faults(run, name, -math.inf, math.inf))
     new = [sentence for sentence in causes if sentence not in text][:MAX_CAUSES]
     return replace(finding, because=(*(finding.because or (finding.summary,)), *new)) if new else finding

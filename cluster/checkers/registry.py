@@ -8,13 +8,13 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Protocol
 
 from cluster.api.meta import revision_of
-from cluster.checkers import _own_clients, failover, raft, run_validity
+from cluster.checkers import _clusters, _own_clients, failover, raft, run_validity
+from cluster.checkers._federation import cluster_failover, convergence, hub_loss, once, replicas
 from cluster.checkers._grounds import COULD_NOT_START, Grounds
 from cluster.checkers.checker import Check, CheckOutcome, CheckResult, Finding, Verdict
 from cluster.checkers.clients import availability, latency, locks, lost_writes, sessions, staleness, watches
 from cluster.checkers.clients._one_workload import for_one_workload
 from cluster.checkers.clients._requests import workload_of
-from cluster.checkers.fault_windows import add_causes
 from cluster.checkers.kubernetes import (
     api_watches,
     autoscaling,
@@ -99,10 +99,15 @@ _MODULES = (
     scheduling,
     proxies,
     api_watches,
+    replicas,
+    once,
+    convergence,
+    hub_loss,
+    cluster_failover,
 )
 _OF_DATA = (linearizability_check, transactions_check, sessions, lost_writes, staleness)
 CHECKS: Mapping[str, Check] = {
-    name: for_one_workload(check) if module in _OF_DATA else check
+    name: _clusters.with_option(name, for_one_workload(check) if module in _OF_DATA else check)
     for module in _MODULES
     for name, check in module.CHECKS.items()
 }
@@ -209,7 +214,9 @@ def _newest_revisions(run: Run) -> dict[str, int]:
 
 def _find(grounds: Grounds, name: str, options: Options, revisions: Mapping[str, int]) -> Finding:
     run, check = grounds.run, CHECKS[name]
-    finding = add_causes(run, grounds.judge(name, check, options))
+    finding = grounds.judge(name, check, options)
+    if run.members:
+        return finding  # each cluster counts its own revisions
     if _own_clients.judged_by(name, options, run):
         only = options.values.get("workload")
         if not any(o.revision for o in run.operations if not only or workload_of(o) == only):

@@ -87,9 +87,12 @@ def list_checks() -> str:
     for name, check in CHECKS.items():
         lines.append(f"{name}\n    {check.doc} (looks at {', '.join(check.looks_at)})")
         for option, spec in check.options.items():
+            if option == "cluster":  # nearly every check has it, so the last line explains it once
+                continue
             choices = f", one of {', '.join(spec.choices)}" if spec.choices else ""
             default = "" if spec.default in (None, "", ()) else f" [{_word(spec.default)}]"
             lines.append(f"      {option}: {spec.type}: {spec.doc}{choices}{default}")
+    lines.append("\nIn a federation, a check of one cluster takes `cluster`: the name of a member, or hub.")
     return "\n".join(lines)
 
 

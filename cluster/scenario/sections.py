@@ -209,6 +209,9 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
         {
             "seconds": FieldSpec("integer", "time to live of a lock's lease", 2, most=86_400),
             "hold": FieldSpec("duration", "longest time for which a lock is held", 1.0),
+            "pods": FieldSpec(
+                "text", "hold the lock instead for as long as such a pod runs on the client's machine: app=web", ""
+            ),
         },
     ),
     "lease": WorkloadSpec(

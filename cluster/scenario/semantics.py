@@ -261,7 +261,7 @@ def _checks(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
     types = {workload.type for workload, _ in reading.workloads}
     names = [workload.name or workload.type for workload, _ in reading.workloads]
     for check, where in reading.checks:
-        name = check.options.get("workload") if check.check != "failover" else None
+        name = check.options.get("workload") if not check.check.endswith("failover") else None
         if name and names and str(name) not in names:
             reading.problems.add(where, f"there is no workload {name!r}", suggest(str(name), names))
         wanted = CHECK_WORKLOADS.get(check.check, ())

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from typing import Any
+
 from cluster.api import meta
 
 CLUSTER = "Cluster.cluster.karmada.io"
@@ -55,7 +58,7 @@ def cluster_of_space(namespace: str) -> str:
     return namespace.removeprefix(_EXECUTION_SPACE) if namespace.startswith(_EXECUTION_SPACE) else ""
 
 
-def readiness(cluster: meta.Object | None) -> str:
+def readiness(cluster: Mapping[str, Any] | None) -> str:
     """Returns the status of a Cluster's condition Ready: "True", "False", "Unknown", or "" if it has none."""
     return str((meta.condition(cluster or {}, "Ready") or {}).get("status", ""))
 

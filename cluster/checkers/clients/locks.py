@@ -14,6 +14,7 @@ from typing import Any
 from cluster.checkers.checker import Check, Finding, nothing_to_check
 from cluster.checkers.fault_windows import explain_faults
 from cluster.checkers.linearizability.lock_models import parse_acquire
+from cluster.checkers.numbers import counted
 from cluster.checkers.options import Option, Options
 from cluster.history.record import Operation
 from cluster.history.run import Run
@@ -58,7 +59,7 @@ def lock_holds(history: Sequence[Operation]) -> list[LockHold]:
     return sorted(found, key=lambda t: t.since)
 
 
-def _check_lock_exclusive(run: Run, _: Options) -> Finding:
+def _check_lock_exclusive(run: Run, options: Options) -> Finding:
     found = lock_holds(run.operations)
     if not found:
         return nothing_to_check("lock-exclusive", "acquired locks")
@@ -72,6 +73,9 @@ def _check_lock_exclusive(run: Run, _: Options) -> Finding:
                 numbers += [*other.numbers, *hold.numbers]
                 sentences += _describe_overlap(run, other, hold)
         holding[hold.key] = [*others, hold]
+    if not sentences and (clients := len({hold.client for hold in found})) < options["holders"]:
+        summary = f"only {counted(clients, 'client')} held a lock, and at least {options['holders']} should have"
+        return Finding("lock-exclusive", "unknown", summary, len(found))
     if not sentences:
         return Finding("lock-exclusive", "ok", f"holds for {len(found)} lock holders", len(found))
     return Finding("lock-exclusive", "violated", sentences[0], len(found), sentences, {"operations": numbers[:50]})
@@ -144,7 +148,10 @@ def _describe_early_expiry(promise: Operation, gone: Operation, duration: float)
 
 CHECKS: Mapping[str, Check] = {
     "lock-exclusive": Check(
-        "No two clients hold the same lock at the same time.", _check_lock_exclusive, ("operations",)
+        "No two clients hold the same lock at the same time.",
+        _check_lock_exclusive,
+        ("operations",),
+        {"holders": Option("integer", "the fewest clients that must have held a lock; fewer is unknown", 1, above=0)},
     ),
     "lease-not-early": Check(
         "No lease expires before its time.",

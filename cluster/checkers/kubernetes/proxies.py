@@ -7,14 +7,16 @@ their table. These are compared with the pods themselves, not with the EndpointS
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from cluster.api import meta, views
+from cluster.api._federation import names
 from cluster.checkers.checker import Check, Finding
 from cluster.checkers.fault_windows import fault_end, faults_affecting
 from cluster.checkers.kubernetes.containers import _RECONNECT, _connected_windows
+from cluster.checkers.kubernetes.endpoints import SERVICE
 from cluster.checkers.object_checks import ViolationCollector, journal_events, observer_events
 from cluster.checkers.options import Option, Options
 from cluster.history.run import ObjectEvent, Run
@@ -88,6 +90,8 @@ def check_proxy_routes(run: Run, options: Options) -> Finding:
     violations, connected = ViolationCollector("proxies-follow"), _connected_windows(run, options["reconnect"])
     by_proxy = {host: connected.get(machine, []) for host, machine in run.meta.machines.items()}
     state = _ProxyState(options["within"], violations, by_proxy)
+    # The API's endpoint is no pod, and the pods of an imported Service are in other clusters.
+    without_pods = {"default/kubernetes", *_imported_services(run)}
     changes: list[tuple[float, Any]] = [(event.time, event) for event in observer_events(run, "Pod")]
     changes += [(entry[0], entry) for entry in journal_events(run, "endpoints", "boot", "crash")]
     for now, change in sorted(changes, key=lambda pair: pair[0]):
@@ -98,11 +102,17 @@ def check_proxy_routes(run: Run, options: Options) -> Finding:
         _, proxy, data, event = change
         if event != "endpoints":
             state.reset_proxy(proxy)
-        elif data["service"] != "default/kubernetes":  # the API's endpoint is no pod
+        elif data["service"] not in without_pods:
             violations.looked_at += 1
             state.update_routes(now, proxy, data["service"], data["ready"])
     state.report_overdue(run.meta.seconds)
     return violations.finding("changes of proxies' tables")
+
+
+def _imported_services(run: Run) -> Iterator[str]:
+    for event in observer_events(run, "EndpointSlice"):
+        if names.SOURCE_CLUSTER in (labels := meta.labels_of(event.object)):
+            yield f"{meta.namespace_of(event.object)}/{labels.get(SERVICE)}"
 
 
 def check_policies(run: Run, options: Options) -> Finding:

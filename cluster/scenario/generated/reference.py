@@ -151,7 +151,9 @@ def checks(known: CheckSchemas) -> str:
     rows = []
     for name, check in known.items():
         options = {
-            key: FieldSpec(o.type, o.doc, o.default, choices=tuple(o.choices)) for key, o in check.options.items()
+            key: FieldSpec(o.type, o.doc, o.default, choices=tuple(o.choices))
+            for key, o in check.options.items()
+            if key != "cluster"  # nearly every check has it, so the page explains it once
         }
         rows.append([_code(name), check.doc, ", ".join(check.looks_at), _inline(options)])
     return _table(["check", "what it looks for", "looks at", "options"], rows)

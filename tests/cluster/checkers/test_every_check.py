@@ -6,8 +6,8 @@ import pytest
 
 from cluster.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster.history.record import NEVER
-from cluster.history.run import LinkCount, TimelineEvent
-from tests.cluster.checkers import test_raft
+from cluster.history.run import LinkCount, TimelineEvent, _MemberRecord
+from tests.cluster.checkers import test_federation, test_raft
 from tests.cluster.checkers.clients import test_locks as locks
 from tests.cluster.checkers.clients.test_sessions import OLD_NEW, SESSIONS
 from tests.cluster.checkers.kubernetes import test_checks, test_daemonsets, test_jobs, test_pod_identity, test_volumes
@@ -40,6 +40,7 @@ def listed(elements, start):
 
 
 OPTIONS = {
+    **test_federation.OPTIONS,
     "staleness": {"atMost": "500ms"},
     "availability": {"atLeast": "90%", "during": "fault"},
     "latency": {"atMost": "500ms"},
@@ -50,6 +51,7 @@ KILL = strike("kill", 6, None, "store-0", proof="confirmed")
 VIOLATIONS = {
     **test_checks.WRONG,
     **test_volumes.WRONG,
+    **test_federation.WRONG,
     **{name: (run(**parts), sentence) for name, _, parts, sentence in test_raft.CASES if sentence},
     **{name: (history(*operations), "c: after the") for name, _, operations, holds in SESSIONS if not holds},
     "policies-follow": (
@@ -151,6 +153,7 @@ def unobserved(case):
         moments=tuple(replace(moment, outcome="unknown") for moment in case.moments),
         records=tuple(note(0, host, "boot") for host in case.meta.machines),
         events=(),
+        members=dict.fromkeys(case.members, _MemberRecord()),
         watches=(watched("a", 0, mode="began"),),
         finals={"store": {}, "unanswered": {"store-0": "Timeout"}},
     )

@@ -1,0 +1,56 @@
+"""The check "clusters-converge", which compares the hub and its members at the end of a run."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from cluster.api._federation import names
+from cluster.checkers._federation.state import bound_to, disagreements, exported_services, state_at, targets_of
+from cluster.checkers.checker import MAX_SENTENCES, Check, Finding, nothing_to_check
+from cluster.checkers.fault_windows import fault_end
+from cluster.checkers.numbers import counted
+from cluster.checkers.options import Option, Options
+from cluster.history.run import Run
+
+NAME = "clusters-converge"
+
+
+def _check(run: Run, options: Options) -> Finding:
+    end, within, kinds = run.meta.seconds, options["within"], options["kinds"]
+    state = state_at(run, end)
+    ever = (event.object for event in run.events if event.kind in (names.BINDING, names.CLUSTER_BINDING))
+    placed = {bound_to(each) for each in ever if not kinds or bound_to(each)[0] in kinds}
+    exported = exported_services(state) if not kinds or "Service" in kinds else {}
+    looked_at = len(placed) + len(exported)
+    if not looked_at or not state.joined:
+        return nothing_to_check(NAME, "objects that a hub has placed or a member has exported")
+    if now := disagreements(state, kinds):
+        healed = max((fault_end(fault, run) for fault in run.strikes), default=0.0)
+        earlier = disagreements(state_at(run, end - within), kinds) if healed <= end - within else ()
+        if lasting := [sentence for sentence in now if sentence in earlier]:
+            more = f" (and {len(lasting) - 1} more)" if len(lasting) > 1 else ""
+            summary = f"at the end ({end:.1f} s), as {within:g} s before it: {lasting[0]}{more}"
+            return Finding(NAME, "violated", summary, looked_at, (summary, *lasting[1:MAX_SENTENCES]))
+        summary = f"the run ended less than {within:g} s after a fault or a change, so raise `settle`: {now[0]}"
+        return Finding(NAME, "unknown", summary, looked_at, now[:MAX_SENTENCES])
+    if unseen := sorted({kind for kind, _ in placed} - state.recorded):
+        summary = f"a run does not record {unseen[0]} objects; name the other kinds in the option `kinds`"
+        return Finding(NAME, "unknown", summary, looked_at)
+    if strangers := sorted({name for each in state.bindings for name in targets_of(each)} - set(state.members)):
+        return Finding(NAME, "unknown", f"the run has not observed the member {strangers[0]}", looked_at)
+    services = f" and {counted(len(exported), 'exported Service')}" if exported else ""
+    summary = f"at the end, the hub and {', '.join(state.joined)} agree on {counted(len(placed), 'object')}{services}"
+    return Finding(NAME, "ok", summary, looked_at)
+
+
+CHECKS: Mapping[str, Check] = {
+    NAME: Check(
+        "At the end every member is Ready and has just what its bindings say, and Works, status and imports agree.",
+        _check,
+        ("events", "strikes"),
+        {
+            "within": Option("duration", "time that they may disagree after the last fault or change", 5.0),
+            "kinds": Option("words", "compare only objects of these kinds; empty: all", ()),
+        },
+    )
+}
