@@ -18,6 +18,7 @@ from cluster.experiments.context import RunEnvironment, cluster_spec
 from cluster.images.catalogue import CATALOGUE
 from cluster.images.reference import Reference
 from cluster.images.registry import Registry
+from cluster.scenario._federation import all_objects
 from cluster.scenario.model import Scenario
 from cluster.scenario.semantics import walk_steps
 
@@ -28,13 +29,14 @@ _CONFIGURING = ("command", "args", "env", "envFrom", "volumeMounts")
 def with_names(environment: RunEnvironment, scenario: Scenario, registry: Path) -> RunEnvironment:
     """Returns the environment with kube-dns set up as by `up`, if a pod or a client could look up a name."""
     shape, spec = scenario.shape, cluster_spec(scenario, environment)
-    manifests = (shape.objects, [step.args for step in walk_steps(scenario.timeline)])
+    manifests = (all_objects(shape), [step.args for step in walk_steps(scenario.timeline)])
     wanted = shape.dns
     if wanted is None:
         wanted = any(each.client for each in scenario.workloads) or _may_look_up_names(manifests, Registry(registry))
-    if spec.dns or not wanted or spec.pack or not spec.workers:
+    workers = spec.workers + sum(each.member.workers for each in (shape.members or {}).values())
+    if spec.dns or not wanted or spec.pack or not workers:
         return environment
-    chosen = with_runtime({"runtime": environment.runtime, "workers": spec.workers, "dns": True}, {"runtime"})
+    chosen = with_runtime({"runtime": environment.runtime, "workers": workers, "dns": True}, {"runtime"})
     spec = replace(spec, runtime=environment.runtime, dns=True, dns_upstream=chosen.get("dns_upstream", ""))
     return replace(environment, dns=True, dns_upstream=_upstream_of(spec))
 

@@ -9,7 +9,7 @@ from cluster.api.core.printers import pod_status
 from cluster.api.meta import name_of, namespace_of
 from cluster.errors import StatusError, UsageError
 from cluster.experiments._injector import Injector
-from cluster.experiments.conditions import SUBJECT, ConditionEvaluator
+from cluster.experiments.conditions import ConditionEvaluator
 from cluster.experiments.observer import Observer
 from cluster.experiments.targets import TargetResolver
 from cluster.scenario.model import Condition
@@ -53,17 +53,18 @@ async def wait_for(injector: Injector, text: str, within: float) -> None:
     finally:
         context.log.on_operation.remove(observer.notify)
         await observer.stop()
-        context.log.events.clear()
+        for cluster in context._clusters():
+            cluster.log.events.clear()
 
 
 async def _seen(conditions: ConditionEvaluator, condition: Condition) -> str:
-    observer, value = conditions.observer, None
+    value = None
     if conditions._is_behind(condition):
         return "no apiserver has shown the current objects"
-    if printed := conditions._printed.get(condition.text):
+    if printed := conditions._unseen(condition) or conditions._details(condition)[0]:
         return printed
     with suppress(StatusError, UsageError):
-        value = await SUBJECT[condition.subject](conditions, condition)
+        value = await conditions._value(condition)
     if value is None:
         seen = "its subject does not exist, or does not answer"
     elif isinstance(value, bool):
@@ -72,9 +73,8 @@ async def _seen(conditions: ConditionEvaluator, condition: Condition) -> str:
         seen = f"it is {value:g}" if isinstance(value, float) else f"it is {value}"
     if condition.subject not in ABOUT_PODS:
         return seen
-    pods = sorted(
-        observer.objects("Pod"), key=lambda pod: (pod_status(pod) == "Running", namespace_of(pod) != "default")
-    )
+    pods = [pod for part in conditions._parts(condition) for pod in part.observer.objects("Pod")]
+    pods.sort(key=lambda pod: (pod_status(pod) == "Running", namespace_of(pod) != "default"))
     shown = [f"{name_of(p)} {pod_status(p)} on {p['spec'].get('nodeName') or 'no node'}" for p in pods[:MAX_NAMED]]
     more = f" and {len(pods) - MAX_NAMED} more" if len(pods) > MAX_NAMED else ""
     return f"{seen}; pods: {', '.join(shown) or 'none'}{more}"

@@ -81,6 +81,9 @@ def size(scenario: Scenario) -> str:
     clients = sum(workload.clients for workload in scenario.workloads)
     store = shape.only == "store"
     machines = pluralize(shape.masters, "member") if store else f"{shape.masters} + {shape.workers} machines"
+    if shape.members is not None:
+        count = shape.masters + sum(each.member.masters + each.member.workers for each in shape.members.values())
+        machines = f"{count} machines in a hub and {pluralize(len(shape.members), 'member')}"
     return (
         f"{pluralize(strikes, 'entry', 'entries')} in the timeline, {pluralize(clients, 'client')}, {machines}, "
         f"{scenario.seconds:g} s"

@@ -7,8 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
+from cluster._cluster_names import HUB, seen_from
 from cluster.history.run import InjectedFault, Run
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import Scenario, Step, Target, TargetTerm
@@ -56,7 +58,9 @@ def _all(steps: Sequence[Step]) -> Iterable[Step]:
 def _step(strike: InjectedFault, original: Step | None, began: float) -> Step | None:
     if original is None:
         return None
-    args = dict(original.args)
+    args, rename = dict(original.args), partial(seen_from, original.cluster or HUB)
+    groups = tuple(tuple(map(rename, group)) for group in strike.groups)
+    strike = replace(strike, targets=tuple(map(rename, strike.targets)), groups=groups)
     for name, field in ACTIONS[original.action].fields.items():
         if field.type in ("targets", "target") and name in args and args[name]:
             found = _resolved(strike, name, args)
@@ -80,6 +84,7 @@ def _step(strike: InjectedFault, original: Step | None, began: float) -> Step | 
         original.name,
         at=round(strike.since - began, 6),
         lasting=round(lasting, 6),
+        cluster=original.cluster,
     )
 
 

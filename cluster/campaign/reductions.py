@@ -6,12 +6,12 @@ Each candidate is a scenario of its own; whether it can run at all shows when it
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
 from cluster.campaign.ddmin import lower, without
-from cluster.scenario.model import ClusterShape, Scenario, Step, Workload
+from cluster.scenario.model import ClusterShape, Scenario, Step, Workload, _MemberShape
 
 SHORTEST = 1.0
 """Seconds of a timeline."""
@@ -65,7 +65,9 @@ def _workload(workload: Workload) -> Iterator[Workload]:
 
 def _shapes(shape: ClusterShape) -> Iterator[ClusterShape]:
     """Members of a store by odd numbers."""
-    if shape.only == "cluster":
+    if shape.members is not None:
+        yield from _federations(shape, shape.members)
+    elif shape.only == "cluster":
         yield replace(shape, only="store", workers=0, objects=())
         for workers in lower(shape.workers, 1, whole=True):
             yield replace(shape, workers=int(workers))
@@ -76,6 +78,19 @@ def _shapes(shape: ClusterShape) -> Iterator[ClusterShape]:
             yield replace(shape, options={key: value for key, value in shape.options.items() if key != name})
     if shape.zones:
         yield replace(shape, zones=())
+
+
+def _federations(shape: ClusterShape, members: Mapping[str, _MemberShape]) -> Iterator[ClusterShape]:
+    for names in without(tuple(members)):
+        if names:
+            yield replace(shape, members={name: members[name] for name in names})
+    for name, own in members.items():
+        smaller = [replace(own.member, workers=int(count)) for count in lower(own.member.workers, 1, whole=True)]
+        smaller += [replace(own.member, masters=masters) for masters in range(1, own.member.masters, 2)]
+        for member in smaller:
+            yield replace(shape, members={**members, name: replace(own, member=member)})
+        for objects in without(own.objects):
+            yield replace(shape, members={**members, name: replace(own, objects=objects)})
 
 
 def _steps(step: Step) -> Iterator[Step]:

@@ -10,11 +10,14 @@ import asyncio
 import json
 from collections.abc import Awaitable, Iterable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
+from functools import partial
 from random import Random
 from typing import Any
 
+from cluster._cluster_names import in_world
 from cluster.errors import StatusError, UsageError
-from cluster.experiments.cluster_setup import check_supported
+from cluster.experiments.cluster_setup import _RESHAPING_ACTIONS, check_supported
 from cluster.experiments.context import RunContext
 from cluster.experiments.evidence import _rule_links
 from cluster.experiments.nemesis._containers import ON_PODS
@@ -26,9 +29,11 @@ from cluster.history.run import LinkCount
 from cluster.scenario import reader
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.model import ClusterShape, Scenario, Step
+from cluster.scenario.semantics import walk_steps
 from cluster.scenario.target import _names_machines_by_pods, _names_pods, parse
 from cluster.scenario.yaml_source import FileError
 from cluster.world._container_rules import OUT_OF_REACH
+from cluster.world._member_world import _renamed
 
 Entry = str | Mapping[str, Any]
 """One entry of a timeline, as YAML text or as data: {"kill": "leader:store"}."""
@@ -58,6 +63,35 @@ def read(entry: Entry, shape: ClusterShape, place: str = "entry") -> Scenario:
 
 async def act(action: ActionContext) -> ActionResult:
     """Carries out an action. One that fails half way is undone; if that fails too, `_half_done` keeps its undo."""
+    if not (cluster := action.step.cluster):
+        return await _act(action)
+    action.observer = action.observer._in(cluster)
+    action.context, action.resolver = action.observer.context, TargetResolver(action.observer)
+    try:
+        return _in_world(await _act(action), cluster)
+    finally:
+        action._half_done = action._half_done and _in_world(action._half_done, cluster)
+
+
+def _in_world(own: ActionResult, cluster: str) -> ActionResult:
+    """Returns the result of an action in a member under the names of the world, as its journal and rules have them."""
+    rename = partial(in_world, cluster)
+
+    def hits() -> list[tuple[str, str, int, int]]:
+        return [(row[0] if " " in row[0] else rename(row[0]), *row[1:]) for row in own.hits]
+
+    async def undo_own() -> None:
+        await undo(own)
+        result.hits = hits()  # some actions count until they are undone
+
+    targets, groups = tuple(map(rename, own.targets)), tuple(tuple(map(rename, group)) for group in own.groups)
+    result = replace(own, name=f"{own.name} in {cluster}", targets=targets, groups=groups, hits=hits(), revision=0)
+    result.undo = undo_own if own.undo else None
+    result._installed = {id: _renamed(rule, rename) for id, rule in own._installed.items()}
+    return result
+
+
+async def _act(action: ActionContext) -> ActionResult:
     name, targets = action.step.action, action.step.args.get("targets") or ()
     try:
         acting = (ON_PODS[name] if name in ON_PODS and _names_pods(targets) else ACTION_FUNCTIONS[name])(action)
@@ -118,6 +152,10 @@ class Injector:
         """Validates an entry against the cluster as it is now. Raises UsageError, and changes nothing."""
         scenario = read(entry, await self.context._shape(), place)
         check_supported(scenario, self.context.environment.name)
+        for step in walk_steps(scenario.timeline):
+            if step.cluster and step.action in _RESHAPING_ACTIONS:
+                text = f"{step.action} changes what a running member consists of, which its hub does not keep"
+                raise UsageError(text, place=place, remedy=f"leave out `cluster`, and give it to {step.cluster} itself")
         return scenario
 
     async def inject(self, entry: Entry, place: str = "entry") -> ActionResult:

@@ -6,9 +6,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from cluster.api._federation.names import BINDING, CLUSTER_BINDING
 from cluster.api._pod_selectors import parse_pods
 from cluster.api.kinds import lookup
 from cluster.api.meta import labels_of, name_of, namespace_of
+from cluster.experiments._federation_conditions import binding_of
 from cluster.history.run import ObjectEvent
 from cluster.scenario.model import Condition
 
@@ -35,6 +37,11 @@ def unmatched(condition: Condition, kind: str, events: Sequence[ObjectEvent]) ->
             return "" if ":" in name else _absent(kind, name, "", events)
         case "nodes":
             return ""
+        case "cluster":
+            return _absent(kind, name, "", events)
+        case "placement":
+            bindings = (event.object for event in events if event.kind in (BINDING, CLUSTER_BINDING))
+            return "" if binding_of(name, bindings) else f"the run has seen no binding of {name}"
         case "pod" if not _absent("StatefulSet", name.rpartition("-")[0], "default", events):
             return ""  # a pod that its StatefulSet has not created
     return _absent(kind, name, "default", events)

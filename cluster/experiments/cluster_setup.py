@@ -40,6 +40,7 @@ CONTROL_ACTIONS = ("wait", "await", "heal", "parallel", "sequence", "say")
 """Actions that the timeline carries out itself."""
 WORKER_ACTIONS = ("join", "leave", "cordon", "drain")
 """Actions on worker machines, which a cluster of the store alone does not have."""
+_RESHAPING_ACTIONS = ("grow", "shrink", "replaceMember", "join", "leave")
 
 
 def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None = None) -> None:
@@ -79,6 +80,7 @@ def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
         missing.append("`up --dns`")
     if shape.scheduler is not None and profiles_of(shape.scheduler) != profiles_of(spec.scheduler_config):
         missing.append("the profiles of its `scheduler` (`up --scheduler-config`)")
+    missing += _missing_members(scenario.shape, spec)
     if missing:
         text = f"this scenario needs {' and '.join(missing)}, which the cluster does not have"
         remedy = "give it a `cluster:` section that fits this cluster, or run it in a new one (without --on)"
@@ -86,6 +88,30 @@ def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
     if shape != scenario.shape:  # its targets were validated for another one
         for place, text in _misfits(replace(scenario, shape=shape)):
             raise UsageError(text, place=place, remedy="run it in a cluster that has this, or in a new one")
+
+
+def _missing_members(shape: ClusterShape, spec: ClusterSpec) -> list[str]:
+    """Returns what a running cluster lacks of the scenario's federation."""
+    if shape.members is None:
+        return []
+    if spec.federation is None:
+        return ["a federation (`federation up`)"]
+    missing = ["`federation up --failover`"] if shape.failover and not spec.federation.failover else []
+    if spec.federation.failover and not shape.failover:
+        missing.append("a hub without failover")
+    for name, each in shape.members.items():
+        wanted, found = each.member, spec.federation.members.get(name)
+        if found is None:
+            missing.append(f"a member {name}")
+            continue
+        lacks = [f"{getattr(wanted, n)} {n}" for n in ("masters", "workers") if getattr(found, n) < getattr(wanted, n)]
+        lacks += [f"mode {'pull' if wanted.pull else 'push'}"] if wanted.pull != found.pull else []
+        lacks += [f"the label {key}={value}" for key, value in wanted.labels.items() - found.labels.items()]
+        lacks += [
+            f"its {n}" for n in ("provider", "region", "zones") if getattr(wanted, n) not in ("", (), getattr(found, n))
+        ]
+        missing += [f"{' and '.join(sorted(lacks))} in {name}"] if lacks else []
+    return missing
 
 
 def _shape_on(shape: ClusterShape, spec: ClusterSpec) -> ClusterShape:
@@ -108,7 +134,7 @@ def _check_step(step: Step, scenario: Scenario, world: str, joined: bool) -> Non
     if world not in action.worlds:
         text = f"{step.action} cannot be done in {world}: {action.world_reason}"
         raise UsageError(text, place=step.place, remedy=f"run it with --world {action.worlds[0]}")
-    if joined and step.action in ("grow", "shrink", "replaceMember", "join", "leave"):
+    if joined and step.action in _RESHAPING_ACTIONS:
         text = f"{step.action} would change the members or workers that the cluster's file lists"
         raise UsageError(text, place=step.place, remedy="leave out --on to run it in a new cluster, or use `strike`")
     if action.group == "membership" and scenario.shape.engine != "raft":

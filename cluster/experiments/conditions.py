@@ -5,6 +5,8 @@ The answer is yes, no or None. None means unknown: the object does not exist, or
 condition does not hold, and its negation does not hold either. A count of nothing is 0, not unknown. A condition on
 objects is unknown while the observer has not yet seen what the run itself has written. In a run, so is a
 condition that names nothing which the run has ever seen.
+
+In a federation each cluster has an evaluator of its own, and the hub's asks those that a condition names.
 """
 
 from __future__ import annotations
@@ -12,15 +14,18 @@ from __future__ import annotations
 import asyncio
 import operator
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
+from cluster._cluster_names import HUB, MEMBERS
+from cluster.api._federation.names import BINDING, CLUSTER, CLUSTER_BINDING
 from cluster.api._pod_selectors import parse_pods
 from cluster.api.coordination._holder import holder_of
 from cluster.api.kinds import lookup
 from cluster.api.meta import condition as condition_of
 from cluster.api.meta import deleting, generation_of, key_of, labels_of, name_of, parse_time, revision_of
 from cluster.errors import StatusError, UsageError
-from cluster.experiments import _pod_answers
+from cluster.experiments import _federation_conditions, _pod_answers
 from cluster.experiments._kinds import kind_named
 from cluster.experiments._readiness import unready
 from cluster.experiments._subjects import unmatched
@@ -53,6 +58,8 @@ WATCHED_SUBJECTS = (
     "job",
     "endpoints",
     "event",
+    "cluster",
+    "placement",
     "operations",
 )
 """Subjects whose changes the observer is notified of. All others are polled."""
@@ -60,6 +67,8 @@ _UNMATCHED_INTERVAL = 0.5
 """Seconds between two looks for the subject of a condition that holds only because there is none."""
 _QUERY_INTERVAL = 0.5
 """Seconds between two rounds of a condition's command. Each round starts a process in every selected pod."""
+_POWER_INTERVAL = 0.25
+"""Seconds between two looks at whether a member is off, which no watch reports."""
 HASH_TIMEOUT = 1.0
 """Timeout, in seconds, of a request for a store member's hash."""
 
@@ -78,16 +87,68 @@ class ConditionEvaluator:
         """The latest answers of the pods to each condition with `prints`, by its text."""
         self._ended_before: dict[int, int] = {}
         """The number of operations that had ended when the wait for a condition began, by the condition's id."""
+        self._members: dict[str, ConditionEvaluator] = {}
+        self._dark = False
+        """Whether this member could not be seen when a condition on its objects was last evaluated."""
+
+    def _parts(self, condition: Condition) -> list[ConditionEvaluator]:
+        """Returns the evaluators of the clusters in which a condition is judged."""
+        if condition.cluster in ("", HUB):
+            return [self]
+        names = self.observer.context._member_names if condition.cluster == MEMBERS else (condition.cluster,)
+        for name in names:
+            if name not in self._members:
+                observer = self.observer._in(name)
+                self._members[name] = ConditionEvaluator(observer, TargetResolver(observer))
+        return [self._members[name] for name in names]
+
+    async def _value(self, condition: Condition) -> ConditionValue:
+        """Returns what is compared or negated. Over all members it is a sum, or what holds in each."""
+        parts = self._parts(condition)
+        values = [await part._own_value(condition) for part in parts]
+        if condition.cluster != MEMBERS:
+            return values[0]
+        if not _compares(condition):
+            return _federation_conditions.in_all(values, condition.negated)
+        counts = [value for part, value in zip(parts, values, strict=True) if not part._lacks(condition)]
+        return None if not counts or None in counts else sum(float(count or 0) for count in counts)
+
+    async def _own_value(self, condition: Condition) -> ConditionValue:
+        context = self.observer.context
+        if context._hub is not context and condition.subject in (*CACHED_KINDS, "object"):
+            hosts = await context.world.host_statuses()
+            self._dark = _federation_conditions.is_dark(hosts)
+            if self._dark:
+                return _federation_conditions.in_the_dark(condition, hosts)
+        if condition.subject in CACHED_KINDS and not self.observer.is_current():
+            return None
+        return await SUBJECT[condition.subject](self, condition)
+
+    def _lacks(self, condition: Condition) -> bool:
+        """Returns whether this member is seen not to have the workload whose pods a condition counts."""
+        if condition.subject not in (*WORKLOADS, "job") or self._dark or not self.observer.is_current():
+            return False
+        return self.observer.object(CACHED_KINDS[condition.subject], condition.name) is None
+
+    def _unseen(self, condition: Condition) -> str:
+        """Returns a sentence about the members that hide what a condition asks for, or ""."""
+        dark = [part.observer.context._cluster for part in self._parts(condition) if part._dark]
+        hidden = dark and condition.subject in (*CACHED_KINDS, "object") and self._values.get(condition.text) is None
+        return f"no apiserver of {' or '.join(dark)} runs" if hidden else ""
+
+    def _details(self, condition: Condition) -> tuple[str, list[str]]:
+        """Returns what the pods last printed for a condition, and the pods that it found missing."""
+        parts = self._parts(condition)
+        printed = "; ".join(filter(None, (part._printed.get(condition.text) for part in parts)))
+        return printed, [pod for part in parts for pod in part._unready.get(condition.text, ())]
 
     async def holds(self, condition: Condition) -> bool | None:
         """Whether the condition holds now; None if that is unknown."""
-        if self._is_behind(condition):
-            return None
-        value = await SUBJECT[condition.subject](self, condition)
+        value = await self._value(condition)
         self._values[condition.text] = value
         if value is None:
             return None
-        if condition.operator and condition.predicate not in ("is", "is on", "is held by", "has taint"):
+        if _compares(condition):
             value = COMPARE[condition.operator](value, condition.value)
         return bool(value) is not condition.negated
 
@@ -101,7 +162,7 @@ class ConditionEvaluator:
             left = end - loop.time()
             if not verified and (held or left <= 0):
                 verified = True
-                if await self.observer.catch_up():
+                if any([await part.observer.catch_up() for part in self._parts(condition) if not part._dark]):
                     end = max(end, loop.time() + PROBE_TIMEOUT)
                     continue
             if held or left <= 0:
@@ -110,6 +171,7 @@ class ConditionEvaluator:
                 await asyncio.sleep(min(_QUERY_INTERVAL, left))
                 continue
             notified = condition.subject in WATCHED_SUBJECTS and not self._is_behind(condition)
+            left = min(_POWER_INTERVAL, left) if condition.cluster else left
             await self.observer.wait_change(left if notified else min(POLL_INTERVAL, left))
 
     async def _wait_for_known(self, condition: Condition, within: float) -> bool | None:
@@ -134,13 +196,19 @@ class ConditionEvaluator:
 
     def _unmatched(self, condition: Condition) -> str:
         kind = CACHED_KINDS.get(condition.subject)
-        return unmatched(condition, kind, self.observer.context.log.events) if kind else ""
+        context = self.observer.context
+        if kind and condition.cluster:  # what one member lacks may be in another, or in the hub
+            return unmatched(condition, kind, [event for each in context._clusters() for event in each.log.events])
+        return unmatched(condition, kind, context.log.events) if kind else ""
 
     def _is_behind(self, condition: Condition) -> bool:
-        return condition.subject in CACHED_KINDS and not self.observer.is_current()
+        seen = (part for part in self._parts(condition) if not part._dark)
+        return condition.subject in CACHED_KINDS and not all(part.observer.is_current() for part in seen)
 
     def revision(self, condition: Condition) -> int:
         """The revision of the store at which the condition has just been judged; 0 for hosts and operations."""
+        if condition.cluster not in ("", HUB):  # the run's revisions are those of the hub's store
+            return 0
         if condition.subject in CACHED_KINDS:
             return self.observer.cache.last_sync_revision(CACHED_KINDS[condition.subject])
         if condition.subject == "role":
@@ -151,28 +219,32 @@ class ConditionEvaluator:
     def record(self, condition: Condition, text: str, place: str, outcome: str, in_vain: float = 0.0) -> None:
         """Log the end of a wait, with what it has seen."""
         value = self._values.get(condition.text)
+        printed, missing_pods = self._details(condition)
         if self._is_behind(condition):
-            missing = self.observer.missing_revision()
+            missing = max(part.observer.missing_revision() for part in self._parts(condition))
             text += f"; the observer has not seen {f'revision {missing}' if missing else 'any objects'} yet"
-        elif outcome != "ok" and (nothing := self._unmatched(condition)):
+        elif outcome != "ok" and (nothing := self._unseen(condition) or self._unmatched(condition)):
             text += f"; {nothing}"
-        elif outcome != "ok" and (printed := self._printed.get(condition.text)):
+        elif outcome != "ok" and printed:
             text += f"; {printed}"
-        elif outcome != "ok" and (missing_pods := self._unready.get(condition.text)):
+        elif outcome != "ok" and missing_pods:
             text += f" ({'; '.join(missing_pods[:5])}{'; ...' if len(missing_pods) > 5 else ''})"
         elif outcome != "ok" and type(value) in (int, float):
             text += f"; seen: {value:g}"
         about = CACHED_KINDS.get(condition.subject) or ("operations" if condition.subject == "operations" else "")
-        self.observer.context.log.add_timeline_event(text, place, outcome, self.revision(condition), about, in_vain)
+        log, cluster = self.observer.context.log, "" if condition.cluster == HUB else condition.cluster
+        log.add_timeline_event(text, place, outcome, self.revision(condition), about, in_vain)
+        log.timeline_events[-1] = replace(log.timeline_events[-1], cluster=cluster)
 
     async def record_baseline(self, conditions: Sequence[Condition]) -> None:
         """Called before a fault is injected: remember the holders of the roles and leases in these conditions, so that
         `changed` and `changed hands` can compare with them."""
         for condition in conditions:
-            if condition.predicate == "changed":
-                self._before["role", condition.name] = await self.resolver.resolve_one(condition.name)
-            elif condition.predicate == "changed hands":
-                self._before["lease", condition.name] = holder_of(self._lease(condition.name))
+            for part in self._parts(condition):
+                if condition.predicate == "changed":
+                    part._before["role", condition.name] = await part.resolver.resolve_one(condition.name)
+                elif condition.predicate == "changed hands":
+                    part._before["lease", condition.name] = holder_of(part._lease(condition.name))
 
     # ── objects ──────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -182,6 +254,16 @@ class ConditionEvaluator:
         if c.predicate == "exists":
             return node is not None
         return None if node is None else _node_condition(node, c)
+
+    async def _cluster(self, c: Condition) -> ConditionValue:
+        cluster = self.observer.object(CLUSTER, c.name, "")
+        if c.predicate == "exists":
+            return cluster is not None
+        return None if cluster is None else _node_condition(cluster, c)
+
+    async def _placement(self, c: Condition) -> ConditionValue:
+        bindings = (*self.observer.objects(BINDING), *self.observer.objects(CLUSTER_BINDING))
+        return _federation_conditions.of_placement(_federation_conditions.binding_of(c.name, bindings), c)
 
     async def nodes(self, c: Condition) -> ConditionValue:
         nodes = list(self.observer.objects("Node"))
@@ -430,6 +512,8 @@ SUBJECT: Mapping[str, Callable[[ConditionEvaluator, Condition], Awaitable[Condit
     "lease": ConditionEvaluator.lease,
     "object": ConditionEvaluator.any_object,
     "event": ConditionEvaluator.event,
+    "cluster": ConditionEvaluator._cluster,
+    "placement": ConditionEvaluator._placement,
     "store": ConditionEvaluator.store,
     "role": ConditionEvaluator.role,
     "host": ConditionEvaluator.host,
@@ -446,7 +530,7 @@ WORKLOADS = {
 CACHED_KINDS = {
     **WORKLOADS,
     **{"node": "Node", "nodes": "Node", "pod": "Pod", "pods": "Pod", "job": "Job"},
-    **{"endpoints": "EndpointSlice", "lease": "Lease", "event": "Event"},
+    **{"endpoints": "EndpointSlice", "lease": "Lease", "event": "Event", "cluster": CLUSTER, "placement": BINDING},
 }
 """Subjects that are judged on the observer's cache, with their kind."""
 SET_FIELDS = {"ready": "readyReplicas", "available": "availableReplicas", "updated": "updatedReplicas"}
@@ -468,6 +552,10 @@ def is_rolled_out(obj: Mapping[str, Any]) -> bool:
     if obj["kind"] == "ReplicaSet":
         return bool(status.get("readyReplicas", 0) >= want)
     return bool(updated >= want and status.get("replicas", 0) <= updated <= status.get("availableReplicas", 0))
+
+
+def _compares(condition: Condition) -> bool:
+    return bool(condition.operator) and condition.predicate not in ("is", "is on", "is held by", "has taint")
 
 
 def _spec(obj: Object) -> Object:

@@ -230,6 +230,7 @@ class TargetResolver:
         given, whole = set(names), set[str]()
         for everything in (self._machines(), self._hosts):
             lacking = {self._owner(name) for name in everything if name not in given}
+            lacking.add("" if self.context._cluster == HUB else self.context._cluster)  # it is named beside the fault
             whole |= {name for name in everything if self._owner(name) not in lacking}
         return list(dict.fromkeys(self._owner(name) if name in whole else name for name in names))
 

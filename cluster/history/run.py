@@ -116,6 +116,8 @@ class TimelineEvent:
     """The kind of objects on which a condition was judged, or "operations". It is empty for everything else."""
     in_vain: float = 0.0
     """Seconds for which a condition was looked for and never held."""
+    cluster: str = ""
+    """The member of a federation in which a condition was judged, or "members" for all. It is empty for the hub."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -54,7 +54,8 @@ def with_objects(
     asked |= {"ingress" for obj in objects if gateway_kind(obj)}
     shape = scenario.shape
     shape = replace(shape, objects=(*shape.objects, *objects), addons=(*shape.addons, *(asked - set(shape.addons))))
-    ready = [condition(text) for text in (*_ready(objects), *steady)]
+    awaited = [obj for obj in objects if shape.members is None or obj["kind"] != "Pod"]  # a hub runs none
+    ready = [condition(text) for text in (*_ready(awaited), *steady)]
     state = replace(scenario.steady, conditions=tuple(dict.fromkeys([*ready, *scenario.steady.conditions])))
     checks = scenario.checks
     if ready and all(check.check != "steady-state" for check in checks):
@@ -79,6 +80,9 @@ def with_clients(scenario: Scenario, url: str, at_least: float, *, complete: boo
         options = url_options(url, "", scenario.shape.objects, complete=complete)
     except UsageError as error:
         raise UsageError(error.args[0], place="--url", remedy=error.remedy) from None
+    if scenario.shape.members is not None:
+        remedy = "write a workload of type http with `cluster: MEMBER` into the scenario"
+        raise UsageError("a hub has no pods that could answer", place="--url", remedy=remedy)
     workload = Workload("--url", "http", URL_WORKLOAD, options=options)
     check = CheckSpec("--url", "availability", {"workload": URL_WORKLOAD, "atLeast": at_least})
     added = replace(scenario, workloads=(*scenario.workloads, workload), checks=(*scenario.checks, check))

@@ -26,11 +26,13 @@ _MALFORMED = (StatusError, UsageError, AttributeError, LookupError, TypeError, V
 
 def guess_notes(scenario: Scenario) -> Iterator[tuple[str, str]]:
     """Yields a place and a sentence for each such container, unless `standIns` accepts its image."""
-    objects: dict[_Key, Object] = {}
+    objects: dict[str, dict[_Key, Object]] = {}
     said: set[str] = set()
-    steps = (Step(scenario.place, "apply", {"object": scenario.shape.objects}), *walk_steps(scenario.timeline))
-    for step in steps:
-        for obj in _written(step, objects):
+    initial = {name: each.objects for name, each in (scenario.shape.members or {}).items()}
+    initial[""] = scenario.shape.objects
+    steps = [Step(scenario.place, "apply", {"object": given}, cluster=name) for name, given in initial.items()]
+    for step in (*steps, *walk_steps(scenario.timeline)):
+        for obj in _written(step, objects.setdefault(step.cluster, {})):
             sentences: list[str] = []
             with suppress(*_MALFORMED):
                 sentences = [sentence for sentence in _sentences(obj, scenario) if sentence not in said]

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from fnmatch import fnmatchcase
 from typing import Any
 
+from cluster.scenario._federation import all_objects
 from cluster.scenario.model import Scenario, Step
 
 _CONTAINERS = ("containers", "initContainers", "ephemeralContainers")
@@ -13,7 +14,7 @@ _CONTAINERS = ("containers", "initContainers", "ephemeralContainers")
 
 def named_images(scenario: Scenario) -> list[str]:
     """Returns each image once, in the order of the file."""
-    return list(dict.fromkeys((*_of_containers(scenario.shape.objects), *_of_steps(scenario.timeline))))
+    return list(dict.fromkeys((*_of_containers(all_objects(scenario.shape)), *_of_steps(scenario.timeline))))
 
 
 def required_images(scenario: Scenario) -> list[str]:

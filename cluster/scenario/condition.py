@@ -4,7 +4,7 @@
     pods app=nginx ready >= 3        pods app=nginx on worker-1 = 0                      deployment nginx is rolled out
     store has no leader              leader:store changed                                operations ok >= 100
 
-    condition := ["not"] [subject] [name] ["on" where] predicate [operator number | word]
+    condition := ["not"] [subject] [name] ["on" where] predicate [operator number | word] ["in" cluster]
 
 The labels of `pods` may be followed by `where` and a query, which `_pod_query` reads.
 
@@ -20,10 +20,11 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from cluster._cluster_names import MEMBERS, split
 from cluster.api._pod_selectors import TERM, union_of
 from cluster.errors import UsageError
 from cluster.scenario import _pod_query, target
-from cluster.scenario.condition_subjects import SUBJECTS, Predicate
+from cluster.scenario.condition_subjects import _OF_THE_WHOLE, SUBJECTS, Predicate
 from cluster.scenario.model import Condition
 
 _HOST = re.compile(rf"({'|'.join(target.COMPONENTS)})-(\d+)", re.ASCII)
@@ -35,6 +36,9 @@ _SELECTOR = rf"([-a-z0-9.]+/|([-a-z0-9.]+/)?{TERM}([,+]{TERM})*)"
 _LABELS = re.compile(f"({union_of(_SELECTOR)})?", re.ASCII)
 _WORD = re.compile(r"[A-Za-z0-9][-A-Za-z0-9_./:=]*", re.ASCII)
 _POD_PRINTS = re.compile(rf"(?P<negated>not )?pod (?P<name>\S+) {_pod_query.PRINTS} for {_pod_query.COMMAND}")
+_IN_CLUSTER = re.compile(r"(\S+ .+) in ([-\w]+)", re.DOTALL)
+_QUALIFIED = re.compile(rf"[-a-z0-9]+\.(?:{_HOST.pattern}|{_MACHINE.pattern})", re.ASCII)
+_BEFORE_HOSTS = ("node", "host", "machine", "on", "is", "not", "by")
 _OTHER_WORDS = {"is gone": ("exists", True), "has no leader": ("has a leader", True), "is free": ("is held", True)}
 """Other words for a predicate, and whether they say the opposite."""
 
@@ -44,10 +48,38 @@ def parse(text: str) -> Condition:
     written = _pod_query.tidy(text)
     if not written:
         raise UsageError("an empty condition", remedy="such as `store has a leader` or `pods app=nginx ready >= 3`")
-    if match := _POD_PRINTS.fullmatch(written):
+    said, cluster = written, ""
+    if not _POD_PRINTS.fullmatch(written) and (match := _IN_CLUSTER.fullmatch(written)):  # or it names a container
+        said, cluster = match[1], match[2]
+    said, cluster = _without_qualifiers(said, cluster, written)
+    found = _parse(said, written)
+    if cluster and found.subject in _OF_THE_WHOLE:
+        raise UsageError(f"{found.subject} belongs to no member in {written!r}", remedy=f"leave out `in {cluster}`")
+    if cluster == MEMBERS and found._query:
+        raise UsageError(f"a command cannot run in all members in {written!r}", remedy="name one: in east")
+    if found.name.startswith("cluster:") and found.subject != "nodes":
+        remedy = f"such as `cluster {found.name.partition(':')[2]} is NotReady`, or name one of its machines"
+        raise UsageError(f"{found.name} is several machines in {written!r}", remedy=remedy)
+    return replace(found, cluster=cluster)
+
+
+def _without_qualifiers(said: str, cluster: str, written: str) -> tuple[str, str]:
+    """Reads `east.worker-0 is Ready` as `worker-0 is Ready`, and returns that with the cluster in which it is meant."""
+    words = _pod_query.split(said, " ")
+    for at, word in enumerate(words):
+        if _QUALIFIED.fullmatch(word) and words[at - 1 : at] in ([], *([each] for each in _BEFORE_HOSTS)):
+            stated, words[at] = split(word)
+            if cluster not in ("", stated):
+                raise UsageError(f"{written!r} names both {stated} and {cluster}", remedy="one cluster in a condition")
+            cluster = stated
+    return " ".join(words), cluster
+
+
+def _parse(said: str, written: str) -> Condition:
+    if match := _POD_PRINTS.fullmatch(said):
         name, asked = _checked_name("pod", match["name"], written), _pod_query.query_of(match, written)
         return Condition(written, "pod", name, "prints", negated=bool(match["negated"]), _query=asked)
-    before, query, after = _pod_query.take(written, written)
+    before, query, after = _pod_query.take(said, written)
     words = _words(f"{before} {after}")
     if query is None and "prints" not in words[2:]:
         return _sentence(words, written)
@@ -204,6 +236,8 @@ def _finish(written: str, about: tuple[str, str, str], rest: list[str], negated:
     where = _node(where, written) if where and subject == "pods" else where
     if subject == "event" and where and "/" not in where:
         raise UsageError(f"{where!r} is not an object in {written!r}", remedy="KIND/NAME, as pod/web-0")
+    if subject == "placement" and where and predicate != "count":
+        raise UsageError(f"only replicas are counted on one member in {written!r}", remedy=f"leave out `on {where}`")
     if subject == "pod" and predicate == "is on":
         value = _node(str(value), written)
     return Condition(written, subject, name, predicate, operator, value, negated != opposite, where)
@@ -242,7 +276,7 @@ def _checked_name(subject: str, name: str, written: str) -> str:
         if not _LABELS.fullmatch(name):
             raise UsageError(f"{name!r} are no labels in {written!r}", remedy="such as app=nginx or app=nginx,tier=web")
         return name
-    if subject == "object" and "/" not in name:
+    if subject in ("object", "placement") and "/" not in name:
         raise UsageError(f"{name!r} is not an object in {written!r}", remedy="KIND/NAME, as deployment/nginx")
     if not _WORD.fullmatch(name):
         raise UsageError(f"{name!r} is not a name in {written!r}", remedy=f"such as `{_example(subject)}`")

@@ -173,6 +173,35 @@ SUBJECTS: Mapping[str, Subject] = {
         name="REASON",
         where="KIND/NAME",
     ),
+    "cluster": Subject(
+        "a member of a federation, as its Cluster in the hub has it",
+        {
+            "is Ready": Predicate("its condition Ready is True", "", "cluster east is Ready"),
+            "is NotReady": Predicate("its condition Ready is not True", "", "cluster east is NotReady"),
+            "is Unknown": Predicate("its condition Ready is Unknown", "", "cluster west is Unknown"),
+            "has taint": Predicate(
+                "a taint with that key (KEY, KEY:EFFECT)",
+                "word",
+                "cluster east has taint cluster.karmada.io/not-ready:NoExecute",
+            ),
+            "exists": Predicate("it is registered with the hub", "", "cluster east exists"),
+        },
+        name="MEMBER",
+    ),
+    "placement": Subject(
+        "where a hub has placed an object, as its binding has it",
+        {
+            "count": _count("replicas (`count` may be left out)", "placement deployment/web on east = 2"),
+            "clusters": _count("members that it is placed on", "placement deployment/web clusters = 2"),
+            "evicting": _count(
+                "members whose evicted copy is not removed yet", "placement deployment/web evicting = 0"
+            ),
+            "is on": Predicate("it is placed on that member", "word", "placement configmap/settings is on east"),
+            "exists": Predicate("it has a binding", "", "placement deployment/web exists"),
+        },
+        name="KIND/NAME",
+        where="MEMBER",
+    ),
     "store": Subject(
         "the store as its members say",
         {
@@ -239,7 +268,7 @@ SUBJECTS: Mapping[str, Subject] = {
 
 _OF_THE_WHOLE = ("cluster", "placement", "operations")
 """These subjects belong to no member of a federation."""
-UNCOUNTED = ("nodes", "pods", "endpoints", "operations")
+UNCOUNTED = ("nodes", "pods", "endpoints", "placement", "operations")
 """Subjects whose `count` may be left out."""
 CLUSTER_ONLY = tuple(s for s in SUBJECTS if s not in ("store", "role", "host", "machine", "replicas", "operations"))
 """Subjects that need apiservers: nothing to ask in a cluster of the store alone."""

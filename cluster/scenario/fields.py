@@ -253,7 +253,8 @@ def _members(spec: FieldSpec, part: YamlPart, reading: ParseContext) -> dict[str
     for name, item in given.items():
         if not item.is_mapping and not item.is_null:
             reading.problems.add(item, f"{item.describe_type()} where the fields of a member are meant", remedy)
-        members[name] = _federation.member_of(name, parse_mapping(_MEMBER, item, reading), item, reading.problems)
+        with reading._in_cluster(name):
+            members[name] = _federation.member_of(name, parse_mapping(_MEMBER, item, reading), item, reading.problems)
     return members
 
 

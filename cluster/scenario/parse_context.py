@@ -71,15 +71,17 @@ class ParseContext:
     workloads: list[tuple[Workload, YamlPart]] = field(default_factory=list)
     checks: list[tuple[CheckSpec, YamlPart]] = field(default_factory=list)
     gateway_objects: list[YamlPart] = field(default_factory=list)
+    _federation_objects: list[tuple[str, str, YamlPart]] = field(default_factory=list)
+    """The kind of each object that only a federation serves, the member that it is for, and its part."""
     _cluster: str = ""
     """The member of a federation that the entry or workload being read names."""
 
     @contextmanager
-    def _in_cluster(self, part: YamlPart | None) -> Iterator[str]:
-        """Reads what follows under the names of the cluster in a field `cluster`, and yields it ("" for the hub)."""
+    def _in_cluster(self, name: str | None) -> Iterator[str]:
+        """Reads what follows under the names of this cluster, if one is named, and yields it ("" for the hub)."""
         outer = self._cluster
-        if part is not None and part.text:
-            self._cluster = "" if part.text == HUB else part.text
+        if name:
+            self._cluster = "" if name == HUB else name
         try:
             yield self._cluster
         finally:
@@ -96,6 +98,8 @@ class ParseContext:
                 objects = _expand_lists(yaml_source.compose_manifest(*self._manifest(part)))
             if any(map(gateway_kind, objects)):
                 self.gateway_objects.append(part)
+            kinds = dict.fromkeys(obj["kind"] for obj in objects if _federation_kind(obj))
+            self._federation_objects += [(kind, self._cluster, part) for kind in kinds]
             return objects
         except UsageError as error:
             if error.place and error.place != part.place:

@@ -188,7 +188,7 @@ def _workload(part: YamlPart, reading: ParseContext) -> Workload | None:
         given = {"type": part}
     elif part.is_mapping:
         given = part.fields()
-        with reading._in_cluster(given.get("cluster")) as cluster:
+        with reading._in_cluster(given["cluster"].text if "cluster" in given else "") as cluster:
             found = fields.parse_mapping(WORKLOAD, part, reading) | {"cluster": cluster}
     else:
         reading.problems.add(
@@ -210,7 +210,7 @@ def _workload(part: YamlPart, reading: ParseContext) -> Workload | None:
             said = f"{found.pop(name):g}"
             reading.problems.add(given[name], f"{said} {what} are not possible", "more than 0")
     form = WORKLOADS[found["type"]]
-    with reading._in_cluster(given.get("cluster")):
+    with reading._in_cluster(found.get("cluster")):
         options = _options(form.options, given.get("options"), part, reading)
     workload = Workload(part.place, **{**fields.with_defaults(WORKLOAD, found), "options": options})
     reading.workloads.append((workload, part))

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
+from cluster._cluster_names import HUB
 from cluster.program import program
 from cluster.scenario import _http_options, _limits, _own_client, target_semantics
 from cluster.scenario._upstream import programs_of
@@ -34,6 +35,7 @@ def validate_scenario(scenario: Scenario, part: YamlPart, reading: ParseContext)
     if "ingress" not in scenario.shape.addons:
         for where in reading.gateway_objects:
             reading.problems.add(where, "the Gateway API needs an add-on", "cluster.addons: [ingress]")
+    _clusters(scenario, reading)
     names = [workload.name or workload.type for workload in scenario.workloads]
     for condition, where in reading.conditions:
         if condition.subject == "operations" and where.path.startswith("steadyState"):
@@ -52,6 +54,16 @@ def validate_scenario(scenario: Scenario, part: YamlPart, reading: ParseContext)
                 reading.problems.add(where, text, "cluster.only: cluster")
 
 
+def _clusters(scenario: Scenario, reading: ParseContext) -> None:
+    """Checks the clusters that workloads and checks name."""
+    extent = target_semantics.cluster_extent(scenario.shape, ())
+    named = [(workload.cluster, part) for workload, part in reading.workloads]
+    named += [(str(check.options.get("cluster") or ""), part) for check, part in reading.checks]
+    for name, part in named:
+        if problem := target_semantics._check_cluster(name, extent):
+            reading.problems.add(part, *problem)
+
+
 def validate_timeline(scenario: Scenario, reading: ParseContext) -> None:
     """The same for targets and entries alone: what other formats have as well."""
     _targets(scenario, reading)
@@ -59,6 +71,11 @@ def validate_timeline(scenario: Scenario, reading: ParseContext) -> None:
     _names(scenario, reading)
     _times(scenario, reading)
     _limits.check_totals(scenario, reading)
+    for kind, cluster, part in reading._federation_objects:
+        if scenario.shape.members is None and not scenario.shape.hosts:  # a running cluster may have its definition
+            reading.problems.add(part, f"a {kind} needs a federation", "cluster.members: [east, west]")
+        elif cluster and not kind.startswith("Service"):
+            reading.problems.add(part, f"a {kind} belongs in the hub, and not in {cluster}", "apply it to the hub")
 
 
 def possible_worlds(scenario: Scenario) -> tuple[WorldName, ...]:
@@ -264,12 +281,15 @@ def _checks(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
         name = check.options.get("workload") if not check.check.endswith("failover") else None
         if name and names and str(name) not in names:
             reading.problems.add(where, f"there is no workload {name!r}", suggest(str(name), names))
-        wanted = CHECK_WORKLOADS.get(check.check, ())
+        wanted, cluster = CHECK_WORKLOADS.get(check.check, ()), check.options.get("cluster") or HUB
         known = (reading.known or {}).get(check.check)
         at = set(known.looks_at) if known is not None else set()
         if wanted and not types & set(wanted):
             text = f"{check.check} has nothing to look at"
             reading.problems.add(where, text, f"a workload of type {' or '.join(wanted)}")
+        elif wanted and cluster not in (users := [w.cluster or HUB for w, _ in reading.workloads if w.type in wanted]):
+            text = f"{check.check} looks at the store of {cluster}, which no workload of its kind uses"
+            reading.problems.add(where, text, f"{check.check}: {{cluster: {users[0]}}}")
         elif at == {"operations"} and not types:
             reading.problems.add(where, f"{check.check} has nothing to look at: no workload", "workload: register")
         elif at == {"events"} and scenario.shape.only == "store":

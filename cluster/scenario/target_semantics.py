@@ -125,19 +125,13 @@ def check_target(target: Target, extent: ClusterExtent) -> list[Problem]:
 
 def _check_cluster(name: str, extent: ClusterExtent, *, also: Sequence[str] = ()) -> Problem | None:
     """Checks the name of a hub or of a member. `also` are other words that may stand there."""
-    known = [*extent._federation, *also] if extent._federation else _seen_clusters(extent.shape.hosts, also)
+    known = [*extent._federation, *also] if extent._federation else []
     if not name or name in known:
         return None
     if not known:
         return f"there is no cluster {name!r}: this is no federation", "cluster.members: [east, west]"
     near = difflib.get_close_matches(name, known, n=1)
     return f"there is no cluster {name!r}", f"did you mean {near[0]!r}?" if near else f"one of {', '.join(known)}"
-
-
-def _seen_clusters(hosts: Sequence[str], also: Sequence[str]) -> list[str]:
-    """Returns the other clusters of the world, as a running member sees them."""
-    others = dict.fromkeys(cluster for host in hosts if (cluster := split(host)[0]))
-    return [*others, *also] if others else []
 
 
 def _check_in_federation(atom: TargetTerm, extent: ClusterExtent) -> Problem | None:
@@ -280,6 +274,17 @@ def _resolve_names(atom: TargetTerm, extent: ClusterExtent) -> set[str] | None:
 
 
 def check_condition(condition: Condition, extent: ClusterExtent) -> list[Problem]:
+    if problem := _check_cluster(condition.cluster, extent, also=[MEMBERS]):
+        return [problem]
+    if condition.subject in ("cluster", "placement"):
+        return _check_of_hub(condition, extent)
+    if condition.cluster == MEMBERS:
+        members = extent.shape.members or ()
+        return [p for name in members for p in check_condition(replace(condition, cluster=name), extent)][:1]
+    extent = extent._in(condition.cluster)
+    if extent.shape.members is not None and condition.subject in ("node", "nodes", "pod", "pods", "endpoints"):
+        example = next(iter(extent.shape.members), "NAME")
+        return [(f"a hub has no nodes and no pods: {condition.text!r}", f"add `in {example}` or `in members`")]
     names = []
     if condition.subject in ("node", "host", "machine", "role", "nodes") and condition.name:
         names.append(condition.name)
@@ -300,6 +305,16 @@ def check_condition(condition: Condition, extent: ClusterExtent) -> list[Problem
         if (w := _check_term(atom, extent)) is not None:
             found.append(w)
     return found
+
+
+def _check_of_hub(condition: Condition, extent: ClusterExtent) -> list[Problem]:
+    if not extent._federation:
+        return [(f"{condition.text!r} needs the hub of a federation", "cluster.members: [east, west]")]
+    named = condition.name if condition.subject == "cluster" else condition.where
+    named = str(condition.value) if condition.predicate == "is on" else named
+    if named == HUB:
+        return [(f"the hub is no member in {condition.text!r}", f"one of {', '.join(extent.shape.members or ())}")]
+    return [problem] if (problem := _check_cluster(named, extent)) else []
 
 
 # ── actions ──

@@ -57,7 +57,7 @@ def _step(part: YamlPart, reading: ParseContext) -> Step | None:
         return None
     if (name := _action(given, part, reading)) is None:
         return None
-    with reading._in_cluster(given.get("cluster")):
+    with reading._in_cluster(given["cluster"].text if "cluster" in given else ""):
         return _entry(name, given, part, reading)
 
 

@@ -92,8 +92,12 @@ class ActionContext:
         found = await self.resolver.resolve(given, self.rng, want, drawn=self._drawn, avoid=near, far_end=bool(near))
         return self.mark_resolved(found)
 
+    def _listed(self, names: Sequence[str]) -> str:
+        """Returns resolved targets as text, with a cluster of a federation in the place of all its parts."""
+        return join_names(self.resolver._shortened(names))
+
     async def machines(self) -> tuple[str, ...]:
-        """All machines of the cluster."""
+        """All machines of the cluster, or of its whole federation."""
         return tuple(await self.context.machines())
 
     async def any_machine(self) -> tuple[str, ...]:

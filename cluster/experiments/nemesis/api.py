@@ -3,15 +3,25 @@ apiserver applies itself (cluster/world/api_faults.py)."""
 
 from __future__ import annotations
 
+from cluster._cluster_names import HUB, in_world, seen_from, split
 from cluster.errors import UsageError
 from cluster.experiments.context import OBSERVER
 from cluster.experiments.nemesis.action import ActionContext, ActionResult, join_names
+from cluster.topology import apiservers
 from cluster.world.faults import ApiFault
+
+
+def _is_apiserver(host: str) -> bool:
+    return split(host)[1].startswith("apiserver-")
 
 
 async def api(act: ActionContext) -> ActionResult:
     targets = await act.resolver.resolve(act.arg("targets"), act.rng, "hosts") if act.arg("targets") else ()
-    other = next((host for host in targets if not host.startswith("apiserver-")), "")
+    if any(term.role == "cluster" for target in act.arg("targets") or () for term in target.included):
+        targets = tuple(filter(_is_apiserver, targets)) or targets
+    elif not targets and (act.context.spec.federation or act.context._cluster != HUB):
+        targets = apiservers(act.context.spec)  # a rule without names would hit those of every cluster
+    other = next((host for host in targets if not _is_apiserver(host)), "")
     if other:
         raise act.usage_error(f"{other} is not an apiserver", "targets such as apiserver-0 or apiserver-of:kubelet-1")
     way = act.arg("way")
@@ -29,7 +39,9 @@ async def api(act: ActionContext) -> ActionResult:
         )
     except UsageError as error:
         raise act.usage_error(error.args[0], error.remedy) from None
-    await act.observer.avoid_servers(targets)
+    for cluster in act.context._hub._clusters():
+        own = [seen_from(cluster._cluster, in_world(act.context._cluster, host)) for host in targets]
+        await act.observer._hub._in(cluster._cluster).avoid_servers(own)
     rules = await act.install_rules([rule])
     filters = [f"{word} {join_names(act.arg(word))}" for word in ("verbs", "kinds", "users") if act.arg(word)]
     suffix = f" ({'; '.join(filters)})" if filters else ""

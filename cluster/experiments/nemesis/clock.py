@@ -6,8 +6,9 @@ import asyncio
 from collections.abc import Sequence
 from functools import partial
 
+from cluster._cluster_names import split
 from cluster.experiments.context import OBSERVER, RunContext
-from cluster.experiments.nemesis.action import ActionContext, ActionResult, change, join_names
+from cluster.experiments.nemesis.action import ActionContext, ActionResult, change
 from cluster.topology import _programs
 
 MIN_SKEW = 0.02
@@ -17,7 +18,8 @@ MIN_SKEW = 0.02
 async def _measure_skew(context: RunContext, machine: str) -> float:
     """Seconds by which the machine's clock is ahead of the observer's."""
     reference = (await context.host(OBSERVER, OBSERVER)).clock
-    clock = (await context.host(f"clock-of-{machine}", machine)).clock
+    cluster, plain = split(machine)
+    clock = (await context.host(f"{cluster}{'.' * bool(cluster)}clock-of-{plain}", machine)).clock
     return clock.now() - reference.now()
 
 
@@ -50,7 +52,7 @@ async def jump(act: ActionContext) -> ActionResult:
             hits.append((machine, "had the right time already", 0, 0))
         else:
             hits.append((machine, f"{'' if hit else 'not '}off by {by:+g} s", int(hit), int(not hit)))
-    name = f"clock of {join_names(machines)} off by {by:+g} s"
+    name = f"clock of {act._listed(machines)} off by {by:+g} s"
     return ActionResult(
         name, machines, (), act.plain_args(), hits=hits, evidence="done", undo=partial(_reset_clocks, context, machines)
     )
@@ -78,7 +80,7 @@ async def drift(act: ActionContext) -> ActionResult:
         for machine in machines:
             await context.world.drift(machine, 1.0)
 
-    name = f"clocks of {join_names(machines)} at {rate:g} times true time"
+    name = f"clocks of {act._listed(machines)} at {rate:g} times true time"
     return ActionResult(name, machines, (), act.plain_args(), hits=hits, evidence="done", undo=undo)
 
 
@@ -88,7 +90,7 @@ async def strobe(act: ActionContext) -> ActionResult:
         raise act.usage_error(f"a period of {period:g} s is not possible", "at least 10ms")
     machines = await _skewed_targets(act)
     result = ActionResult(
-        f"clocks of {join_names(machines)} strobe by {by:+g} s", machines, (), act.plain_args(), evidence="done"
+        f"clocks of {act._listed(machines)} strobe by {by:+g} s", machines, (), act.plain_args(), evidence="done"
     )
     jumps = {machine: 0 for machine in machines}
 

@@ -41,7 +41,7 @@ async def poweroff(act: ActionContext) -> ActionResult:
         act.context._switch(free, on=True)
 
     return ActionResult(
-        f"power off {join_names(machines)}",
+        f"power off {act._listed(machines)}",
         (*machines, *hosts),
         (),
         act.plain_args(),
@@ -60,7 +60,7 @@ async def poweron(act: ActionContext) -> ActionResult:
     act.context._switch(machines, on=True)
     hits = [(host, "booted", 1, 0) for host in down] or [(machine, "was on already", 0, 0) for machine in machines]
     return ActionResult(
-        f"power on {join_names(machines)}", (*machines, *down), (), act.plain_args(), hits=hits, evidence="done"
+        f"power on {act._listed(machines)}", (*machines, *down), (), act.plain_args(), hits=hits, evidence="done"
     )
 
 

@@ -8,6 +8,7 @@ from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any
 
+from cluster._cluster_names import HUB, split
 from cluster.experiments.nemesis import partitions
 from cluster.experiments.nemesis.action import ActionContext, ActionFunction, ActionResult, abridged, join_names
 from cluster.units import format_duration, format_share, format_size
@@ -47,7 +48,7 @@ async def partition(act: ActionContext) -> ActionResult:
             raise act.usage_error("a partition of one group divides nothing", "two or more groups, or a shape")
         cut = partitions.divide(groups, one_way=act.arg("oneWay"))
     rules = await act.install_rules(partitions.limited(cut, kinds=kinds).rules)
-    sides = _describe_sides("" if act.arg("oneWay") else shape, cut.groups)
+    sides = _describe_sides("" if act.arg("oneWay") else shape, [act.resolver._shortened(g) for g in cut.groups])
     how = f"{_of(kinds)}{' (one way)' if act.arg('oneWay') else ''}"
     return ActionResult(
         f"partition {f'{shape}: ' if shape else ''}{sides}{how}",
@@ -101,7 +102,7 @@ async def isolate(act: ActionContext) -> ActionResult:
     words = _of(kinds) + {"both": "", "in": " (receives nothing)", "out": " (sends nothing)"}[direction]
     groups = (targets, others)
     return ActionResult(
-        f"isolate {join_names(targets)}{words}", targets, groups, act.plain_args(), rules, undo=act.undo_rules(rules)
+        f"isolate {act._listed(targets)}{words}", targets, groups, act.plain_args(), rules, undo=act.undo_rules(rules)
     )
 
 
@@ -118,7 +119,9 @@ def _link_action(
     async def run(act: ActionContext) -> ActionResult:
         src = await act.optional_targets("from")
         dst = await act.optional_targets("to", near=src)
-        any_machine = await act.any_machine()
+        any_machine, within_member = await act.any_machine(), not src and not dst and act.context._cluster != HUB
+        if within_member:
+            any_machine = tuple(machine for machine in any_machine if not split(machine)[0])
         fields = {
             "src": src or any_machine,
             "dst": dst or any_machine,
@@ -128,7 +131,7 @@ def _link_action(
         }
         rules = await act.install_rules([make(act, fields)])
         arrow = "<->" if act.arg("both") else "->"
-        links = f"{join_names(src) or 'anyone'} {arrow} {join_names(dst) or 'anyone'}"
+        links = f"{act._listed(src) or 'anyone'} {arrow} {act._listed(dst) or 'anyone'}"
         name = f"{word} {amount(act)}{_of(act.arg('kinds'))} {links}"
         return ActionResult(name, (*src, *dst), (), act.plain_args(), rules, undo=act.undo_rules(rules))
 

@@ -36,7 +36,7 @@ async def kill(act: ActionContext) -> ActionResult:
 
     wiped = " (its disk is lost)" if wipe else ""
     return ActionResult(
-        f"kill {join_names(targets)}{wiped}", targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo
+        f"kill {act._listed(targets)}{wiped}", targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo
     )
 
 
@@ -64,7 +64,7 @@ async def pause(act: ActionContext) -> ActionResult:
                 await act.context.world.resume(host)
 
     return ActionResult(
-        f"pause {join_names(targets)}", targets, (), act.plain_args(), hits=hits, evidence="stops", undo=undo
+        f"pause {act._listed(targets)}", targets, (), act.plain_args(), hits=hits, evidence="stops", undo=undo
     )
 
 
@@ -74,7 +74,7 @@ async def resume(act: ActionContext) -> ActionResult:
     hits = [change(host, statuses[host].state == "paused", "resumed", "was not paused") for host in targets]
     for host in targets:
         await act.context.world.resume(host)
-    return ActionResult(f"resume {join_names(targets)}", targets, (), act.plain_args(), hits=hits, evidence="done")
+    return ActionResult(f"resume {act._listed(targets)}", targets, (), act.plain_args(), hits=hits, evidence="done")
 
 
 async def restart(act: ActionContext) -> ActionResult:
@@ -83,7 +83,7 @@ async def restart(act: ActionContext) -> ActionResult:
     for host in targets:
         await act.context.world.restart(host, wipe=wipe)
     wiped = " with an empty disk" if wipe else ""
-    name, hits = f"restart {join_names(targets)}{wiped}", [(host, "booted", 1, 0) for host in targets]
+    name, hits = f"restart {act._listed(targets)}{wiped}", [(host, "booted", 1, 0) for host in targets]
     return ActionResult(name, targets, (), act.plain_args(), hits=hits, evidence="boots")
 
 
@@ -110,7 +110,7 @@ async def crash_loop(act: ActionContext) -> ActionResult:
         await restart_stopped(act.context, targets)
 
     return ActionResult(
-        f"crash loop of {join_names(targets)}", targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo
+        f"crash loop of {act._listed(targets)}", targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo
     )
 
 
@@ -143,5 +143,5 @@ async def kill_after(act: ActionContext) -> ActionResult:
             await world.heal(rule)
         await restart_stopped(act.context, targets)
 
-    name = f"kill {join_names(targets)} after message {n} of {join_names(kinds)}"
+    name = f"kill {act._listed(targets)} after message {n} of {join_names(kinds)}"
     return ActionResult(name, targets, (), act.plain_args(), tuple(rules), undo=undo)
