@@ -159,7 +159,7 @@ _POLICY = _ruled(
         ),
         schedulePriority=_object(priorityClassSource=_one_of("KubePriorityClass"), priorityClassName=_STRING),
         association=not_acted_on("boolean", "use propagateDeps"),
-        activationPreference=not_acted_on("string", "leave it out, or hold changes back with suspension.dispatching"),
+        activationPreference=_one_of("Lazy"),
         **_SHARED,
     ),
     {

@@ -24,7 +24,7 @@ Object = dict[str, Any]
 
 
 @click.command("placement")
-@click.argument("words", nargs=-1, required=True, metavar="POD")
+@click.argument("words", nargs=-1, required=True, metavar="POD|KIND/NAME")
 @namespace_options
 @out.as_json
 @command
@@ -34,6 +34,9 @@ async def placement_command(words: tuple[str, ...], namespace: str, cluster: str
     For each node: what the scheduler's filters have against it and what would have to change, or its scores. It is
     about the cluster as it is now, also for a pod that was scheduled long ago.
 
+    On a federation's hub it shows in which members an object is: the policy that claims it, each member's weight and
+    replicas or the filter that excludes it, the state of each copy, and why a copy does or does not fail over.
+
     \b
     placement web-0
     placement deployment/web -o json"""
@@ -41,6 +44,12 @@ async def placement_command(words: tuple[str, ...], namespace: str, cluster: str
         raise UsageError("name one pod", place=" ".join(("placement", *words)), remedy="placement POD")
     async with Session(cluster) as session:
         client = await session.client()
+        if (federation := session.spec.federation) is not None:
+            from cluster.cli.kubectl import _placement_on_hub as on_hub
+
+            placed = await on_hub.explain_on_hub(client, words, namespace, federation.failover)
+            print(out.to_json(on_hub.as_data(placed)) if output else "\n".join(on_hub.as_text(placed)))
+            return 0
         pod = await find_pod(client, "/".join(words), namespace, silent=bool(output))
         profiles, name = profiles_of(session.spec.scheduler_config), scheduler_name(pod)
         found = explain(pod, snapshot_of(await _listed(client, pod)), profiles.get(name, DEFAULT))

@@ -12,6 +12,7 @@ from cluster.controllers._federation.selection import is_propagated, is_reserved
 from cluster.controllers.controller import View
 
 POLICIES = (names.PROPAGATION_POLICY, names.CLUSTER_PROPAGATION_POLICY)
+OVERRIDES = (names.OVERRIDE_POLICY, names.CLUSTER_OVERRIDE_POLICY)
 _PREFIXES = ("propagationpolicy.karmada.io/", "clusterpropagationpolicy.karmada.io/")
 
 
@@ -61,10 +62,22 @@ def claimant(view: View, template: Object) -> Object | None:
     A policy keeps what it has claimed for as long as it selects it, unless a stronger one preempts it."""
     found = candidates(view, template)
     if (current := holder(found, template)) is None:
-        return found[0] if found and not missing_overrides(view, found[0]) else None
+        return found[0] if found and not awaited(view, found[0], template) else None
     stronger = (policy for policy in found if _rank(policy) < _rank(current))
     preempting = (policy for policy in stronger if policy["spec"].get("preemption") == "Always")
     return next((policy for policy in preempting if not missing_overrides(view, policy)), current)
+
+
+def is_lazy(policy: Object) -> bool:
+    return bool(policy["spec"].get("activationPreference") == "Lazy")
+
+
+def awaited(view: View, policy: Object, template: Object) -> str:
+    """Returns what has to happen before the policy claims a template that has no claim, or "" if nothing has to."""
+    if missing := missing_overrides(view, policy):
+        return f"its dependentOverrides ({', '.join(missing)})"
+    lazy = is_lazy(policy) and meta.revision_of(template) < meta.revision_of(policy)
+    return "the template's next change, since its activationPreference is Lazy" if lazy else ""
 
 
 def missing_overrides(view: View, policy: Object) -> list[str]:

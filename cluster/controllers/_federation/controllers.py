@@ -13,6 +13,7 @@ from cluster.controllers._federation import (
     eviction,
     execution,
     namespaces,
+    policy_warnings,
     scheduler,
     service_export,
     service_import,
@@ -24,6 +25,7 @@ def of_hub(settings: _FederationSettings) -> list[Reconciler]:
     return [
         detector.reconciler(),
         scheduler.reconciler(settings.failover),
+        policy_warnings.reconciler(settings.failover),
         cluster_lifecycle.reconciler(),
         binding_works.RECONCILER,
         namespaces.RECONCILER,

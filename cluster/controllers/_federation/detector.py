@@ -6,6 +6,7 @@ stays as it is, and so do the copies in the members. A key is KIND/NAMESPACE/NAM
 
 from __future__ import annotations
 
+import hashlib
 import json
 from collections.abc import Iterator
 
@@ -21,14 +22,15 @@ from cluster.controllers.plan import DONE, Action, Create, Delete, Emit, Object,
 
 DEPENDENCIES = "resourcebinding.karmada.io/dependencies"
 """This annotation of a binding lists, as JSON, the objects that go wherever its template goes."""
-_OVERRIDES = (names.OVERRIDE_POLICY, names.CLUSTER_OVERRIDE_POLICY)
+
+_ACTIVATED_BY = "federation.capstan.io/activated-by"
+"""Under a Lazy policy or none, this annotation of a binding has a digest of the template as it was last placed."""
 _FROM_POLICY = ("propagateDeps", "failover", "conflictResolution", "preserveResourcesOnDeletion", "schedulerName")
-_REPLACED = (*_FROM_POLICY, "placement", "suspension", "replicas", "replicaRequirements")
 _IN_THE_WAY_RETRY = 5.0
 
 
 def reconciler() -> Reconciler:
-    kinds = (*claims.POLICIES, *BINDINGS, *_OVERRIDES)
+    kinds = (*claims.POLICIES, *BINDINGS, *claims.OVERRIDES)
     return Reconciler(Controller("resource-detector", kinds, _keys, reconcile, memory=dict), _more_kinds)
 
 
@@ -83,12 +85,19 @@ def _write_binding(template: Object, policy: Object | None, users: list[Object],
     namespace, name = meta.namespace_of(template), binding_name(template)
     kind = binding_kind(namespace)
     spec = dict(old["spec"]) if old else {}
+    notes, seen = {}, meta.annotations_of(old or {}).get(_ACTIVATED_BY)
     if policy is not None:
-        kept = {field: value for field, value in spec.items() if field not in _REPLACED}
-        spec = kept | _from_policy(policy["spec"], spec) | template_needs.replica_fields(template)
+        digest = _digest(template) if claims.is_lazy(policy) else ""
+        if not digest or "placement" not in spec or seen not in (None, digest):
+            spec = _without(spec, *_FROM_POLICY, "placement", "suspension") | _from_policy(policy["spec"], spec)
+        spec = _without(spec, "replicas", "replicaRequirements") | template_needs.replica_fields(template)
+        used = template_needs.dependencies(template) if spec.get("propagateDeps") else []
+        notes = {_ACTIVATED_BY: digest, DEPENDENCIES: json.dumps(used) if used else ""}
+    elif "placement" in spec:
+        notes = {_ACTIVATED_BY: seen or _digest(template)}
     if "placement" not in spec:
         if not users:
-            return [Delete(kind, namespace, name, meta.uid_of(old))] if old else []
+            return [Delete(kind, namespace, name, meta.uid_of(old))] if old and "requiredBy" in spec else []
         spec |= _from_users(users)
     spec.pop("requiredBy", None)
     if users:
@@ -101,12 +110,25 @@ def _write_binding(template: Object, policy: Object | None, users: list[Object],
     fresh = {"name": name, "namespace": namespace} if namespace else {"name": name}
     head = old or {"apiVersion": names.API_VERSIONS[kind], "kind": kind.partition(".")[0], "metadata": fresh}
     changes: Object = claims.claim_changes(head, policy) | {"ownerReferences": [meta.owner_reference(template)]}
-    if policy is not None:
-        used = template_needs.dependencies(template) if spec.get("propagateDeps") else []
-        if used or DEPENDENCIES in meta.annotations_of(head):
-            changes.setdefault("annotations", {})[DEPENDENCIES] = json.dumps(used) if used else None
+    for note, text in notes.items():
+        if text != meta.annotations_of(head).get(note, ""):
+            changes.setdefault("annotations", {})[note] = text or None
     new = {**head, "metadata": merge(head["metadata"], changes), "spec": spec}
     return [Create(new)] if old is None else [Update(new)] * (new != old)
+
+
+def _without(spec: Object, *fields: str) -> Object:
+    return {field: value for field, value in spec.items() if field not in fields}
+
+
+def _digest(template: Object) -> str:
+    """Returns a text that changes with what users write in a template, and not with its status or its claim."""
+    stated = [
+        {key: value for key, value in entries.items() if ".karmada.io/" not in key}
+        for entries in (meta.labels_of(template), meta.annotations_of(template))
+    ]
+    content = json.dumps([stated, _without(template, "metadata", "status")], sort_keys=True)
+    return hashlib.sha256(content.encode()).hexdigest()[:16]
 
 
 def _from_policy(policy: Object, old: Object) -> Object:
@@ -154,7 +176,7 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
                 yield from (_key_of(obj["spec"]["resource"]), *_depends_on(obj))
         elif kind in claims.POLICIES:
             yield from _selected_by(view, obj)
-        elif kind in _OVERRIDES:
+        elif kind in claims.OVERRIDES:
             for policy in (each for listed in claims.POLICIES for each in view.list(listed)):
                 if meta.name_of(obj) in policy["spec"].get("dependentOverrides", ()):
                     yield from _selected_by(view, policy)

@@ -17,7 +17,7 @@ from cluster.api import meta, views
 from cluster.api._federation import names
 from cluster.config import _FederationSettings
 from cluster.controllers._federation.reconciler import Reconciler
-from cluster.controllers._federation.scheduling import describe_taint
+from cluster.controllers._federation.scheduling import describe_taint, tolerated_for
 from cluster.controllers.controller import Context, Controller, View, fields_changed
 from cluster.controllers.plan import DONE, Emit, Object, Plan, PlanBuilder, Update
 
@@ -123,8 +123,9 @@ class _Review:
         application = self._application_task(name, failover.get("application"))
         last, at = self._clocks.last_eviction
         turn = -math.inf if last == self._eviction_from(name) else at + self._settings.eviction_interval
+        tolerations = self._spec.get("placement", {}).get("clusterTolerations", ())
         for taint in _evicting(cluster) if self._settings.failover else ():
-            end = self._clocks.tainted[name][taint["key"]] + self._tolerated_for(taint)
+            end = self._clocks.tainted[name][taint["key"]] + tolerated_for(tolerations, taint)
             if self._is_due(name, max(end, turn)):
                 return {
                     "purgeMode": (failover.get("cluster") or {}).get("purgeMode", "Gracefully"),
@@ -133,12 +134,6 @@ class _Review:
                     "producer": "TaintManager",
                 }
         return application
-
-    def _tolerated_for(self, taint: Object) -> float:
-        """As in Karmada, the first toleration that matches counts."""
-        tolerations = (self._spec.get("placement") or {}).get("clusterTolerations") or ()
-        used = next((each for each in tolerations if views.tolerates(each, taint)), {"tolerationSeconds": 0})
-        return float(used.get("tolerationSeconds", math.inf))
 
     def _application_task(self, name: str, behavior: Object | None) -> Object | None:
         if behavior is None or self._health.get(name) != "Unhealthy":

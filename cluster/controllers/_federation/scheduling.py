@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
@@ -63,8 +64,14 @@ def describe_targets(targets: dict[str, int]) -> str:
     return ", ".join(f"{name} ({count})" if count else name for name, count in sorted(targets.items())) or "no cluster"
 
 
-def describe_taint(taint: Object) -> str:
+def describe_taint(taint: views.Taint) -> str:
     return f"{taint['key']}{'=' + taint['value'] if taint.get('value') else ''}:{taint['effect']}"
+
+
+def tolerated_for(tolerations: Sequence[views.Toleration], taint: views.Taint) -> float:
+    """Returns the seconds for which a NoExecute taint is tolerated. The first toleration that matches counts."""
+    used = next((each for each in tolerations if views.tolerates(each, taint)), {"tolerationSeconds": 0})
+    return float(used.get("tolerationSeconds", math.inf))
 
 
 def schedule(binding: Object, clusters: Sequence[Object], *, failover: bool = False, afresh: bool = False) -> Decision:
@@ -144,11 +151,11 @@ def _refusal(spec: Object, group: Object, cluster: Object, failover: bool) -> Re
         return None
     taints, tolerations = views.taints(cluster), placement.get("clusterTolerations", ())
     if taint := views.untolerated_taint(taints, tolerations):
-        return Refusal("TaintToleration", f"the policy does not tolerate its taint {describe_taint(dict(taint))}")
+        return Refusal("TaintToleration", f"the policy does not tolerate its taint {describe_taint(taint)}")
     for taint in taints if failover else ():
         # Without this, a copy would be placed here, be evicted, and be placed here again.
-        if views.eviction_delay([taint], tolerations) is not None:
-            return Refusal("TaintToleration", f"its taint {describe_taint(dict(taint))} is tolerated only for a time")
+        if taint["effect"] == "NoExecute" and tolerated_for(tolerations, taint) < math.inf:
+            return Refusal("TaintToleration", f"its taint {describe_taint(taint)} is tolerated only for a time")
     return _lacks_kind(spec["resource"], cluster)
 
 
