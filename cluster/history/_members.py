@@ -20,11 +20,15 @@ def of_cluster(run: Run, name: str) -> Run:
         return run
     rename, owner = cache(partial(seen_from, name)), cache(cluster_of)
     clients = run.meta.federation.get("clients") or {}
+
+    def member_of(client: str) -> str:  # the requests of one client that are open together have the names CLIENT.N
+        return str(clients.get(client) or clients.get(client.rpartition(".")[0], HUB))
+
     machines = {rename(host): rename(on) for host, on in run.meta.machines.items() if owner(host) == name}
     alone = replace(
         run,
         meta=replace(run.meta, machines=machines, federation={}),
-        operations=tuple(each for each in run.operations if clients.get(each.client, HUB) == name),
+        operations=tuple(each for each in run.operations if member_of(each.client) == name),
         strikes=tuple(_renamed_fault(fault, run.meta.machines, rename) for fault in run.strikes),
         records=tuple(_renamed_record(record, rename) for record in run.records if owner(record[2]) == name),
         members={},

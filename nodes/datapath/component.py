@@ -43,6 +43,8 @@ TIDY_SECONDS = 2.0
 MAX_REASONS = 10
 _FIRST_PROGRAMS_WITHIN = 5.0
 """Seconds that the pods of a starting cluster wait for their node's policies. A replaced proxy may never send any."""
+_MACHINES = ("master-", "worker-", BALANCER)
+"""How the names of a cluster's own machines begin. Observers and commands have other machines."""
 PATHS_PER_RULE = 3
 """Different ways of connections that it hit, which the journal gets for the report."""
 
@@ -102,7 +104,7 @@ class DataPath:
         self._network.on_peers(self._peer_changed)
         self._router._awaited.update(self._machines_with("proxy"))
         self._clusters = set(map(cluster_of, self._router._awaited))
-        """The clusters that have proxies."""
+        """The clusters whose start has been noticed."""
         self._starting: set[str] = set()
         """The clusters whose pods still wait for the first policies of their nodes."""
         for name in self._network.peers:
@@ -191,16 +193,30 @@ class DataPath:
         """Notices the start of a member of a federation, which may come long after that of this process."""
         nodes = [machine for machine in self._machines_with("proxy") if cluster_of(machine) == cluster]
         if nodes and cluster not in self._clusters:
+            self._clusters.add(cluster)
             self._begin(cluster)
-        (self._clusters.add if nodes else self._clusters.discard)(cluster)
         if cluster in self._starting:
             self._router._awaited.update(node for node in nodes if node not in self._router.nodes)
 
+    def _forget_member(self, cluster: str) -> None:
+        """Forgets a member whose hosts have all been removed. Its addresses may be another cluster's from now on."""
+        machines = (split(peer.machine) for peer in self._network.peers.values())
+        if any(member == cluster and machine.startswith(_MACHINES) for member, machine in machines):
+            return
+        self._clusters.discard(cluster)
+        for node in [node for node in self._router.nodes if cluster_of(node) == cluster]:
+            self._poweroff({"machine": node})
+        for ends in (self._router.machines, self._router.pods, self._router._hosts):
+            for ip in [ip for ip, end in ends.items() if cluster_of(end.machine) == cluster]:
+                del ends[ip]
+
     def _peer_changed(self, name: str) -> None:
         peer, (member, host) = self._network.peers.get(name), split(name)
-        if member and host.startswith("proxy-"):
+        if member and peer is None:
+            self._forget_member(member)
+        elif member and host.startswith("proxy-"):
             self._follow_member(member)
-        if peer is not None and split(peer.machine)[1].startswith(("master-", "worker-", BALANCER)):
+        if peer is not None and split(peer.machine)[1].startswith(_MACHINES):
             self._router.machines[peer.ip] = End(peer.ip, peer.machine)
             if own := _host_ip(int(peer.ip.split(".")[1]), host):
                 self._router._hosts[own] = End(own, peer.machine, host=name)

@@ -2,10 +2,12 @@
 
 import pytest
 
-from cluster.checkers.registry import CHECKS
+from cluster.checkers.registry import CHECKS, evaluate
 from cluster.errors import UsageError
 from cluster.experiments.runner import simulate
+from cluster.history._members import of_cluster
 from cluster.history.record import from_text, to_text
+from cluster.report.summary import summary
 from cluster.scenario.reader import read
 
 WEB = """
@@ -67,6 +69,8 @@ def test_each_fault_hits_the_requests_whose_way_it_is_on():
     ]
     assert [strike.proof for strike in run.strikes] == ["confirmed"] * 3
     assert from_text(to_text(run.operations)) == run.operations
+    assert of_cluster(run, "west").operations == tuple(each for each in run.operations if each.workload != "east")
+    assert "x HTTP 200 from east" in summary(run, evaluate(run, ()))
 
 
 @pytest.mark.parametrize("workload", ["{type: http}", "{type: register, client: {use: redis}}"])

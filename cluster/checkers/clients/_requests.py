@@ -39,7 +39,10 @@ class Request(NamedTuple):
     @property
     def answer(self) -> str:
         """What came back, in a few words. It is empty for an answer of the store."""
-        return f"HTTP {self.operation.result}" if self.outcome == "ok" and self.operation._is_http else self.error
+        if self.outcome != "ok" or not self.operation._is_http:
+            return self.error
+        member = self.operation.answered_by
+        return f"HTTP {self.operation.result}{f' from {member}' if member else ''}"
 
 
 def requests_of(operations: Iterable[Operation], left_out: Collection[int] = ()) -> Iterator[Request]:

@@ -55,6 +55,7 @@ class SimulatedNetwork:
         self._context = context
         self._host = host
         self._pods: dict[str, Object] = {}
+        self._names: dict[str, str] = {}
         self._models: dict[tuple[str, str], Model] = {}
         self._events_read = [0] * len(self._clusters)
         self._guessed: set[str] = set()
@@ -124,10 +125,11 @@ class SimulatedNetwork:
         return self._models[uid, name]
 
     def _container(self, uid: str, name: str) -> Object:
-        for at, events in enumerate(each.log.events for each in self._clusters):
-            for event in events[self._events_read[at] :]:
-                if event.kind == "Pod":
-                    self._pods[meta.uid_of(event.object)] = event.object
+        for at, context in enumerate(self._clusters):
+            events = context.log.events
+            for pod in (event.object for event in events[self._events_read[at] :] if event.kind == "Pod"):
+                self._pods[meta.uid_of(pod)] = pod
+                self._names[meta.uid_of(pod)] = in_world(context._cluster, meta.key_of(pod))
             self._events_read[at] = len(events)
         pod = self._pods.get(uid, {"spec": {}})
         return next((c for c in (*views.containers(pod), *views.init_containers(pod)) if c["name"] == name), {})
@@ -136,5 +138,5 @@ class SimulatedNetwork:
         image = self._container(uid, name)["image"]
         if image not in self._guessed:
             self._guessed.add(image)
-            text = f"pod {meta.key_of(self._pods[uid])}: the simulator runs no program, and guesses that {image} {what}"
+            text = f"pod {self._names[uid]}: the simulator runs no program, and guesses that {image} {what}"
             self._host.note("guess", {"image": image, "text": text})

@@ -71,7 +71,8 @@ class OwnClients:
 
     async def start(self, clients: Sequence[WorkloadClient]) -> None:
         """Starts and opens a process for each client whose machine is on. Raises StatusError if one cannot."""
-        self.context.log.finals.setdefault("clients", {})[self.label] = self.report
+        for context in (self.context, self.context._hub):  # checks read it from the whole run, and from one member's
+            context.log.finals.setdefault("clients", {})[self.label] = self.report
         for client in clients:
             client._key_tag = self._tag
             self._add_driver(client)

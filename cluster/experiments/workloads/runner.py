@@ -14,7 +14,7 @@ from cluster.errors import StatusError, UsageError
 from cluster.experiments.context import CLIENTS, RunContext
 from cluster.experiments.observer import Observer
 from cluster.experiments.targets import TargetResolver
-from cluster.experiments.workloads.client import WorkloadClient, WorkloadType, plain_name
+from cluster.experiments.workloads.client import WorkloadClient, WorkloadType, object_name, plain_name
 from cluster.experiments.workloads.registry import find_workload
 from cluster.history.run import _ContainerLog
 from cluster.scenario.model import Workload
@@ -69,6 +69,8 @@ class WorkloadRunner:
                 type = replace(type, run_client=self._add_own(workload).run_client)
             for number in range(workload.clients):
                 label = workload.name or (workload.type if index == 0 else f"{workload.type}-{index}")
+                if "." in label and self.context.spec.federation:  # a dot in a host's name would name a cluster
+                    label = object_name(label)
                 name, site = f"{plain_name(label)}-client-{number}", sites[number % len(sites)] if sites else ""
                 rpc = await context.connect(name, site or CLIENTS)
                 self._note_machine(workload, name, site or CLIENTS)
@@ -136,6 +138,8 @@ class WorkloadRunner:
         """Reads the final state of the systems that own clients have used. Call it after `stop`."""
         for own in self._own:
             await own.read_finally()
+            if own.workload.cluster:  # these reads have a client of their own
+                self._members.update(dict.fromkeys(own.report["names"], own.workload.cluster))
 
     def _logs(self) -> list[_ContainerLog]:
         return sorted((log for own in self._own for log in own.logs()), key=lambda log: log.container)

@@ -1,10 +1,16 @@
 """One data path for two members of a federation, which have the same names for their nodes and pods."""
 
+import asyncio
 from random import Random
+from types import SimpleNamespace
 
 import pytest
 
 from cluster.world import faults as f
+from cluster.world.proc.host import ProcLinks
+from cluster.world.proc.network import seccomp
+from cluster.world.proc.transport.network_state import NetworkState
+from nodes.datapath.component import DataPath
 from nodes.datapath.routing import End, Router
 from nodes.datapath.trace import trace
 from nodes.proxy.table import Endpoint, ForwardingRule, ServiceAddress
@@ -91,3 +97,23 @@ def test_a_balancer_stands_for_the_masters_of_its_own_cluster():
     faults.masters = ("master-0", "east.master-0", "west.master-0")
     for cluster, is_cut in (("east", True), ("west", False)):
         assert bool(faults.along((EAST, End("k", f"{cluster}.balancer")), "tcp")[0]) == is_cut
+
+
+@pytest.mark.skipif(bool(seccomp.unavailable()), reason=seccomp.unavailable())
+def test_a_member_that_starts_late_waits_for_its_policies_and_one_that_stops_is_forgotten():
+    async def main():
+        state = NetworkState(None, None)
+        path = DataPath(SimpleNamespace(links=ProcLinks(state), rng=Random(0), bus=None))
+        router, dns = path._router, ServiceAddress("127.7.240.10", 53, "UDP")
+        proxy = EAST.machine, "127.7.1.1", 7006
+        for _ in range(2):
+            state._apply({"op": "peers", "set": {"east.proxy-0": proxy}, "gone": []})
+            router.pods = {end.ip: end for end in (EAST, WEST)}
+            assert outcome(router, WEST, TO_EAST) == "denied"
+            assert [path._first_queries.holds(pod, dns, print) for pod in (EAST, WEST)] == [True, False]
+            program(router, "east", WEB, "worker-0", 1, None)
+            assert outcome(router, WEST, TO_EAST) == "open"
+            state._apply({"op": "peers", "set": {}, "gone": ["east.proxy-0"]})
+            assert (router.nodes, router.machines, router.pods) == ({}, {}, {WEST.ip: WEST})
+
+    asyncio.run(main())
