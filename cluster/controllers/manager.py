@@ -93,7 +93,12 @@ CONTROLLERS = (
     attachdetach.CONTROLLER,
     horizontalpodautoscaler.CONTROLLER,
 )
-_HUB_CONTROLLERS = (ttlafterfinished.CONTROLLER, garbage.CONTROLLER, namespace.CONTROLLER)
+_HUB_CONTROLLERS = (
+    ttlafterfinished.CONTROLLER,
+    garbage.CONTROLLER,
+    namespace.CONTROLLER,
+    persistentvolume_protection.CONTROLLER,
+)
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,8 +1,8 @@
 """Applies a member's Works there, removes the copies of deleted Works, and reports the copies' status to the hub.
 
 Either cache may be old, for as long as a partition lasts. So every write to the member follows a live read of the Work
-in the hub, and has the copy's version or uid as its precondition. A copy is deleted only for a Work that is being
-deleted, never because its Work is missing, and the finalizer goes only after a live read of the member.
+in the hub, and has the copy's version or uid as its precondition. A copy is deleted only for a Work that was seen
+to be deleted, never because its Work is missing, and the finalizer goes only after a live read of the member.
 """
 
 from __future__ import annotations
@@ -20,32 +20,44 @@ from cluster.controllers._federation.reconciler import Reconciler, in_member, to
 from cluster.controllers.controller import Context, Controller, Failure, View
 from cluster.controllers.plan import DONE, Action, Create, Delete, Emit, Object, Plan, Update, Verify
 
+_Place = tuple[str, str, str]
+"""The kind, namespace and name of an object in the member."""
 _Applied = tuple[str, str, str]
 """The status, reason and message of the condition Applied."""
 _APPLIED: _Applied = "True", "AppliedSuccessful", "the member has the manifest"
 _SUSPENDED: _Applied = "False", "SuspendDispatching", "dispatching is suspended"
+_MOST_REMOVALS = 1024
 _REFUSALS = ("Invalid", "Forbidden", "BadRequest", "NotFound", "TooLarge", "InternalError", "MethodNotAllowed")
 
 
 @dataclass(slots=True)
 class _Memory:
-    """Finds the differences between a manifest and its copy that an update does not remove, such as the defaults of
-    a field that an override has added. Without it the same update would be sent at every reconciliation."""
+    """What a link knows of its own writes.
+
+    Some differences between a manifest and its copy survive an update, such as the defaults of a container that an
+    override has added. They are remembered, or the same update would be sent at every reconciliation."""
 
     sent: dict[str, Object] = field(default_factory=dict)
     """The last update of each Work's copy, which has the version of the copy that it was made for."""
     settled: dict[str, tuple[Object, Object]] = field(default_factory=dict)
     """The contents of an update, and of a copy that this update has left as it was."""
+    removed: dict[str, _Place] = field(default_factory=dict)
+    """The places of the latest copies that this link has removed, by the keys of their Works."""
 
-    def is_settled(self, key: str, update: Object, copy: Object, failure: Failure | None) -> bool:
+    def is_settled(self, key: str, update: Object, copy: Object) -> bool:
         contents = _content(update), _content(copy)
-        if self.sent.pop(key, None) == update and failure is None:
+        if self.sent.pop(key, None) == update:
             self.settled[key] = contents
         return self.settled.get(key) == contents
 
     def forget(self, key: str) -> None:
         self.sent.pop(key, None)
         self.settled.pop(key, None)
+
+    def note_removal(self, key: str, place: _Place) -> None:
+        self.removed[key] = place
+        if len(self.removed) > _MOST_REMOVALS:
+            del self.removed[next(iter(self.removed))]
 
 
 def _content(obj: Object) -> Object:
@@ -60,23 +72,24 @@ def reconciler(cluster: str) -> Reconciler:
 
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
     work = view.get(names.WORK, *meta.split_key(key))
-    if work is None:
+    if work is None or ctx.failure is not None:
         ctx.memory.forget(key)
-        return DONE
+    if work is None:
+        return _remove_late_copy(view, key, ctx.memory)
     kind, namespace, name = next(_place_of(work))
     found = view.get(in_member(kind), namespace, name)
     if meta.deleting(work):
-        return _remove(work, found)
+        return _remove(work, found, ctx.memory)
     if works.FINALIZER not in meta.finalizers_of(work):
         return Plan((_with_finalizers(work, [*meta.finalizers_of(work), works.FINALIZER]),))
     is_listed = bool(view.last_sync_revision(in_member(kind)))
     if not is_listed and kind in KINDS:  # a custom kind may never be listed; the answer to a create then says why
         return DONE
     copy = found if found is not None and retention.work_of(found) == meta.name_of(work) else None
-    if found is None and _has_finished(work):
-        had = meta.condition(work, "Applied") or {}
-        return Plan(_report(work, works.report_of(work), (had["status"], had["reason"], had["message"]), ctx.now))
     report = {} if copy is None else copy_health.report(copy)
+    if (copy is None or meta.deleting(copy)) and _has_finished(work, last := report or works.report_of(work)):
+        had = meta.condition(work, "Applied")
+        return Plan(_report(work, last, (had["status"], had["reason"], had["message"]) if had else _APPLIED, ctx.now))
     if obstacle := _obstacle(view, work, found, copy):
         return Plan(_report(work, report, ("False", "AppliedFailed", obstacle), ctx.now))
     write = _write(work, found, ctx)
@@ -91,8 +104,9 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     return Plan((_confirm(work), *said, to_member(write)), requeue_after=0)
 
 
-def _has_finished(work: Object) -> bool:
-    return copy_health.is_finished_job({**works.manifest_of(work), "status": works.report_of(work).get("status", {})})
+def _has_finished(work: Object, report: Object) -> bool:
+    """Returns whether the copy is a Job that has ended. Its report is kept, so that it is not run again."""
+    return copy_health.is_finished_job({**works.manifest_of(work), "status": report.get("status", {})})
 
 
 def _obstacle(view: View, work: Object, found: Object | None, copy: Object | None) -> str:
@@ -116,7 +130,7 @@ def _write(work: Object, found: Object | None, ctx: Context) -> Create | Update 
     if found is None:
         return Create(wanted)
     update = retention.merged(wanted, found)
-    if same(update, found) or ctx.memory.is_settled(meta.key_of(work), update, found, ctx.failure):
+    if same(update, found) or ctx.memory.is_settled(meta.key_of(work), update, found):
         return None
     return Update(update)
 
@@ -150,13 +164,14 @@ def _report(work: Object, report: Object, applied: _Applied, now: float) -> tupl
     return (update,)
 
 
-def _remove(work: Object, found: Object | None) -> Plan:
+def _remove(work: Object, found: Object | None, memory: _Memory) -> Plan:
     if works.FINALIZER not in meta.finalizers_of(work):
         return DONE
     place = next(_place_of(work))
     if found is None or retention.work_of(found) != meta.name_of(work):
         version = "" if found is None else found["metadata"]["resourceVersion"]
         others = [each for each in meta.finalizers_of(work) if each != works.FINALIZER]
+        memory.note_removal(meta.key_of(work), place)
         return Plan((to_member(Verify(*place, "unchanged", resource_version=version)), _with_finalizers(work, others)))
     if work["spec"].get("preserveResourcesOnDeletion"):
         return Plan((_confirm(work), to_member(Update(retention.released(found)))))
@@ -165,12 +180,25 @@ def _remove(work: Object, found: Object | None) -> Plan:
     return Plan((_confirm(work), to_member(Delete(*place, meta.uid_of(found), "Background"))))
 
 
+def _remove_late_copy(view: View, key: str, memory: _Memory) -> Plan:
+    """Deletes a copy that has appeared after its Work was removed. That happens on a slow link: a create times out, the
+    Work is deleted, a live read finds no copy, the finalizer goes, and only then does the create arrive."""
+    if (place := memory.removed.get(key)) is None:
+        return DONE
+    space, name = meta.split_key(key)
+    found = view.get(in_member(place[0]), *place[1:])
+    if found is None or retention.work_of(found) != name or meta.deleting(found):
+        return DONE
+    is_gone = Verify(names.WORK, space, name, "unchanged")
+    return Plan((is_gone, to_member(Delete(*place, meta.uid_of(found), "Background"))))
+
+
 def _with_finalizers(work: Object, finalizers: list[str]) -> Update:
     return Update({**work, "metadata": {**work["metadata"], "finalizers": finalizers}})
 
 
-def _place_of(work: Object) -> Iterator[tuple[str, str, str]]:
-    """Yields the kind, namespace and name of the Work's copy. It is an index."""
+def _place_of(work: Object) -> Iterator[_Place]:
+    """Yields the place of the Work's copy. It is an index."""
     manifest = works.manifest_of(work)
     yield kind_key(manifest), meta.namespace_of(manifest), meta.name_of(manifest)
 
@@ -181,6 +209,8 @@ def _keys(space: str, view: View, kind: str, old: Object | None, new: Object | N
         place, changed = next(_place_of(obj)), [obj]
     else:
         place, changed = (kind_key(obj), meta.namespace_of(obj), meta.name_of(obj)), []
+        if name := retention.work_of(obj):
+            yield f"{space}/{name}"
     for work in (*changed, *view.by_index(names.WORK, _place_of, place)):
         if meta.namespace_of(work) == space:
             yield meta.key_of(work)

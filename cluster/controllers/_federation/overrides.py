@@ -44,14 +44,19 @@ def apply(view: View, manifest: Object, cluster: Object) -> tuple[Object, dict[s
 
 def _rules(policies: list[Object], manifest: Object, cluster: Object) -> Iterator[tuple[Object, Object]]:
     """Yields policies with their overriders. The policy that selects most exactly comes last, and so wins."""
-    ranked = [(_priority(policy, manifest), meta.name_of(policy), policy) for policy in policies]
-    for priority, _, policy in sorted(ranked, key=lambda each: each[:2]):
-        for rule in (policy["spec"].get("overrideRules") or [policy["spec"]]) if priority else ():
+    selecting = [policy for policy in policies if priority(policy, manifest)]
+    for policy in sorted(selecting, key=lambda each: (priority(each, manifest), meta.name_of(each))):
+        for rule in rules_of(policy):
             if "overriders" in rule and cluster_matches(rule.get("targetCluster"), cluster):
                 yield policy, rule["overriders"]
 
 
-def _priority(policy: Object, manifest: Object) -> int:
+def rules_of(policy: Object) -> list[Object]:
+    """Returns the policy's rules. In the older form, its spec is its only rule."""
+    return policy["spec"].get("overrideRules") or [policy["spec"]]
+
+
+def priority(policy: Object, manifest: Object) -> int:
     """Returns 0 if the policy does not select the manifest. One without selectors ranks with a selector of a kind."""
     selectors = policy["spec"].get("resourceSelectors")
     return selector_priority(selectors, manifest) if selectors else 1

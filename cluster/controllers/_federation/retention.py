@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 
 from cluster.api import meta
@@ -11,6 +12,7 @@ from cluster.controllers.plan import Object
 
 MANAGED = "karmada.io/managed"
 WORK_NAME, WORK_NAMESPACE = "work.karmada.io/name", "work.karmada.io/namespace"
+_MARK = re.compile(r"([a-z]+\.)?karmada\.io/")
 _RETAIN_REPLICAS = "resourcetemplate.karmada.io/retain-replicas"
 _SET_BY_HUB = {part: f"resourcetemplate.karmada.io/managed-{part}" for part in ("labels", "annotations")}
 """These annotations of a copy list the keys that came from the hub. All other keys are the member's."""
@@ -29,8 +31,10 @@ def marked(manifest: Object, work: Object) -> Object:
 
 def released(copy: Object) -> Object:
     """Returns the copy without its marks, as an object of the member's own."""
-    marks = (MANAGED, WORK_NAME, WORK_NAMESPACE, *_SET_BY_HUB.values())
-    parts = {part: {k: v for k, v in copy["metadata"].get(part, {}).items() if k not in marks} for part in _SET_BY_HUB}
+    parts = {
+        part: {key: value for key, value in copy["metadata"].get(part, {}).items() if not _MARK.match(key)}
+        for part in _SET_BY_HUB
+    }
     return {**copy, "metadata": copy["metadata"] | parts}
 
 
