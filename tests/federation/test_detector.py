@@ -182,3 +182,8 @@ def test_why_a_copy_does_not_fail_over(failover, taints, placement, other, why):
     stored["spec"]["resource"]["uid"] = meta.uid_of(template())
     view = view_of(stored, cluster("a", ready="False", taints=taints), cluster("b", ready=other))
     assert why in explain(view, template(), failover).members[0].failover
+
+
+def test_a_namespace_needs_no_policy():
+    found = explain(view_of(cluster("a")), template("Namespace", "v1", "shop", namespace=""), failover=False)
+    assert (found.targets, found.afresh) == ({"a": 0}, {"a": 0})

@@ -201,6 +201,9 @@ def test_placement_explains_a_custom_kind_and_a_member_that_is_cut_off(monkeypat
             ("east", "False", 1, 2),
             ("west", "True", 2, 4),
         ]
+        only_west = {"spec": {"placement": {"clusterAffinity": {"exclude": ["east"]}}}}
+        await hub.patch(names.PROPAGATION_POLICY, "web", only_west, namespace="default")
+        await says("deployment/web", "east has not confirmed that its copy is removed")
         assert "with its kind" in (await seat.run("placement", "web")).error
 
     simulate(main)

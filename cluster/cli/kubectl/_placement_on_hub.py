@@ -32,7 +32,7 @@ async def explain_on_hub(client: Client, words: Sequence[str], namespace: str, f
         raise UsageError("name one object of the hub, with its kind", place=" ".join(words), remedy=remedy)
     template = await client.get(api_kind(target.kind), target.name, namespace if target.kind.namespaced else "")
     view = Cache()
-    for kind in (names.CLUSTER, *claims.POLICIES, *claims.OVERRIDES, *BINDINGS):
+    for kind in (names.CLUSTER, *claims.POLICIES, *claims.OVERRIDES, *BINDINGS, names.WORK):
         listed = await client.list(kind)
         view.track(kind, Scope())
         view.replace(kind, listed["items"], meta.revision_of(listed))

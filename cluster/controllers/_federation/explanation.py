@@ -9,7 +9,7 @@ from cluster.api import meta, views
 from cluster.api._federation import names
 from cluster.api.kinds import kind_key
 from cluster.api.meta import Object
-from cluster.controllers._federation import claims, policy_warnings, scheduler, scheduling
+from cluster.controllers._federation import claims, namespaces, policy_warnings, scheduler, scheduling, works
 from cluster.controllers._federation.scheduling import Decision, describe_taint
 from cluster.controllers._federation.selection import binding_kind, binding_name
 from cluster.controllers.controller import View
@@ -56,7 +56,7 @@ class Explanation:
 
 
 def explain(view: View, template: Object, failover: bool) -> Explanation:
-    """The view needs the clusters, the propagation and override policies, and the bindings."""
+    """The view needs the clusters, the propagation and override policies, the bindings and the Works."""
     namespace, clusters = meta.namespace_of(template), view.list(names.CLUSTER)
     policy = claims.claimant(view, template)
     binding = view.get(binding_kind(namespace), namespace, binding_name(template))
@@ -71,6 +71,8 @@ def explain(view: View, template: Object, failover: bool) -> Explanation:
             afresh = scheduling.schedule(binding, clusters, failover=failover, afresh=True)
         problem = _problem(binding, decision)
     required = {each["name"]: 0 for user in spec.get("requiredBy", ()) for each in user.get("clusters", ())}
+    if _goes_everywhere(template):
+        required = dict.fromkeys(map(meta.name_of, clusters), 0)
     targets = required | scheduling.targets_of(spec)
     found = policy_warnings.problems(view, policy, failover) if policy else ()
     return Explanation(
@@ -83,9 +85,13 @@ def explain(view: View, template: Object, failover: bool) -> Explanation:
         problem=problem,
         targets=targets,
         afresh=required | afresh.targets if afresh.reason == scheduling.SUCCESS else targets,
-        members=[_member(binding, each, clusters, decision, targets, failover) for each in clusters] if binding else [],
+        members=[_member(view, binding, each, decision, targets, failover) for each in clusters] if binding else [],
         warnings=[each.message for each in found if each.reason != "NothingSelected"],
     )
+
+
+def _goes_everywhere(template: Object) -> bool:
+    return kind_key(template) == "Namespace" and namespaces.goes_everywhere(template)
 
 
 def _title(template: Object) -> str:
@@ -116,6 +122,8 @@ def _claim(view: View, template: Object, policy: Object | None, spec: Object) ->
     else:
         yield "No policy selects it" + ("; it stays where its last policy put it" if "placement" in spec else "")
         yield from _near_misses(view, template)
+    if _goes_everywhere(template):
+        yield "A namespace goes to every member without a policy"
     if users := [each["name"] for each in spec.get("requiredBy", ())]:
         yield f"As a dependency it goes with the bindings {', '.join(users)}"
 
@@ -147,9 +155,9 @@ def _near_misses(view: View, template: Object) -> Iterator[str]:
 
 
 def _member(
+    view: View,
     binding: Object,
     cluster: Object,
-    clusters: list[Object],
     decision: Decision,
     targets: dict[str, int],
     failover: bool,
@@ -159,10 +167,15 @@ def _member(
     copies = binding.get("status", {}).get("aggregatedStatus", ())
     copy: Object = next((each for each in copies if each["clusterName"] == name), {})
     task = next((each for each in spec.get("gracefulEvictionTasks", ()) if each["fromCluster"] == name), None)
+    made = view.by_index(names.WORK, works.binding_of, meta.key_of(binding))
     if task is not None:
         fate = _eviction(task)
+    elif any(works.cluster_of(work) == name and meta.deleting(work) for work in made):
+        fate = "has not confirmed that its copy is removed. The copy may run on until the member is in reach"
+    elif name in scheduling.targets_of(spec):
+        fate = _failover(spec, cluster, view.list(names.CLUSTER), failover)
     else:
-        fate = _failover(spec, cluster, clusters, failover) if name in scheduling.targets_of(spec) else ""
+        fate = ""
     return Member(
         cluster=name,
         ready=names.readiness(cluster) or "Unknown",

@@ -22,7 +22,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     if namespace is None:
         removals = [action for work in view.by_index(names.WORK, _namespace_of, key) for action in works.remove(work)]
         return Plan((Verify("Namespace", "", key, "unchanged"), *removals)) if removals else DONE
-    if not _is_propagated(namespace):  # its Works stay, since their removal would delete all that runs in it
+    if not goes_everywhere(namespace):  # its Works stay, since their removal would delete all that runs in it
         return DONE
     clusters = (works.open_cluster(view, meta.name_of(each)) for each in view.list(names.CLUSTER))
     try:
@@ -36,7 +36,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     return Plan(tuple(action for work in wanted if not _is_bound(view, work) for action in works.write(view, work)))
 
 
-def _is_propagated(namespace: Object) -> bool:
+def goes_everywhere(namespace: Object) -> bool:
     name = meta.name_of(namespace)
     if name == "default" or is_reserved(name):
         return False
