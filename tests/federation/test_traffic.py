@@ -45,6 +45,12 @@ TIMELINE = """
 - wait: 1500ms
 - {delay: {by: 300ms, from: east.worker-0, to: west.worker-0}, for: 1s}
 - wait: 1500ms
+- {pause: "pod:web-0", cluster: east, for: 1s}
+- wait: 1500ms
+- {kill: "pod:web-0", cluster: west, for: 1s}
+- wait: 1500ms
+- await: pods app=web are Ready in west
+- wait: 500ms
 - {poweroff: east.worker-0, for: 1s}
 - wait: 1500ms
 """
@@ -66,8 +72,10 @@ def test_each_fault_hits_the_requests_whose_way_it_is_on():
         {"far": "", "west": "west", "east": "east"},
         {"far": "", "west": "west", "east": "east"},
         {"far": "", "west": "west", "east": ""},
+        {"far": "east", "west": "", "east": "east"},
+        {"far": "", "west": "west", "east": ""},
     ]
-    assert [strike.proof for strike in run.strikes] == ["confirmed"] * 3
+    assert [strike.proof for strike in run.strikes] == ["confirmed"] * 5
     assert from_text(to_text(run.operations)) == run.operations
     assert of_cluster(run, "west").operations == tuple(each for each in run.operations if each.workload != "east")
     assert "x HTTP 200 from east" in summary(run, evaluate(run, ()))
