@@ -14,9 +14,9 @@ from cluster.controllers._federation import (
     execution,
     manifests,
     namespaces,
-    override_warnings,
     overriders,
     overrides,
+    policy_warnings,
     retention,
     template_status,
     works,
@@ -226,14 +226,11 @@ def test_cluster_policies_apply_first_then_the_less_exact_ones_then_by_name():
     assert overriders._at(manifest, f"{CONTAINER}/args")[2:] == ["e", "c", "d", "b", "a"]
 
 
-def test_an_override_policy_that_reaches_nothing_is_warned_about_once():
-    def reasons(found):
-        plans = [override_warnings.reconcile(found, "default/p", ctx(NOW + at, memory)) for at in (0, 3, 6)]
-        return [[action.reason for action in plan.actions] for plan in plans]
-
-    memory, lost = {}, policy("{}", targetCluster={"clusterNames": ["eats"]})
-    assert reasons(view(lost)) == [[], ["UnknownCluster", "NothingSelected"], []]
-    assert reasons(view(policy("{}"), *works_for({"east": 4}))) == [[], [], []]
+def test_an_override_policy_that_reaches_nothing_is_warned_about():
+    selectors = [{"apiVersion": "apps/v1", "kind": "Deployment", "name": "wbe"}]
+    lost = policy("{}", resourceSelectors=selectors, targetCluster={"clusterNames": ["eats"]})
+    found = [[each.reason for each in policy_warnings.problems(view(web()), one, False)] for one in (lost, ABSENT)]
+    assert found == [["NothingSelected", "UnknownCluster"], []]
 
 
 RETAIN = {"labels": {"resourcetemplate.karmada.io/retain-replicas": "true"}}

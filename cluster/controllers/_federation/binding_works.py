@@ -8,14 +8,13 @@ from dataclasses import dataclass, field
 from cluster.api import meta
 from cluster.api._federation import names
 from cluster.api.kinds import kind_key
-from cluster.controllers._federation import copy_health, manifests, template_status, works
+from cluster.controllers._federation import claims, copy_health, manifests, template_status, works
 from cluster.controllers._federation.overrides import OverrideFailed
 from cluster.controllers._federation.reconciler import Reconciler
 from cluster.controllers.controller import Context, Controller, View
 from cluster.controllers.plan import DONE, Action, Emit, Object, Plan, Update, Verify
 
 _BINDINGS = (names.BINDING, names.CLUSTER_BINDING)
-_OVERRIDES = (names.OVERRIDE_POLICY, names.CLUSTER_OVERRIDE_POLICY)
 _NOT_YET = "the member has not applied the Work yet"
 
 
@@ -221,5 +220,5 @@ def _template_kinds(kind: str, obj: Object) -> list[str]:
     return [kind_key(obj["spec"]["resource"])] if kind in _BINDINGS else []
 
 
-_KINDS = (*_BINDINGS, *_OVERRIDES, names.WORK, names.CLUSTER, "Namespace")
+_KINDS = (*_BINDINGS, *claims.OVERRIDES, names.WORK, names.CLUSTER, "Namespace")
 RECONCILER = Reconciler(Controller("binding-controller", _KINDS, _keys, reconcile), _template_kinds)

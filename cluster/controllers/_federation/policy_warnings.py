@@ -1,4 +1,4 @@
-"""Records a Warning Event about a propagation policy for each part of it that has no effect.
+"""Records a Warning Event about a propagation or override policy for each part of it that has no effect.
 
 A policy has no status, and the objects and clusters that it names may come later. So it is accepted, and each problem
 is reported once for as long as it lasts. A key is KIND/NAMESPACE/NAME of a policy.
@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from cluster.api import meta
 from cluster.api._federation import names
 from cluster.api.kinds import KINDS, kind_key
-from cluster.controllers._federation import claims, scheduler, scheduling
+from cluster.controllers._federation import claims, overrides, scheduler, scheduling
 from cluster.controllers._federation.reconciler import Reconciler
 from cluster.controllers._federation.selection import is_propagated, selector_priority
 from cluster.controllers.controller import Context, Controller, View, fields_changed
@@ -20,6 +20,7 @@ from cluster.controllers.plan import DONE, Emit, Object, Plan
 
 GRACE = 2.0
 """A problem is reported after this many seconds, because a policy often comes just before the objects it selects."""
+_CHECKED = (*claims.POLICIES, *claims.OVERRIDES)
 _WITHOUT_EFFECT = {
     "schedulePriority": "bindings are scheduled in the order in which they change",
     "placement.workloadAffinity": "each workload is placed by itself",
@@ -49,19 +50,21 @@ def reconciler(failover: bool) -> Reconciler:
         wait = min((at - ctx.monotonic for at in due.values() if at is not None), default=None)
         return Plan(tuple(Emit(policy, "Warning", problem.reason, problem.message) for _, problem in ripe), wait)
 
-    kinds = (*claims.POLICIES, *claims.OVERRIDES, names.CLUSTER)
+    kinds = (*_CHECKED, names.CLUSTER)
     return Reconciler(Controller("policy-checker", kinds, _keys, reconcile, memory=dict), _more_kinds)
 
 
 def problems(view: View, policy: Object, failover: bool) -> Iterator[Problem]:
     """Yields all that is wrong with a policy. The view needs the kinds that the policy selects."""
     spec = policy["spec"]
-    for at, selector in enumerate(spec["resourceSelectors"]):
-        if why := _selects_nothing(view, meta.namespace_of(policy), selector):
+    for at, selector in enumerate(spec.get("resourceSelectors", ())):
+        if why := _selects_nothing(view, policy, selector):
             yield Problem("NothingSelected", f"resourceSelectors[{at}] selects nothing: {why}")
-    for name in dict.fromkeys(_cluster_names(spec)):
+    for name in dict.fromkeys(_cluster_names(policy)):
         if view.get(names.CLUSTER, "", name) is None:
             yield Problem("UnknownCluster", f"There is no cluster {name}; see `kubectl get clusters`")
+    if kind_key(policy) in claims.OVERRIDES:
+        return
     for name in claims.missing_overrides(view, policy):
         yield Problem("MissingOverride", f"It claims nothing new until the override policy {name} exists")
     for at, rule in enumerate(scheduling.static_weights(spec.get("placement", {}))):
@@ -72,14 +75,15 @@ def problems(view: View, policy: Object, failover: bool) -> Iterator[Problem]:
         yield Problem("NotActedOn", f"spec.{field} has no effect: {why}")
 
 
-def _selects_nothing(view: View, namespace: str, selector: Object) -> str:
+def _selects_nothing(view: View, policy: Object, selector: Object) -> str:
+    namespace = meta.namespace_of(policy)
     kind, within = kind_key(selector), selector.get("namespace") or namespace
     if not is_propagated(kind):
         return f"objects of the kind {selector['kind']} are never propagated"
     if namespace and within != namespace:
-        return f"this policy reaches only the namespace {namespace}; use a ClusterPropagationPolicy"
+        return f"this policy reaches only the namespace {namespace}; use a Cluster{policy['kind']}"
     if namespace and kind in KINDS and not KINDS[kind].namespaced:
-        return f"a {kind} is in no namespace; use a ClusterPropagationPolicy"
+        return f"a {kind} is in no namespace; use a Cluster{policy['kind']}"
     if kind in KINDS and not view.last_sync_revision(kind):
         return ""  # it is being listed
     forbidden = ""
@@ -93,7 +97,8 @@ def _selects_nothing(view: View, namespace: str, selector: Object) -> str:
     return forbidden or f"the hub has no {selector['kind']} of {selector['apiVersion']}{which}{where}"
 
 
-def _cluster_names(spec: Object) -> Iterator[str]:
+def _cluster_names(policy: Object) -> Iterator[str]:
+    spec = policy["spec"]
     placement = spec.get("placement", {})
     groups = placement.get("clusterAffinities", ())
     for affinity in (
@@ -102,6 +107,7 @@ def _cluster_names(spec: Object) -> Iterator[str]:
         *(overflow for group in groups for overflow in group.get("overflowAffinities", ())),
         *(rule["targetCluster"] for rule in scheduling.static_weights(placement)),
         spec.get("suspension", {}).get("dispatchingOnClusters", {}),
+        *(rule.get("targetCluster", {}) for rule in overrides.rules_of(policy)),
     ):
         yield from (*affinity.get("clusterNames", ()), *affinity.get("exclude", ()))
 
@@ -128,16 +134,14 @@ def _without_effect(spec: Object, failover: bool) -> Iterator[tuple[str, str]]:
 
 
 def _more_kinds(kind: str, obj: Object) -> list[str]:
-    return claims.selected_kinds(obj) if kind in claims.POLICIES else []
+    return claims.selected_kinds(obj) if kind in _CHECKED and "resourceSelectors" in obj["spec"] else []
 
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterator[str]:
-    if kind in claims.POLICIES:
-        policies = [new or old or {}]
-    elif fields_changed(old, new, "metadata.labels"):
-        policies = [policy for listed in claims.POLICIES for policy in view.list(listed)]
+    policies = [new or old or {}] if kind in _CHECKED else []
+    if kind not in claims.POLICIES and fields_changed(old, new, "metadata.labels"):
+        others = [policy for listed in _CHECKED for policy in view.list(listed)]
         if is_propagated(kind):
-            policies = [each for each in policies if any(claims.selects(each, obj) for obj in (old, new) if obj)]
-    else:
-        return
+            others = [each for each in others if any(overrides.priority(each, obj) for obj in (old, new) if obj)]
+        policies += others
     yield from (f"{kind_key(each)}/{meta.namespace_of(each)}/{meta.name_of(each)}" for each in policies)
