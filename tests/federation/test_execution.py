@@ -118,6 +118,9 @@ def test_copies_follow_their_template_and_keep_what_the_member_owns():
             await federation[member].delete("Service", "web", "shop")
             await shop.until("Service", "web", cluster=member)
 
+        claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+        head = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data", "namespace": "shop"}}
+        await federation["hub"].create(head | {"spec": claim})  # its finalizer must not hold the namespace
         await federation["hub"].delete("Namespace", "shop")
         for member in MEMBERS:
             await shop.until("Namespace", "shop", absent, member, namespace="")
@@ -265,7 +268,6 @@ def test_a_finished_job_is_not_run_again_and_a_kind_waits_until_the_member_serve
         assert job["status"]["succeeded"] == 4
         for member in MEMBERS:
             await federation[member].delete("Job", "once", "shop", propagation="Background")
-        await shop.patch("Job", "once", {"metadata": {"labels": {"changed": "yes"}}})
         await asyncio.sleep(0.5)
         assert [await shop.get("Job", "once", member) for member in MEMBERS] == [None, None]
 

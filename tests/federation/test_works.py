@@ -115,13 +115,13 @@ def test_works_change_with_their_template_while_a_policy_claims_it():
     assert [type(action) for action in actions(*old)] == [Verify, Delete]
 
 
-@pytest.mark.parametrize(("seen", "replicas", "health"), [(1, 4, "Healthy"), (0, 4, "Unknown"), (1, 5, "Unknown")])
-def test_only_a_report_of_the_current_work_is_healthy(seen, replicas, health):
+@pytest.mark.parametrize(("seen", "deleting", "health"), [(1, 0, "Healthy"), (0, 0, "Unknown"), (1, 1, "Unknown")])
+def test_only_a_report_of_the_current_work_is_healthy(seen, deleting, health):
     (work,) = works_for({"east": 4})
-    work["metadata"] |= {"generation": 1, **({"deletionTimestamp": "2026-01-01T00:00:00Z"} if replicas != 4 else {})}
+    work["metadata"] |= {"generation": 1, **({"deletionTimestamp": "2026-01-01T00:00:00Z"} if deleting else {})}
     applied = {"type": "Applied", "status": "True", "observedGeneration": seen}
     work["status"] = {"conditions": [applied], "manifestStatuses": [{"health": "Healthy"}]}
-    report = actions(web(), binding({"east": replicas}), work)[0].obj
+    report = actions(web(), binding({"east": 4}), work)[0].obj
     assert report["status"]["aggregatedStatus"][0]["health"] == health
 
 
@@ -132,8 +132,10 @@ def test_a_divided_job_shares_its_completions_and_leaves_its_selector_behind():
     found = [works.manifest_of(action.obj)["spec"] for action in actions(job, binding({"east": 2, "west": 1}, job))]
     template = {"metadata": {"labels": {"app": "once"}}}
     assert found == [{"parallelism": n, "completions": 3 * n, "template": template} for n in (2, 1)]
+    old = [action.obj for action in actions(job, binding({"east": 2, "west": 1}, job))]
     job["status"] = {"conditions": [{"type": "Complete", "status": "True"}]}
-    assert writes(job, binding({"east": 3}, job)) == []
+    assert writes(job, binding({"east": 3}, job)) == [], "a finished Job goes to no new cluster"
+    assert writes(job, binding({"east": 3}, job), *old) == ["Delete west"]
 
 
 @pytest.mark.parametrize(

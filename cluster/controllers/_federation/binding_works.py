@@ -80,11 +80,11 @@ def _wanted(view: View, template: Object, binding: Object, existing: dict[str, O
     if resolution not in ("overwrite", "abort"):
         resolution = spec.get("conflictResolution", "Abort").lower()
     notes = {**works.binding_annotations(binding), works.CONFLICT_RESOLUTION: resolution}
+    if copy_health.is_finished_job(template):  # it is not run in a new cluster, and its copies need no change
+        return _Wanted({name: existing[name] for name in shares if name in existing})
     for name, share in shares.items():
         if (cluster := works.open_cluster(view, name)) is None:
             wanted.without[name] = "the cluster has not joined, or is leaving"
-        elif name not in existing and copy_health.is_finished_job(template):
-            wanted.without[name] = "the Job has finished, and is not run again"
         else:
             try:
                 work = works.build(view, template, cluster, share, notes)
@@ -186,11 +186,10 @@ def _is_scheduled(template: Object, binding: Object) -> bool:
     """Returns whether the binding's clusters have the replicas that the template has now."""
     if (name := manifests.REPLICAS.get(kind_key(template))) is None or not binding["spec"].get("clusters"):
         return True
-    replicas = template["spec"].get(name, 1)
-    if binding["spec"].get("replicas", 0) != replicas and name == "replicas":
+    total = binding["spec"].get("replicas", 0)
+    if name == "replicas" and total != template["spec"].get(name, 1):
         return False
     counts = [each.get("replicas", 0) for each in binding["spec"]["clusters"]]
-    total = binding["spec"].get("replicas", 0)
     return sum(counts) == total if manifests.is_divided(binding) else set(counts) == {total}
 
 

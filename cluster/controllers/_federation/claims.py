@@ -13,6 +13,7 @@ from cluster.controllers.controller import View
 
 POLICIES = (names.PROPAGATION_POLICY, names.CLUSTER_PROPAGATION_POLICY)
 OVERRIDES = (names.OVERRIDE_POLICY, names.CLUSTER_OVERRIDE_POLICY)
+_MADE_BY_EACH_CLUSTER = (("ConfigMap", "kube-root-ca.crt"),)
 _PREFIXES = ("propagationpolicy.karmada.io/", "clusterpropagationpolicy.karmada.io/")
 
 
@@ -26,6 +27,8 @@ def never_placed(template: Object) -> str:
     namespace = meta.name_of(template) if kind == "Namespace" else meta.namespace_of(template)
     if not is_propagated(kind):
         return f"objects of the kind {template['kind']} are never propagated"
+    if (kind, meta.name_of(template)) in _MADE_BY_EACH_CLUSTER:  # a copy would fight with the member's controller
+        return f"each cluster makes its own {kind} {meta.name_of(template)}"
     return f"the namespace {namespace} is reserved for the hub" if is_reserved(namespace) else ""
 
 
