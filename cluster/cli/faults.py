@@ -47,6 +47,7 @@ A TARGET is one of these, as in scenario files (docs/scenarios.md has all roles)
 store-1, worker-2              a host, which is one process; a machine with all its hosts
 leader:store                   a role: also leader:scheduler, follower:store, node-of:POD, kind:proxy
 pod:web-0, pods:app=web        pods: their containers, or in network faults their connections
+cluster:east, east.worker-0    in a federation: all machines of a member, or of the hub; one of a member's
 "one of workers"               a random choice: also "2 of members", "50% of workers"
 "members except leader:store"  a set without some of it
 'pods:app=redis where "redis-cli role" prints master'
@@ -248,7 +249,9 @@ async def _inject(
     for rule_id, rule in result._installed.items():
         arrow = "|" if isinstance(rule, Partition) and rule.both else ""
         only = f" [{', '.join(rule.kinds)}]" if rule.kinds else ""
-        print(f"{rule_id}: {what} {_links(to_data(rule), arrow)}{only}{ends}, in force after {took * 1000:.0f} ms")
+        sides = {side: live._injector.resolver._shortened(getattr(rule, side)) for side in ("src", "dst")}
+        links = _links({**to_data(rule), **sides}, arrow)
+        print(f"{rule_id}: {what} {links}{only}{ends}, in force after {took * 1000:.0f} ms")
 
 
 def _links(rule: Mapping[str, Any], arrow: str = "") -> str:

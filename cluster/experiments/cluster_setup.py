@@ -214,6 +214,13 @@ async def _wait_members(context: RunContext, observer: Observer) -> None:
         except TimeoutError as error:
             raise TimeoutError(f"{name}: {error}") from None
     await _federation.wait_ready(await context.client(), context._member_names)
+    loop = asyncio.get_running_loop()
+    end = loop.time() + READY_TIMEOUT
+    for cluster in context._clusters():  # the manager defines their kinds one after the other
+        while missing := observer._in(cluster._cluster)._unlisted():
+            if loop.time() >= end:
+                raise TimeoutError(f"{cluster._cluster} does not serve {missing[0]} after {READY_TIMEOUT:g} s")
+            await observer.wait_change(0.05)
 
 
 async def _wait_controllers(client: Client, spec: ClusterSpec) -> None:

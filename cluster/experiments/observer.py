@@ -51,7 +51,7 @@ KINDS = (
 )
 """The kinds that conditions, roles and checks need."""
 _OF_MEMBERS = (federation.SERVICE_EXPORT, federation.SERVICE_IMPORT)
-"""A member has these kinds only once its hub has reached it, so no condition waits for them."""
+"""A member has these kinds only once its hub has reached it, and no condition needs them."""
 STATUS_TIMEOUT = 1.0
 """Timeout, in seconds, of a request for the status of a store member."""
 POLL_INTERVAL = 0.05
@@ -182,6 +182,10 @@ class Observer:
         """Whether the cache has its first lists, and everything that the run itself has written."""
         return all(self._is_current(informer) for kind, informer in self._informers.items() if kind not in _OF_MEMBERS)
 
+    def _unlisted(self) -> list[str]:
+        """Returns the kinds that no apiserver has listed yet."""
+        return [kind for kind, informer in self._informers.items() if not informer.has_synced]
+
     def _is_current(self, informer: Informer) -> bool:
         return informer.has_synced and informer.revision >= self._needed(informer.kind)
 
@@ -271,6 +275,16 @@ class RecordingInformer(Informer):
         self._current_at = 0.0
         """When the cache was last known to be up to date."""
         self.on_change(self._log_difference)
+
+    async def run(self) -> None:
+        """Waits for a federation's kind that is not defined yet."""
+        while True:
+            try:
+                await super().run()
+            except StatusError as error:
+                if error.reason != "NotFound":
+                    raise
+                await asyncio.sleep(SLOW_POLL)
 
     async def _list(self) -> None:
         answer = await self.client.list(self.kind, resource_version=str(self.revision) if self.revision else "")

@@ -239,6 +239,8 @@ class TargetResolver:
     async def by_name(self, word: str) -> Sequence[str]:
         if word in self._hosts or word in self._pod_machines or word in self._machines():
             return [word]
+        if any("." in host for host in self._hosts) and word in map(self._owner, self._hosts):
+            raise UsageError(f"{word} is a cluster, and no host or machine", remedy=f"write cluster:{word}")
         known = [*self._machines(), *self._hosts]
         near = difflib.get_close_matches(word, known, n=1)
         remedy = f"did you mean {near[0]!r}?" if near else f"one of {', '.join(known)}"
@@ -261,6 +263,8 @@ class TargetResolver:
     async def _cluster(self, name: str) -> Sequence[str]:
         if name == MEMBERS:
             return [machine for machine in self._machines() if self._owner(machine) != HUB]
+        if name not in (known := dict.fromkeys((HUB, *sorted(map(self._owner, self._machines()))))):
+            raise UsageError(f"there is no cluster {name!r}", remedy=f"one of {', '.join(known)}")
         return [machine for machine in self._machines() if self._owner(machine) == name]
 
     async def zone(self, zone: str) -> Sequence[str]:
@@ -355,7 +359,7 @@ def _why_none(term: TargetTerm) -> str:
 
 
 NONE_FOUND: Mapping[str, str] = {
-    "cluster": "no cluster {} runs here",
+    "cluster": "this cluster has no members",
     "zone": "no worker is in zone {}",
     "label": "no node has this label",
     "leader": "the store has no leader now",

@@ -64,7 +64,7 @@ def refusals(shape: ClusterShape) -> Iterator[tuple[str, str, str]]:
         ("workers", shape.workers, "a hub has no workers", "give them to a member: members: {east: {workers: 3}}"),
         ("zones", shape.zones, "a hub has no workers to put in zones", "leave it out"),
         ("only", shape.only == "store", "a federation needs whole clusters", "only: cluster"),
-        ("engine", shape.engine != "raft", f"a federation cannot run on the engine {shape.engine}", "the engine raft"),
+        ("engine", shape.engine != "raft", f"a federation cannot run on the engine {shape.engine}", "engine: raft"),
         ("replace", shape.replace, "a federation runs Capstan's own components only", "replace nothing"),
         ("scheduler", shape.scheduler is not None, "a hub has no scheduler of pods", "leave it out"),
         ("pack", shape.pack, "the workers of a federation cannot be packed", "leave it out"),

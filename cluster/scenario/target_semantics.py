@@ -37,6 +37,7 @@ ON_MEMBERS = {"shrink": "targets", "replaceMember": "targets", "moveLeader": "to
 LEADERLESS = ("eventual",)
 _NUMBERED = re.compile(rf"({'|'.join(COMPONENTS)}|master|worker)-(\d+)", re.ASCII)
 _MANY = 1_000_000
+_NO_HUB = "cluster.members: [east, west], or give the command to a running hub"
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,7 +130,7 @@ def _check_cluster(name: str, extent: ClusterExtent, *, also: Sequence[str] = ()
     if not name or name in known:
         return None
     if not known:
-        return f"there is no cluster {name!r}: this is no federation", "cluster.members: [east, west]"
+        return f"there is no cluster {name!r}: this is no federation's hub", _NO_HUB
     near = difflib.get_close_matches(name, known, n=1)
     return f"there is no cluster {name!r}", f"did you mean {near[0]!r}?" if near else f"one of {', '.join(known)}"
 
@@ -141,7 +142,8 @@ def _check_in_federation(atom: TargetTerm, extent: ClusterExtent) -> Problem | N
         return None if sees_hub else _check_cluster(atom.arg, extent, also=[MEMBERS])
     is_hub, example = extent.shape.members is not None, next(iter(extent.shape.members or ["east"]))
     if is_hub and (ROLES[atom.role].needs in ("pods", "nodes") or atom.role == "zone"):
-        return f"{describe(atom)} in a hub, which has no nodes and no pods", f"add `cluster: {example}` to the entry"
+        remedy = f"add `cluster: {example}` to the entry, or `--name {example}` to the command"
+        return f"{describe(atom)} in a hub, which has no nodes and no pods", remedy
     if atom.role in ("kind", "leader") and atom.arg in ("scheduler", _MANAGER, _AGENT):
         clusters = extent._federation.values() if is_hub and atom.role == "kind" else [extent]
         if extent.shape.only != "store" and not any(each.count_of(atom.arg) for each in clusters):
@@ -309,7 +311,7 @@ def check_condition(condition: Condition, extent: ClusterExtent) -> list[Problem
 
 def _check_of_hub(condition: Condition, extent: ClusterExtent) -> list[Problem]:
     if not extent._federation:
-        return [(f"{condition.text!r} needs the hub of a federation", "cluster.members: [east, west]")]
+        return [(f"{condition.text!r} needs the hub of a federation", _NO_HUB)]
     named = condition.name if condition.subject == "cluster" else condition.where
     named = str(condition.value) if condition.predicate == "is on" else named
     if named == HUB:

@@ -1,17 +1,25 @@
 """Scenarios on a hub and its members: entries, targets, conditions, evidence, and the run's record."""
 
+import asyncio
 import json
 from dataclasses import replace
 
 import pytest
 
+from capstan import Federation
 from cluster.campaign.pinned_timeline import pin_timeline
 from cluster.campaign.reductions import reduced_scenarios
+from cluster.config import ClusterSpec, _Federation
 from cluster.errors import UsageError
 from cluster.experiments import run_directory
+from cluster.experiments._standing import StandingContext
+from cluster.experiments.cluster_setup import start_cluster_hosts
+from cluster.experiments.observer import Observer
 from cluster.experiments.runner import simulate
 from cluster.history._members import of_cluster
 from cluster.scenario import reader, writer
+from cluster.world.interface import eventually
+from cluster.world.sim import SimWorld
 
 HEAD = """
 capstan: 1
@@ -217,6 +225,45 @@ def test_a_run_folder_holds_the_members(observed, tmp_path):
     (tmp_path / "members/west/events.msgpack").write_bytes(b"")
     [missing] = run_directory.missing_parts(tmp_path, run_directory.load(tmp_path)[0])
     assert missing.startswith("members/west/events.msgpack holds 0 of")
+
+
+def test_an_observer_waits_for_kinds_that_the_manager_has_not_defined_yet():
+    spec = ClusterSpec(masters=1, workers=0, runtime="simulated", federation=_Federation())
+
+    async def main(world):
+        await start_cluster_hosts(world, spec)
+        await world.crash("federation-manager-0")
+        observer = Observer(StandingContext(world, spec, 0))
+        await observer.start()
+        await eventually(lambda: "Node" not in observer._unlisted(), within=10)
+        await asyncio.sleep(0.5)
+        assert not observer.is_current()
+        await world.restart("federation-manager-0")
+        await eventually(observer.is_current, within=10)
+
+    with SimWorld(0) as world:
+        world.run(main(world))
+
+
+def test_a_simulated_federation_takes_the_same_entries_and_conditions():
+    with Federation.simulated(members=["east", "west"], workers=1) as federation:
+        hub = federation.hub
+        cut = hub.partition("cluster:hub", "cluster:east")
+        hub.wait("cluster east is NotReady")
+        [killed] = hub.strike({"kill": "proxy-0", "cluster": "west"}, "100ms")
+        assert (killed.targets, killed.proof) == (("west.proxy-0",), "confirmed")
+        hub.kill("kind:kubelet on cluster:west")
+        hub.wait("west.kubelet-0 is down")
+        assert federation["west"].find("all") == ("master-0", "worker-0")
+        assert federation["west"].find("cluster:hub") == ("hub.master-0",)
+        with pytest.raises(UsageError, match="write cluster:east"):
+            hub.find("east")
+        with pytest.raises(UsageError, match="one of hub, east, west"):
+            hub.find("cluster:eats")
+        hub.wait("nodes ready = 1 in members")
+        cut.heal()
+        with pytest.raises(UsageError, match="give it to east itself"):
+            hub.strike({"join": None, "cluster": "east"})
 
 
 def test_a_seed_gives_one_digest():
