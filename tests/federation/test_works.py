@@ -11,6 +11,7 @@ from cluster.api.kinds import KINDS, kind_key
 from cluster.client.cache import Cache, Scope
 from cluster.controllers._federation import (
     binding_works,
+    claims,
     execution,
     manifests,
     namespaces,
@@ -324,3 +325,7 @@ def test_a_job_ends_when_it_has_ended_everywhere(ends, expected):
     items = [item(str(number), 2, 2) | {"status": status} for number, status in enumerate(statuses)]
     status = template_status.gather(made("Job", spec={}, status={"failed": 3}), items, [], True, NOW)
     assert ([each["type"] for each in status["conditions"]], status["failed"]) == (expected, 3)
+
+
+def test_the_hubs_own_ca_is_never_propagated():
+    assert [bool(claims.never_placed(made("ConfigMap", name))) for name in ("kube-root-ca.crt", "web")] == [True, False]
