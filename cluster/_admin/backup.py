@@ -302,6 +302,9 @@ async def restore_cluster(
     warnings += _moved(move, spec.subnet)
     if left_out := {name: target for name, target in old.replace.items() if name not in spec.replace}:
         warnings.append(_replacements_left_out(where, left_out))
+    if old.federation and spec.federation and (absent := [*old.federation.members.keys() - spec.federation.members]):
+        join = suggest(where, "federation join NAME")
+        warnings.append(f"members are not in a hub's backup: {some(sorted(absent))}; after `up`, {join} adds each")
     if claims:
         kept = (
             "the disks that are in the folder, or to empty ones" if (where / "containers").exists() else "empty disks"
@@ -342,7 +345,7 @@ def _import_keys(where: Path, keys: Path | None, needed: Mapping[str, int]) -> l
 
 def _spec_for(where: Path, old: ClusterSpec, masters: int, subnet: int, *, inferred: bool) -> ClusterSpec:
     """The spec of the restored cluster: `old`, without code to run, and with what the options or the folder fix."""
-    old = replace(old, replace={})
+    old = replace(old, replace={}, federation=old.federation and replace(old.federation, members={}))
     if not (where / SPEC).exists():
         if masters not in (0, old.masters):
             old = replace(old, masters=masters, store=None, stores={})
@@ -354,6 +357,10 @@ def _spec_for(where: Path, old: ClusterSpec, masters: int, subnet: int, *, infer
             place="store restore",
             remedy="choose another cluster with --name",
         )
+    if (old.federation is None) != (spec.federation is None):
+        text = "a hub and an ordinary cluster cannot take each other's backups"
+        raise UsageError(text, place="store restore", remedy="choose another cluster with --name")
+    old = replace(old, federation=spec.federation)
     for option, given, known in (("--masters", masters, spec.masters), ("--subnet", subnet, spec.subnet)):
         if given not in (0, known):
             raise UsageError(

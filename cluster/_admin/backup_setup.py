@@ -72,6 +72,7 @@ def describe(spec: ClusterSpec) -> str:
         f"profile {spec.profile}",
     ]
     words += ["simulated containers"] if spec.runtime == "simulated" else []
+    words += ["the hub of a federation"] if spec.federation else []
     words += [f"zones {','.join(spec.zones)}"] if spec.zones else []
     return ", ".join((*words, *spec.addons, *(f"without {name}" for name in spec.without)))
 

@@ -49,6 +49,8 @@ def unique(name: str) -> str:
 
 def suggest(where: Path, words: str) -> str:
     """Returns a command for the cluster in `where`, as a message shows it. It can be pasted in any folder."""
+    if words in ("up", "down") and (layout := Layout.of(where))._member:
+        where, words = layout._world.root, f"federation {words}"
     return f"`{_cluster_command(where, *shlex.split(words))}`"
 
 
@@ -131,9 +133,7 @@ class Session:
         except UsageError:
             if is_running(Layout.of(self.folder)):
                 raise
-            hub = Layout.of(self.folder)._world.root
-            words = "up" if hub == self.folder and self.spec.federation is None else "federation up"
-            remedy = f"start it with {suggest(hub, words)}"
+            remedy = f"start it with {suggest(self.folder, 'up')}"
             raise UsageError("no cluster is up here", place=str(self.folder), remedy=remedy, status=1) from None
         self._stack.push_async_callback(self._world.close)
         return self

@@ -182,7 +182,7 @@ async def _join(cluster: str, member: str, pull: bool | None, **flags: Any) -> N
     places = _places({option: flags.pop(option) for option in _PLACES})
     mode = None if pull is None else "pull" if pull else "push"
     async with await _connect(cluster) as federation:
-        taken_in = member not in federation.members and folder(cluster).with_name(member or cluster).exists()
+        taken_in = member not in federation.members and (folder(cluster).parent / member).exists()
         await federation.join(member, **places, **_given({**flags, "mode": mode}))
     print(f"{member} joined, and is Ready; the kubeconfig has its context")
     if taken_in:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -77,7 +78,18 @@ async def examine(layout: Layout) -> list[Finding]:
         else:
             found += [*check_ports(spec), *check_limits(spec), *check_leftovers(layout), *check_on_path(spec)]
             found += check_interception() if spec.runtime != "simulated" and spec.workers else []
+    found += await _examine_members(layout, {finding.problem for finding in found})
     return sorted(found, key=lambda finding: finding.level)
+
+
+async def _examine_members(hub: Layout, known: Collection[str]) -> list[Finding]:
+    """Returns the findings in a federation's members. Processes and faults are the world's, so the hub has those."""
+    return [
+        replace(finding, problem=f"{name}: {finding.problem}")
+        for name, member in hub._members().items()
+        for finding in await examine(member)
+        if finding.area not in ("processes", "faults") and finding.problem not in known
+    ]
 
 
 async def _examine_running(where: Path, found: list[Finding], lost: Collection[str]) -> None:

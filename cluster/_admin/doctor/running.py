@@ -60,7 +60,7 @@ def _check_data_path(where: Path, status: Status) -> Iterator[Finding]:
     if found is None:
         return
     name, lost = f"the data path (the process `{_DATA_PATH}`)", "no connection leaves or reaches a pod"
-    log = f"see {Layout.of(where).log(_DATA_PATH)}"
+    log = f"see {Layout.of(where)._world.log(_DATA_PATH)}"
     if found["pid"] and is_stopped(found["pid"]):
         yield Finding("error", "network", f"{name} is stopped by a signal", f"`kill -CONT {found['pid']}`", lost)
     elif found["ended"] and not found["pid"]:

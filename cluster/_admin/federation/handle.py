@@ -161,25 +161,32 @@ class AsyncFederation:
         check_member_name(name, "federation join")
         fields = request.member_fields(options, "federation join")
         async with self._changing() as (before, clusters):
-            if name in clusters:
+            runs = name in self._world.members
+            if name in clusters and (runs or deleting(clusters[name])):
                 state = "is still leaving" if deleting(clusters[name]) else "is a member already"
                 remedy = "choose another name, or finish with `federation leave`"
                 raise UsageError(f"{name!r} {state}", place="federation join", remedy=remedy, status=1)
-            if name in before.members:
+            if runs:
                 await self._join_again(name, before, fields)
             else:
-                await self._join_anew(name, before, fields)
+                await self._join_anew(name, before, fields, clusters.get(name))
         return self[name]
 
-    async def _join_anew(self, name: str, before: _Federation, fields: Mapping[str, Any]) -> None:
+    async def _join_anew(
+        self, name: str, before: _Federation, fields: Mapping[str, Any], cluster: Object | None
+    ) -> None:
+        """Starts a member. The hub may have its Cluster already, from a backup or from a user."""
         member = replace(_Member(), **fields)
+        if cluster is not None:
+            member = replace(registration.member_of(cluster), masters=member.masters, workers=member.workers)
+            request.check_unchanged(name, member, fields, "the hub has its Cluster already, which you can edit")
         _with(before, name, member)  # raises if there are too many
         spec, is_new = await self._world.spec_for(name, member)
         member = _sized(name, member, fields, spec.masters, spec.workers)
         try:
             self._world.save(_with(before, name, member))
             await self._world.start_member(name, member, spec)
-            await self._register(name, member)
+            await self._register(name, member, undo=cluster is None)
         except BaseException as error:
             self._world.save(before)
             await self._world.stop_member(name, wipe=is_new)
@@ -198,14 +205,15 @@ class AsyncFederation:
             await self._world.set_mode(name, before)
             raise
 
-    async def _register(self, name: str, member: _Member) -> None:
+    async def _register(self, name: str, member: _Member, *, undo: bool = True) -> None:
         hub = await self.hub._live.client()
         try:
             await registration.register(hub, name, member, self[name].spec)
             await registration.wait_ready(hub, [name])
         except BaseException:
-            with suppress(StatusError, TimeoutError):
-                await registration.unregister(hub, name, force=True)
+            if undo:
+                with suppress(StatusError, TimeoutError):
+                    await registration.unregister(hub, name, force=True, within=registration.PATIENCE)
             raise
 
     async def leave(

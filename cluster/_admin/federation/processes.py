@@ -128,7 +128,8 @@ async def up(where: Path, plan: Plan) -> None:
             await world.close()
     except BaseException as error:
         linked = Layout.of(where)._members()
-        down(where, wipe=not plan.restart)
+        if is_running(Layout.of(where)) or not plan.restart:
+            down(where, wipe=not plan.restart)
         for name in linked.keys() & plan.new:
             Layout.of(where)._unlink(linked[name])
             down(folders[name], wipe=True)
@@ -153,10 +154,11 @@ async def _start_all(world: ProcWorld, plan: Plan, stamp: float) -> None:
         members = plan.federation.members
         starting = [start_member(world, hub, name, members[name], spec) for name, spec in plan.members.items()]
         await all_or_none(boot.complete(session, [host.name for host in early], stamp), *starting)
+        write_federation_kubeconfig(where)
         await _start_hosts(world, late)
         await startup.wait_started(session, [host.name for host in late])
         client = await session.client()
-        for name in () if plan.restart else plan.new:
+        for name in plan.new:
             await registration.register(client, name, members[name], plan.members[name])
         await registration.wait_ready(client, list(members))
 
@@ -222,9 +224,9 @@ async def spec_for_join(hub: Path, name: str, member: _Member) -> tuple[ClusterS
 async def stop_member(world: ProcWorld, name: str, *, wipe: bool) -> None:
     """Takes a member out of the hub's world. Its folder becomes that of a cluster that is down, or is removed."""
     hub = world.layout.root
-    await world.call("detach", member=name)
+    was_member = await world.call("detach", member=name)
     write_federation_kubeconfig(hub)
-    if wipe and (hub.parent / name).exists():
+    if wipe and was_member:
         await asyncio.to_thread(down, hub.parent / name, wipe=True)
 
 

@@ -8,7 +8,7 @@ from contextlib import suppress
 
 from cluster._admin.objects.access import unless_missing
 from cluster.api._federation import names
-from cluster.api.meta import name_of
+from cluster.api.meta import labels_of, name_of
 from cluster.client.client import Client, Object
 from cluster.config import ClusterSpec, _Member
 from cluster.errors import StatusError, UsageError
@@ -22,11 +22,26 @@ _SEE = "see `federation status`"
 
 
 async def register(hub: Client, name: str, member: _Member, spec: ClusterSpec) -> None:
+    """Creates a member's Cluster. One that was there before the member, as after a restore, gets its new address."""
+    wanted = _federation.cluster_object(name, member, spec)
+    address = {"metadata": {"annotations": wanted["metadata"]["annotations"]}}
     try:
         await _federation.register(hub, name, member, spec)
+        await hub.patch(KIND, name, {**address, "spec": {"apiEndpoint": wanted["spec"]["apiEndpoint"]}})
     except (StatusError, TimeoutError) as error:
         why = str(error) or "no answer in time"
         raise UsageError(f"the hub has not accepted its Cluster: {why}", place=name, status=1) from None
+
+
+def member_of(cluster: Object) -> _Member:
+    """Returns the member that a Cluster describes, with the default size."""
+    spec = cluster["spec"]
+    places = {
+        "provider": spec.get("provider", ""),
+        "region": spec.get("region", ""),
+        "zones": tuple(spec.get("zones", ())),
+    }
+    return _Member(pull=spec.get("syncMode") == "Pull", labels=dict(labels_of(cluster)), **places)
 
 
 async def wait_ready(hub: Client, members: Sequence[str]) -> None:

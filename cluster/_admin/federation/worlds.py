@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Self
 
 from cluster._admin import options
+from cluster._admin.certificates import write_federation_kubeconfig
 from cluster._admin.context import LiveContext, SimulatedContext
 from cluster._admin.federation import processes, registration
 from cluster._admin.federation.request import Request
@@ -95,6 +96,7 @@ class Processes(_World):
 
     async def start_member(self, name: str, member: _Member, spec: ClusterSpec) -> None:
         await processes.start_member(self._context.session.world, self.hub.spec, name, member, spec)
+        write_federation_kubeconfig(self.hub.folder)
         await self.refresh()
 
     async def stop_member(self, name: str, *, wipe: bool) -> None:

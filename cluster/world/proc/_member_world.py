@@ -14,7 +14,7 @@ from cluster.world.proc.world import ProcWorld
 class MemberProcWorld(MemberWorld, ProcWorld):
     """Adds to `MemberWorld` the renaming of the supervisor's other operations.
 
-    Its status, its rules and its events are the member's own, and `heal` ends only the rules that name the member."""
+    Its status has only the member's hosts and the rules that name the member, and `heal` ends only those rules."""
 
     whole: ProcWorld
 
@@ -59,5 +59,11 @@ class MemberProcWorld(MemberWorld, ProcWorld):
         return [
             {**rule, **{side: [self._inward(end) for end in rule[side]] for side in ("src", "dst")}}
             for rule in rules
-            if self.cluster in map(cluster_of, (*rule["src"], *rule["dst"]))
+            if self.cluster in map(cluster_of, _named_ends(rule))
         ]
+
+
+def _named_ends(rule: Mapping[str, Any]) -> list[str]:
+    """Returns a rule's ends without a side that stands for all others, unless both sides do."""
+    sides = [side for side in ("src", "dst") if side not in rule.get("outside", ())] or ["src", "dst"]
+    return [end for side in sides for end in rule[side]]

@@ -11,7 +11,7 @@ from cluster._cluster_names import split
 from cluster.config import parse
 from cluster.world.proc.journal import journal_files
 from cluster.world.proc.layout import Layout
-from cluster.world.proc.supervisor.registry import ProcConfig
+from cluster.world.proc.supervisor.registry import HostRecord, ProcConfig
 from cluster.world.proc.supervisor.supervisor import Supervisor
 
 
@@ -36,13 +36,17 @@ class Members:
         self._held[member.root.name] = member, lock
         self._supervisor.registry._add_member(member.root.name, addresses)
 
-    async def detach(self, name: str) -> None:
-        """Ends a member's hosts and containers, and leaves its folder as that of a cluster that is down."""
+    async def detach(self, name: str) -> bool:
+        """Ends a member's hosts and containers, and leaves its folder as that of a cluster that is down.
+
+        Returns False if there is no such member."""
         if name not in self._held:
-            return
+            return False
         supervisor = self._supervisor
-        hosts = [record.name for record in supervisor.registry.sorted() if split(record.name)[0] == name]
-        await asyncio.gather(*(supervisor.remove(host, keep_disk=True) for host in hosts))
+        for record in self._hosts(name):  # an interrupted `join` leaves hosts that have no process to kill yet
+            if record.ready is not None:
+                await asyncio.shield(record.ready)
+        await asyncio.gather(*(supervisor.remove(record.name, keep_disk=True) for record in self._hosts(name)))
         for rule in supervisor.faults.data():  # a later member of this name starts without them
             if any({split(end)[0] for end in rule[side]} == {name} for side in ("src", "dst")):
                 await supervisor.faults.heal(rule["id"])
@@ -52,3 +56,7 @@ class Members:
         member, lock = self._held.pop(name)
         supervisor.layout._unlink(member)
         os.close(lock)
+        return True
+
+    def _hosts(self, member: str) -> list[HostRecord]:
+        return [record for record in self._supervisor.registry.sorted() if split(record.name)[0] == member]

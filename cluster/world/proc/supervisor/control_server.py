@@ -13,7 +13,7 @@ Operations, each {op, req, ...} -> ok:
     leash {end} -> {}: do "down" or "heal" when this connection ends; "": nothing
     hosts {} -> {name: {machine, ip, port, state, boot, reached, reason}}     address {machine} -> {ip}
     guest {machine, pid} -> {}: the descendants of pid pause and end with the machine; then event: {event: off}
-    attach {folder, config} -> {}: its cluster becomes a member       detach {member} -> {}: it ends, its disks stay
+    attach {folder, config} -> {}: its cluster becomes a member       detach {member} -> bool: it ends, its disks stay
     clear {limits} -> {}: remove old journals now (`retention.py`), unless a run needs them
     status {} -> {hosts: {...}, daemons, seats, rules: [...], started, now, config, ...}   ping {} -> {pid, time, epoch}
     wait-events {after: n, timeout} -> {events: [...], last: n}                          down {} -> {}
