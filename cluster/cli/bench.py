@@ -27,6 +27,7 @@ NAMES = (
     "ui",
     "memory",
     "check",
+    "federation",
     "scale",
     "soak",
     "idle",
@@ -63,8 +64,10 @@ def _numbers(_: click.Context, parameter: click.Parameter, value: str) -> tuple[
 )
 @out.as_json
 def bench_command(name: str, output: str, **chosen: Any) -> int:
-    """Measure NAME: boot, failover, links, traffic, containers, sim, store, api, workloads, dns, ui, memory, check, or
-    all of these; or scale, soak, idle or day, which take longer. Exit status 1 if a bar is missed."""
+    """Measure NAME: boot, failover, links, traffic, containers, sim, store, api, workloads, dns, ui, memory, check,
+    federation, or all of these; or scale, soak, idle or day, which take longer.
+
+    Exit status 1 if a bar is missed."""
     if name != "all" and name not in NAMES:
         raise UsageError(f"no benchmark {name!r}", place="bench", remedy=f"one of {', '.join(NAMES)}, all")
     try:

@@ -9,6 +9,7 @@ import bench.check
 import bench.containers
 import bench.dns
 import bench.failover
+import bench.federation
 import bench.links
 import bench.memory
 import bench.scale
@@ -30,6 +31,12 @@ SMALL = {
     bench.api: {"PODS": 20, "WATCHERS": 5, "CONNECTIONS": 4, "KEYS": 5000, "SCHEMA_FIELDS": (200,)},
     bench.check: {"MANY": 400, "FEW": 100, "READ": 200},
     bench.containers: {"_PODS": 3, "_REQUESTS": 500},
+    bench.federation: {
+        "MEMBERS": ("only",),
+        "UP": ("--workers", "1", "--profile", "kubernetes", "--no-dns", "--subnet", str(SUBNET)),
+        "CHANGES": 1,
+        "SIMULATED_SECONDS": 3,
+    },
     bench.memory: {"KEYS": 200, "MEMBER_OPTIONS": {"snapshot_entries": 100, "retain_entries": 10}},
     bench.workloads: {"SET_PODS": 4, "JOB_PODS": 6, "JOB_PARALLELISM": 3, "CRON_JOBS": 2},
     bench.ui: {"PODS": 4, "HISTORY_SECONDS": 30.0},

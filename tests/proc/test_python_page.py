@@ -23,9 +23,9 @@ def environment(tmp_path):
     return {**os.environ, "TMPDIR": str(tmp_path / "tmp"), "PYTEST_ADDOPTS": "", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
 
 
-@pytest.mark.parametrize("number", range(6))
+@pytest.mark.parametrize("number", range(7))
 def test_example(number, tmp_path, environment):
-    assert len(EXAMPLES) == 6
+    assert len(EXAMPLES) == 7
     (tmp_path / "web.yaml").write_text(re.search(r"```yaml\n(.*?)```", PAGE, re.DOTALL)[1])
     (tmp_path / "test_example.py").write_text(EXAMPLES[number])
     runner = ["-m", "pytest", "-p", "capstan", "--basetemp", "base"] if "def test_" in EXAMPLES[number] else []

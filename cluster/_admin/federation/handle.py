@@ -254,7 +254,7 @@ class AsyncFederation:
             await self._world.refresh()
             federation = self.hub.spec.federation
             assert federation is not None
-            yield federation, await registration.clusters(await self.hub._live.client(), registration.PATIENCE)
+            yield federation, await registration.clusters(await self.hub._live.client())
 
 
 def _with(federation: _Federation, name: str, member: _Member) -> _Federation:

@@ -158,6 +158,7 @@ async def _start_all(world: ProcWorld, plan: Plan, stamp: float) -> None:
         await _start_hosts(world, late)
         await startup.wait_started(session, [host.name for host in late])
         client = await session.client()
+        await registration.wait_manager(client, stamp)
         for name in plan.new:
             await registration.register(client, name, members[name], plan.members[name])
         await registration.wait_ready(client, list(members))

@@ -8,7 +8,7 @@ from contextlib import suppress
 
 from cluster._admin.objects.access import unless_missing
 from cluster.api._federation import names
-from cluster.api.meta import labels_of, name_of
+from cluster.api.meta import labels_of, name_of, parse_time
 from cluster.client.client import Client, Object
 from cluster.config import ClusterSpec, _Member
 from cluster.errors import StatusError, UsageError
@@ -51,7 +51,23 @@ async def wait_ready(hub: Client, members: Sequence[str]) -> None:
         raise UsageError(str(error), remedy=_SEE, status=1) from None
 
 
-async def clusters(hub: Client, within: float = LIMIT) -> dict[str, Object]:
+async def wait_manager(hub: Client, stamp: float) -> None:
+    """Waits until a manager has renewed its Lease since the wall time `stamp`. Before that, the Clusters show what was
+    true when the hub stopped."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(LIMIT):
+            while True:
+                with suppress(StatusError):
+                    if (
+                        parse_time((await hub.get("Lease", names.MANAGER_LEASE, "kube-system"))["spec"]["renewTime"])
+                        >= stamp
+                    ):
+                        return
+                await asyncio.sleep(_POLL)
+    raise UsageError(f"no federation-manager leads after {LIMIT:g} s", remedy="see `status`", status=1)
+
+
+async def clusters(hub: Client, within: float = PATIENCE) -> dict[str, Object]:
     """Returns the Clusters by name. A hub that has just started is asked again. Raises UsageError."""
     with suppress(TimeoutError):
         async with asyncio.timeout(within):

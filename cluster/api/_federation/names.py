@@ -33,6 +33,9 @@ API_VERSIONS = {
     SERVICE_IMPORT: "multicluster.x-k8s.io/v1beta1",
 }
 
+MANAGER_LEASE = "karmada-controller-manager"
+"""The hub's managers elect their leader by this Lease in kube-system."""
+
 APISERVERS = "federation.capstan.io/apiservers"
 """This annotation of a Cluster says how many apiservers the member has on the bus. Without it there is one."""
 

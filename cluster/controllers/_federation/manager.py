@@ -25,7 +25,7 @@ from cluster.rpc import Rpc
 from cluster.world._member_host import cluster_of_host
 from cluster.world.host import Host
 
-MANAGER_LEASE, AGENT_LEASE = "karmada-controller-manager", "karmada-agent"
+MANAGER_LEASE, AGENT_LEASE = names.MANAGER_LEASE, "karmada-agent"
 _MAX_APISERVERS = 9
 
 

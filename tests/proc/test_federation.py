@@ -1,0 +1,120 @@
+"""One federation on real processes, used in the order of this file: a hub, east (push) and west (pull)."""
+
+import pytest
+
+import capstan
+from cluster._admin.session import load_spec
+from cluster.world.proc.layout import Layout
+from tests.kubectl.kubectl import Kubectl
+from tests.proc.harness import PATIENCE, Shell, shows
+from tests.subnets import SUBNET
+
+pytestmark = pytest.mark.proc
+
+UP = ("federation", "up", "--members", "east,west", "--pull", "west", "--workers", "1", "--label", "east:tier=a")
+WEB = """
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  replicas: 1
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec: {terminationGracePeriodSeconds: 1, containers: [{name: web, image: nginx}]}
+---
+apiVersion: policy.karmada.io/v1alpha1
+kind: PropagationPolicy
+metadata: {name: web}
+spec:
+  resourceSelectors: [{apiVersion: apps/v1, kind: Deployment, name: web}]
+  placement: {}
+"""
+
+
+@pytest.fixture(scope="module")
+def shell(tmp_path_factory):
+    """The hub's shell. Both members run one pod of the Deployment `web`."""
+    shell = Shell(tmp_path_factory.mktemp("federation"))
+    try:
+        shell.run(*UP, "--profile", "kubernetes", "--dns", "--subnet", SUBNET)
+        with capstan.Federation.connect(directory=shell.folder) as federation:
+            federation.hub.apply(WEB)
+            for name in federation.members:
+                federation[name].wait("pods app=web ready = 1", PATIENCE)
+        yield shell
+    finally:
+        for name in ("dev", "east", "west"):
+            if (shell.home.parent / name).exists():
+                Shell(shell.folder, name).run("down", "--wipe")
+
+
+@pytest.fixture
+def east(shell):
+    return Shell(shell.folder, "east")
+
+
+def test_one_kubeconfig_reaches_the_hub_and_each_member_in_its_own_subnet(shell):
+    kubectl = Kubectl(shell)
+    assert kubectl.run("config", "get-contexts", "-o", "name") == (0, "east\nhub\nwest\n")
+    shows("east", lambda: kubectl.run("get", "clusters", "-l", "tier=a", "-o", "name")[1])
+    subnets = {name: load_spec(shell.home.parent / name).subnet for name in ("dev", "east", "west")}
+    assert len(set(subnets.values())) == 3
+    for name in ("east", "west"):
+        shows(f"127.{subnets[name]}.16.", lambda name=name: kubectl.run("--context", name, "get", "pods", "-owide")[1])
+        assert shell.control("hosts")[f"{name}.kubelet-0"]["ip"] == f"127.{subnets[name]}.1.1"
+
+
+def test_commands_act_on_a_member_under_its_own_names(shell, east):
+    assert east.run("exec", "deploy/web", "--", "hostname").startswith("web-")
+    assert east.run("kill", "scheduler-0") == "scheduler-0 killed\n"
+    states = {name: host["state"] for name, host in shell.control("hosts").items()}
+    assert [name for name, state in states.items() if state == "dead"] == ["east.scheduler-0"]
+    assert {host["name"] for host in east.data("status")["hosts"]} == {n[5:] for n in states if n.startswith("east.")}
+    shell.control("restart", name="east.scheduler-0")
+    assert "became leader" in east.run("logs", "--component", "store-0")
+    assert Layout.of(east.home).is_up()
+    assert any((east.home / "data" / "store-0" / "wal").iterdir())
+
+
+def test_the_status_shows_a_cut_and_a_member_heals_only_its_own_faults(shell, east):
+    with capstan.Federation.connect(directory=shell.folder) as federation:
+        federation.partition("cluster:hub", "cluster:east")
+        federation["west"].isolate("balancer")
+        members = shell.data("federation", "status")["members"]
+        assert {name: each["link"] for name, each in members.items()} == {"east": "cut", "west": "open"}
+        east.run("heal")
+        assert [rule["src"] for rule in shell.control("rules")] == [["west.balancer"]]
+    assert shell.control("rules") == []
+
+
+def test_a_member_does_not_stop_alone(shell, east):
+    assert "federation leave east --stop" in east.run("down", "--wipe", status=1)
+    assert shell.control("hosts")["east.store-0"]["state"] == "running"
+
+
+# The tests from here on change the members.
+
+
+def test_a_member_leaves_and_a_join_that_fails_keeps_its_data(shell):
+    with capstan.Federation.connect(directory=shell.folder) as federation:
+        federation["west"].apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "own"}})
+        federation.leave("west", stop=True, within=PATIENCE)
+        assert not [name for name in shell.control("hosts") if name.startswith("west.")]
+        assert "west" not in (shell.home / "kubeconfig").read_text().split()
+        with pytest.raises(capstan.UsageError, match=r"not accepted its Cluster.*west has not joined"):
+            federation.join("west", labels={"no label": ""})
+        assert federation.members == ("east",)
+
+
+def test_a_federation_goes_on_with_its_data_and_a_wipe_spares_a_cluster_that_has_left(shell):
+    shell.run("federation", "down")
+    with capstan.Federation.up(directory=shell.folder) as federation:
+        assert federation.members == ("east",)
+        assert federation["east"].get("deployment", "web")
+        assert federation["east"].status().hosts["store-0"].boot == 2
+        federation.down(wipe=True)
+    assert [path.name for path in shell.home.parent.glob("[a-z]*")] == ["west"]
+    with capstan.Cluster.up("west", shell.folder, dns=False) as alone:
+        assert alone.get("configmap", "own")
+        assert alone.get("deployment", "web") is None
