@@ -19,16 +19,11 @@ def of_cluster(run: Run, name: str) -> Run:
     if not run.meta.federation:
         return run
     rename, owner = cache(partial(seen_from, name)), cache(cluster_of)
-    clients = run.meta.federation.get("clients") or {}
-
-    def member_of(client: str) -> str:  # the requests of one client that are open together have the names CLIENT.N
-        return str(clients.get(client) or clients.get(client.rpartition(".")[0], HUB))
-
     machines = {rename(host): rename(on) for host, on in run.meta.machines.items() if owner(host) == name}
     alone = replace(
         run,
         meta=replace(run.meta, machines=machines, federation={}),
-        operations=tuple(each for each in run.operations if member_of(each.client) == name),
+        operations=tuple(each for each in run.operations if cluster_of_client(run, each.client) == name),
         strikes=tuple(_renamed_fault(fault, run.meta.machines, rename) for fault in run.strikes),
         records=tuple(_renamed_record(record, rename) for record in run.records if owner(record[2]) == name),
         members={},
@@ -37,6 +32,12 @@ def of_cluster(run: Run, name: str) -> Run:
         return alone
     own = run.members.get(name, _MemberRecord())
     return replace(alone, events=own.events, watches=own.watches, finals=own.finals, gaps=own.gaps, logs=own.logs)
+
+
+def cluster_of_client(run: Run, client: str) -> str:
+    """Returns the cluster that a client used. The requests of a client that are open together are named CLIENT.N."""
+    clients = run.meta.federation.get("clients") or {}
+    return str(clients.get(client) or clients.get(client.rpartition(".")[0], HUB))
 
 
 def _renamed_fault(fault: InjectedFault, hosts: Container[str], rename: Callable[[str], str]) -> InjectedFault:

@@ -11,13 +11,14 @@ from __future__ import annotations
 import bisect
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Literal
 
 from cluster.checkers.clients._requests import Request, interrupted, requests_of
 from cluster.history.record import Operation, freeze
 from cluster.history.run import Run
 from cluster.quantiles import quantile
+from cluster.report._federation import clusters_of
 from cluster.report.fault_bands import Band, fault_bands
 from cluster.report.templates import some_of
 
@@ -150,7 +151,12 @@ def _value(operation: Operation) -> tuple[Any] | None:
 
 
 def availability_rows(run: Run) -> list[AvailabilityRow]:
-    """Rows for each partition, then for the time without one. A request counts in the period in which it was due."""
+    """Rows for each partition, then for the time without one. A request counts in the period in which it was due.
+
+    In a federation each cluster's clients have rows of their own, and the majority is that of their own store."""
+    if run.members:
+        parts = clusters_of(run, journal=False).items()
+        return [replace(row, side=f"{name}, {row.side}") for name, part in parts for row in availability_rows(part)]
     cuts = [
         band for band in fault_bands(run) if band.strike.action in ("partition", "isolate") and not band.strike.error
     ]

@@ -7,14 +7,16 @@ Finds the nodes and workloads; `cluster.checkers.failover_timeline` measures and
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from typing import Any
 
+from cluster._cluster_names import in_world, seen_from
 from cluster.api.meta import condition, controller_of, key_of, labels_of, name_of, uid_of
 from cluster.api.views import pod_node, pod_terminal
 from cluster.checkers.failover_timeline import STEPS, FailoverStep, FailoverTimeline
 from cluster.config import Timing
 from cluster.history.run import Run
+from cluster.report._federation import clusters_of
 from cluster.report.fault_bands import Band, fault_bands
 from cluster.report.messages import Message
 
@@ -66,6 +68,12 @@ def timing_of(run: Run) -> Timing | None:
 
 def node_failovers(run: Run, messages: Sequence[Message] = ()) -> list[NodeFailover]:
     """One for each workload with pods on a node that a fault made NotReady."""
+    if run.members:
+        return [
+            clock
+            for name, part in clusters_of(run, journal=False).items()
+            for clock in _of_member(name, part, messages)
+        ]
     timing = timing_of(run)
     if timing is None or not run.events:
         return []
@@ -76,6 +84,15 @@ def node_failovers(run: Run, messages: Sequence[Message] = ()) -> list[NodeFailo
             for node in _nodes(band, run):
                 found.extend(_of_node(node, objects, band, run, timing, messages))
     return found
+
+
+def _of_member(name: str, run: Run, messages: Sequence[Message]) -> list[NodeFailover]:
+    """Leaves out the faults that stop all masters of the member, since nothing is left to move its pods."""
+    masters = {machine for machine in run.meta.machines.values() if machine.startswith("master-")}
+    strikes = tuple(fault for fault in run.strikes if fault.action != "poweroff" or not masters <= set(fault.targets))
+    renewals = [m._replace(src=seen_from(name, m.src)) for m in messages if m.kind in RENEWALS]
+    found = node_failovers(replace(run, strikes=strikes), renewals)
+    return [replace(clock, node=in_world(name, clock.node)) for clock in found]
 
 
 def _nodes(band: Band, run: Run) -> list[str]:

@@ -7,12 +7,16 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from cluster._cluster_names import HUB, cluster_of, in_world, split
 from cluster.history.run import Run
 from cluster.world.journal import Record
 
 UP, DOWN, PAUSED = "up", "down", "paused"
 _CHANGES: Mapping[str, str] = {"boot": UP, "crash": DOWN, "exit": DOWN, "pause": PAUSED, "resume": UP}
-_COMPONENTS = ("store", "apiserver", "controller-manager", "scheduler", "kubelet", "proxy")
+_COMPONENTS = (
+    *("store", "apiserver", "controller-manager", "scheduler"),
+    *("federation-manager", "federation-agent", "kubelet", "proxy"),
+)
 _MESSAGES = ("send", "deliver", "drop")
 
 
@@ -35,8 +39,9 @@ class HostTimeline:
 
     @property
     def component(self) -> str:
-        head, _, tail = self.name.rpartition("-")
-        return head if tail.isdigit() else self.name
+        plain = split(self.name)[1]
+        head, _, tail = plain.rpartition("-")
+        return head if tail.isdigit() else plain
 
     @property
     def member(self) -> bool:
@@ -54,7 +59,9 @@ class HostTimeline:
 
 
 def host_timelines(run: Run) -> list[HostTimeline]:
-    """All hosts of the run: store, apiservers, controller managers, schedulers, kubelets, proxies, then clients."""
+    """All hosts of the run: store, apiservers, controller managers, schedulers, kubelets, proxies, then clients.
+
+    In a federation they are in this order within each cluster, and the hub comes first."""
     hosts: dict[str, HostTimeline] = {}
 
     def host(name: str) -> HostTimeline:
@@ -70,7 +77,8 @@ def host_timelines(run: Run) -> list[HostTimeline]:
             host(record[6])
         elif _is_host(record, run):
             _add_record(host(record[2]), record)
-    return sorted(hosts.values(), key=_order)
+    clusters = {name: number for number, name in enumerate((HUB, *run.members))}
+    return sorted(hosts.values(), key=lambda each: (clusters.get(cluster_of(each.name), 0), _order(each)))
 
 
 def _is_host(record: Record, run: Run) -> bool:
@@ -85,7 +93,8 @@ def _add_record(host: HostTimeline, record: Record) -> None:
         if not host.life or host.life[-1][1] != _CHANGES[event] or event == "boot":
             host.life.append((time, _CHANGES[event]))
     elif event == "role" and type(data.get("term")) is int:
-        host.roles.append((time, data["term"], str(data.get("role", "")), str(data.get("leader", ""))))
+        leader = in_world(cluster_of(host.name), str(data.get("leader", "")))
+        host.roles.append((time, data["term"], str(data.get("role", "")), leader))
     elif event == "role":
         host.elections.append((time, str(data.get("name", "")), str(data.get("role", "")), str(data.get("holder", ""))))
     elif event == "log":
@@ -106,10 +115,12 @@ def _order(host: HostTimeline) -> tuple[int, str, int, str]:
 
 
 def leaders_by_term(hosts: Iterable[HostTimeline]) -> list[tuple[int, float, str]]:
-    """(term, time of the first record of its leader, leader), in the order of terms."""
-    found: dict[int, tuple[float, str]] = {}
+    """(term, time of the first record of its leader, leader), in the order of terms. Each cluster of a federation has
+    terms of its own."""
+    clusters: dict[str, dict[int, tuple[float, str]]] = {}
     for host in hosts:
         for time, term, role, _ in host.roles:
+            found = clusters.setdefault(cluster_of(host.name), {})
             if role == "leader" and (term not in found or time < found[term][0]):
                 found[term] = (time, host.name)
-    return [(term, *found[term]) for term in sorted(found)]
+    return [(term, *found[term]) for found in clusters.values() for term in sorted(found)]

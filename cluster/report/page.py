@@ -8,9 +8,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import astuple, replace
+from operator import add
 from typing import Any
 
+from cluster._cluster_names import HUB, cluster_of, split
 from cluster.checkers.checker import Verdict
 from cluster.checkers.clients._requests import EXPIRED, interrupted, requests_of
 from cluster.checkers.registry import _grounds_of
@@ -19,6 +21,7 @@ from cluster.documents.composer import Rules
 from cluster.errors import UsageError
 from cluster.history.run import Run
 from cluster.report import (
+    _federation,
     availability,
     column_codec,
     counterexample,
@@ -63,8 +66,14 @@ def render_report(run: Run, verdict: Verdict, limits: Limits | None = None) -> s
     drawn = _counterexample_drawings(run, verdict, limits or Limits())
     explanation = explain(run, verdict)
     header["opens"] = _opening_time(run, explanation, bands)
+    sections = [SECTIONS[0], *([("why", "Why")] if explanation else []), *SECTIONS[1:]]
+    federation = _federation.history_of(run) if run.members else None
+    if federation:
+        header["federation"] = federation.data()
+        sections.insert(sections.index(SECTIONS[2]), ("clusters", "Clusters"))
     values: dict[str, Any] = {
-        "sections": (SECTIONS[0], ("why", "Why"), *SECTIONS[1:]) if explanation else SECTIONS,
+        "sections": sections,
+        "federation": federation,
         "explanation": explanation,
         "kept_logs": len(run.logs),
         "word": _outcome_word(verdict),
@@ -95,7 +104,7 @@ def render_report(run: Run, verdict: Verdict, limits: Limits | None = None) -> s
         "overall": latency.overall(run.operations),
         "ledger": availability.availability_rows(run),
         "clocks": [layout_failover(clock) for clock in failover_clocks.node_failovers(run, sent)],
-        "traffic": _traffic(traffic.traffic(sent, run.operations), timelines),
+        "traffic": _traffic(traffic.traffic(sent, run.operations), timelines, bool(federation)),
         "members": [host for host in timelines if host.member and (host.roles or host.life)],
         "roles": any(host.roles for host in timelines),
         "logs": any(host.logs for host in timelines),
@@ -148,16 +157,24 @@ def run_facts(run: Run) -> list[tuple[str, str]]:
         *([("Kubernetes' programs", ", ".join(dict.fromkeys(meta.programs.values())))] if meta.programs else []),
         ("Timing", meta.profile),
         ("Duration", f"{meta.seconds:.3f} s"),
-        ("Machines", _machines(run)),
+        *(_clusters(run) if run.members else [("Machines", _machines(run))]),
         ("Operations", f"{len(run.operations):,}"),
         ("Phases", ", ".join(steps)),
     ]
     return [(name, value) for name, value in found if value]
 
 
-def _machines(run: Run) -> str:
+def _clusters(run: Run) -> list[tuple[str, str]]:
+    federation = run.meta.federation
+    modes = {name: "pull" if member.get("pull") else "push" for name, member in federation["members"].items()}
+    members = [(f"Member {name}", f"{mode}, {_machines(run, name)}") for name, mode in modes.items()]
+    return [("Hub", _machines(run)), *members, ("Failover of members", "on" if federation.get("failover") else "off")]
+
+
+def _machines(run: Run, cluster: str = HUB) -> str:
     """Those of the cluster by role; the one that only has the run's clients and observer is none of them."""
-    roles = Counter(machine.rpartition("-")[0] for machine in set(run.meta.machines.values()))
+    own = {split(machine)[1] for machine in run.meta.machines.values() if cluster_of(machine) == cluster}
+    roles = Counter(machine.rpartition("-")[0] for machine in own)
     return ", ".join(f"{roles[role]} {role}{'s' * (roles[role] > 1)}" for role in ("master", "worker") if roles[role])
 
 
@@ -197,11 +214,17 @@ def layout_failover(clock: failover_clocks.NodeFailover) -> dict[str, Any]:
     return {"clock": clock, "off": off, "rows": rows, "ticks": [(x(mark), f"{mark:g} s") for mark in marks]}
 
 
-def _traffic(found: traffic.Traffic, timelines: Sequence[hosts.HostTimeline]) -> dict[str, Any]:
+def _traffic(found: traffic.Traffic, timelines: Sequence[hosts.HostTimeline], federated: bool) -> dict[str, Any]:
     """The rows of the tables, most messages first."""
     members = {host.name for host in timelines if host.member}
     links = {f"{src} to {dst}": count for (src, dst), count in found.links.items()}
+    clusters: dict[str, traffic.Count] = {}
+    for (src, dst), count in found.links.items() if federated else ():
+        a, b = cluster_of(src), cluster_of(dst)
+        name = f"within {a}" if a == b else f"{a} to {b}"
+        clusters[name] = traffic.Count(*map(add, astuple(clusters.get(name, traffic.Count())), astuple(count)))
     return {
+        "clusters": traffic.ranked(clusters),
         "total": found.total,
         "answered": found.answered,
         "between": sum(c.sent for (src, dst), c in found.links.items() if src in members and dst in members),

@@ -10,6 +10,7 @@ import math
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from cluster._cluster_names import HUB, cluster_of
 from cluster.api.meta import condition, deleting, key_of
 from cluster.api.views import pod_node, pod_phase, pod_ready
 from cluster.checkers.kubernetes.containers import container_runs
@@ -128,9 +129,10 @@ def api_writes(run: Run) -> list[list[Any]]:
         if record[4] != "write" or not isinstance(record[5], Mapping):
             continue
         data = record[5]
-        message = data.get("message")
+        message, key = data.get("message"), str(data.get("key", ""))
+        key = _in_cluster(cluster_of(record[2]) if run.members else HUB, key)
         found.append([
-            record[0], record[2], str(data.get("kind", "")), str(data.get("key", "")), str(data.get("revision", "")),
+            record[0], record[2], str(data.get("kind", "")), key, str(data.get("revision", "")),
             str(data.get("verb", "")), str(data.get("user", "")),
             list(message) if isinstance(message, list | tuple) and len(message) == 3 else None,
         ])  # fmt: skip
@@ -152,6 +154,22 @@ def object_histories(events: Iterable[ObjectEvent]) -> list[dict[str, Any]]:
         revision = str(event.object.get("metadata", {}).get("resourceVersion", ""))
         history["changes"].append([event.time, revision, None if event.type == "DELETED" else summarize_object(event)])
     return [found[place] for place in sorted(found)]
+
+
+def _in_cluster(cluster: str, name: str) -> str:
+    return name if cluster == HUB or not name else f"{cluster}.{name}"
+
+
+def _objects_of_all_clusters(run: Run) -> list[dict[str, Any]]:
+    """Returns the histories, in which the keys of a member's objects and its pods' nodes begin with its name."""
+    found = object_histories(run.events)
+    for name, member in run.members.items():
+        for history in object_histories(member.events):
+            for _, _, what in history["changes"] if history["kind"] == "Pod" else ():
+                if what:
+                    what["node"] = _in_cluster(name, what["node"])
+            found.append(history | {"key": _in_cluster(name, history["key"])})
+    return [history | {"kind": history["kind"].partition(".")[0]} for history in found]  # as in `api_writes`
 
 
 def summarize_object(event: ObjectEvent) -> Any:
@@ -196,14 +214,14 @@ def build_page_data(
         "bands": [band.data() for band in bands],
         "phases": [[name, *span] for name, span in meta.phases.items()],
         "moments": [[m.time, m.text, m.place, m.outcome] for m in run.moments],
-        "hosts": [_host(host) for host in hosts],
+        "hosts": [_host(host) | ({"cluster": cluster_of(host.name)} if run.members else {}) for host in hosts],
         "terms": [list(term) for term in leaders_by_term(hosts)],
         "series": plots.data(),
         "containers": [
             [c.uid, c.name, c.node, c.since, None if math.isinf(c.until) else c.until] for c in container_runs(run)
         ],
         "writes": api_writes(run),
-        "objects": object_histories(run.events),
+        "objects": _objects_of_all_clusters(run),
     }
     tables: Tables = {
         "operations": operations_table(run.operations, header),

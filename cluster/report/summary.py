@@ -10,7 +10,7 @@ from cluster.checkers.clients._requests import by_group, format_answers, interru
 from cluster.checkers.numbers import percent
 from cluster.checkers.registry import _grounds_of
 from cluster.history.run import Run
-from cluster.report import latency, templates
+from cluster.report import _federation, latency, templates
 from cluster.report._explanation import explanation_lines
 from cluster.report._printable import printable
 from cluster.report.fault_bands import fault_bands
@@ -22,6 +22,7 @@ SENTENCES = 4
 """Most sentences shown for one check; the report has all."""
 _GROUPS = 8
 """Most lines for single workloads and sites. Those with the smallest share of answers are shown."""
+_PERIODS = 8
 _SHORT_ERROR = 80
 """Most characters of an error that is easier to read again than to look up."""
 
@@ -45,7 +46,8 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     head += [f"not real: {sentence}" for sentence in verdict.caveats]
     if not meta.complete and not _could_not_start(verdict):
         head.append(f"the run did not finish: {meta.problem or 'it was interrupted'}")
-    rest = [*_faults(run), *_operations(run), *_failed_conditions(run, verdict), *explanation_lines(run, verdict)]
+    rest = [*_faults(run), *_members(run), *_operations(run), *_failed_conditions(run, verdict)]
+    rest += explanation_lines(run, verdict)
     if meta.replay:
         rest.append(f"replay: {meta.replay}")
     # That a check is unknown says nothing new about a run that could not start.
@@ -98,6 +100,17 @@ def _faults(run: Run) -> list[str]:
         until = "the end" if band.open else f"{band.until:.1f} s"
         lines.append(f"  {band.since:.1f} s to {until}  {band.strike.name or band.strike.action}: {band.sentence}")
     return ["faults:", *lines] if lines else []
+
+
+def _members(run: Run) -> list[str]:
+    """Returns the times in which a member was not Ready for the hub, or did not run what the hub had placed."""
+    periods = _federation.history_of(run).periods() if run.members else []
+    lines = []
+    for each in periods[:_PERIODS]:
+        until = "the end" if each.until is None else f"{each.until:.1f} s"
+        lines.append(f"  {each.since:.1f} s to {until}  {each.cluster}: {each.text}")
+    more = [f"  and {len(periods) - _PERIODS} more"] if len(periods) > _PERIODS else []
+    return ["members:", *lines, *more] if lines else []
 
 
 def _operations(run: Run) -> list[str]:

@@ -28,6 +28,7 @@ SCRIPTS = (
     "details.js",
     "state.js",
     "crowd.js",
+    "clusters.js",
     "map.js",
     "network.js",
     "player.js",

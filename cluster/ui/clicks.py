@@ -42,8 +42,8 @@ class _InShellQuotes(yaml.SafeDumper):
 
 
 def read_click(entry: Mapping[str, Any], shape: ClusterShape) -> Step:
-    """`entry`: {ACTION: its fields, "for": DURATION}. UsageError with all that is wrong."""
-    actions = [key for key in entry if key != "for"]
+    """`entry`: {ACTION: its fields, "for": DURATION, "cluster": MEMBER}. UsageError with all that is wrong."""
+    actions = [key for key in entry if key not in ("for", "cluster")]
     if len(actions) != 1 or actions[0] not in OFFERED:
         raise UsageError("not an action of the page", place="entry", remedy=f"one of {', '.join(OFFERED)}")
     step = _injector.read(entry, shape).timeline[0]
@@ -71,7 +71,7 @@ def kubectl_line(cluster: str, *words: str) -> str:
 
 def command_of(entry: Mapping[str, Any], step: Step, cluster: str, file: str = "") -> str:
     """`file`: from which the objects of an `apply` are."""
-    args = step.args
+    args, cluster = step.args, step.cluster or cluster
     where = ("-n", args["namespace"]) if args.get("namespace", "default") != "default" else ()
     if step.action == "scale":
         return kubectl_line(cluster, "scale", args["object"], f"--replicas={args['replicas']}", *where)
@@ -97,7 +97,7 @@ def portable(step: Step, picture: Picture, pod: Object | None = None) -> dict[st
 
 def _by_name(step: Step, picture: Picture, pod: Object | None) -> dict[str, Any]:
     """Returns the entry for a run in which the same member leads the store, but other components may be elected."""
-    entry = step_to_dict(replace(step, lasting=0.0))
+    entry = step_to_dict(replace(step, lasting=0.0, cluster=""))
     labels = [f"{k}={v}" for k, v in labels_of(pod or {}).items() if not k.endswith(("-hash", "-uid", "-generation"))]
     owner = controller_of(pod) if pod else None
     if step.action == "delete" and labels and owner and owner["kind"] != "StatefulSet":
@@ -151,6 +151,8 @@ def _kept(time: float, step: Step, picture: Picture, pod: Object | None, command
     """Returns a click in both of the forms between which the draft chooses."""
     named, leader = _by_name(step, picture, pod), picture.values.get("headline", {}).get("leader", "")
     by_role, masters = portable(step, picture, pod), _masters_in(named, picture)
+    if step.cluster:  # the draft moves only the lead of the hub's store
+        return Click(time, {**by_role, "cluster": step.cluster}, "", command, step.lasting)
     return Click(time, by_role, "", command, step.lasting, named, masters, leader)
 
 

@@ -3,20 +3,28 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
+from typing import Any
 
 from cluster._admin.component_logs import ComponentLog
 from cluster._admin.context import LiveContext
 from cluster._admin.session import Session, hides_faults
+from cluster._cluster_names import HUB
 from cluster.addresses import machine_ip, split_machine
+from cluster.api._federation import names
 from cluster.errors import StatusError, UsageError
+from cluster.experiments.context import RunContext
 from cluster.gym import _moves
+from cluster.report._beliefs import HUB_KINDS
 from cluster.rpc import Rpc
-from cluster.scenario.model import ClusterShape
+from cluster.scenario.model import ClusterShape, _MemberShape
 from cluster.scenario.semantics import POD_ADDONS
 from cluster.ui._requests import Requests
+from cluster.ui._world_picture import WorldPicture
 from cluster.ui.clients import Clients
 from cluster.ui.network import Fault
 from cluster.ui.picture import _HIDDEN, Picture
@@ -29,6 +37,20 @@ from cluster.world.proc.world import STATES
 TICK = 0.1
 """Seconds between two looks at the journals."""
 STATUS_TIMEOUT = 1.0
+_POLICIES = (
+    *(names.PROPAGATION_POLICY, names.CLUSTER_PROPAGATION_POLICY),
+    *(names.OVERRIDE_POLICY, names.CLUSTER_OVERRIDE_POLICY),
+)
+"""A scenario from a hub's page begins with the objects of these kinds too."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Observed:
+    """The watches and the requests of one cluster. Those of a member run in a `task` of their own."""
+
+    watches: Watches
+    requests: Requests
+    task: asyncio.Task[None] | None = None
 
 
 class Connection:
@@ -39,15 +61,18 @@ class Connection:
     def __init__(
         self, session: Session, rpc: Rpc, picture: Picture, publish: Callable[[float], None], on_end: Callable[[], None]
     ) -> None:
+        assert isinstance(picture, WorldPicture)
         self.session = session
         self.rpc = rpc
         self.world = session.world
         self.context = LiveContext(session)
         self.strikes = Strikes(self.context, self.world, on_end)
         self.clients = Clients(self.context, picture)
-        self.watches = Watches(self.context.api_client(rpc), picture, session.spec.timing, self.world.time)
+        more = (*HUB_KINDS, *_POLICIES) if session.spec.federation else ()
+        self.watches = Watches(self.context.api_client(rpc), picture, session.spec.timing, self.world.time, more)
         self._requests = Requests(self.watches.cache, picture, self.world.layout.network, self._sources)
-        self._picture = picture
+        self._picture: WorldPicture = picture
+        self._members: dict[str, _Observed] = {}
         self._publish = publish
         self._tail = JournalTail()
         self._journals: list[Path] = []
@@ -64,17 +89,46 @@ class Connection:
         spec, numbers = self.context.spec, [split_machine(name)[1] for name in self.context.workers_ever]
         masters, engine = max(spec.masters, len(self.context.members)), spec.engine.replace("etcd", "raft")
         addons = tuple(name for name in spec.addons if name not in POD_ADDONS)
-        return ClusterShape(
+        shape = ClusterShape(
             "cluster", masters, max(numbers, default=-1) + 1, spec.zones, spec.profile, engine, addons=addons
         )
+        if spec.federation is None:
+            return shape
+        members = {}
+        for name, member in spec.federation.members.items():
+            if name in self._picture.beliefs.clusters:
+                own = self.context._in(name).spec
+                members[name] = _MemberShape(replace(member, masters=own.masters, workers=own.workers))
+        return replace(shape, members=members, failover=spec.federation.failover)
 
-    def _sources(self) -> dict[str, str]:
+    def _in(self, cluster: str) -> _Observed:
+        """Returns the watches and requests of a member, or without a name those of the cluster itself."""
+        if cluster in ("", HUB):
+            return _Observed(self.watches, self._requests)
+        if cluster not in self._members:
+            raise UsageError(f"there is no member {cluster!r}", remedy=f"one of {', '.join((HUB, *self._members))}")
+        return self._members[cluster]
+
+    async def _follow_members(self, group: asyncio.TaskGroup) -> None:
+        """Watches the members that have been added, from a machine that belongs to no cluster, and leaves the gone."""
+        for name in self._members.keys() - self._picture.parts:
+            if task := self._members.pop(name).task:
+                task.cancel()
+        for name, picture in list(self._picture.parts.items()):
+            if name not in self._members:
+                context, take = self.context._in(name), partial(self._picture.member_object, name)
+                client = context.api_client((await context.client()).rpc)
+                watches = Watches(client, picture, context.spec.timing, self.world.time, (), take)
+                requests = Requests(watches.cache, picture, self.world.layout.network, partial(self._sources, name))
+                self._members[name] = _Observed(watches, requests, group.create_task(_run_both(watches, requests)))
+
+    def _sources(self, cluster: str = "") -> dict[str, str]:
         """Returns the address of each worker that is not known to be off."""
-        picture = self._picture
+        picture, context = self._picture.of(cluster), self.context._in(cluster)
         on = {
             machine for host, machine in picture.machine_of.items() if picture.values[f"host/{host}"]["state"] != "down"
         }
-        return {name: machine_ip(self.context.spec.subnet, name) for name in self.context.workers if name in on}
+        return {name: machine_ip(context.spec.subnet, name) for name in context.workers if name in on}
 
     async def run(self) -> None:
         """Until it is cancelled, or the cluster ends. Either way the faults of clicks are undone."""
@@ -82,7 +136,8 @@ class Connection:
             seen = await self._catch_up()
             self._picture.put("problem", None)
             async with asyncio.TaskGroup() as group:
-                group.create_task(self._follow_supervisor(seen))
+                await self._follow_members(group)
+                group.create_task(self._follow_supervisor(seen, group))
                 for work in (self._follow_journals, self._each_second, self._expire, self.watches.run):
                     group.create_task(work())
                 for work in (self.clients.run, self._requests.run, self._date_election):
@@ -104,9 +159,17 @@ class Connection:
             await self.refresh()
         finally:
             self._picture._catching_up = False
+        values = self._picture.world_states()
+        self._note_power([each for each in events if values.get(each["data"].get("machine")) == {"down"}])
         await self._ask_members()
         self._show_round()
         return seen
+
+    def _note_power(self, events: Sequence[Mapping[str, Any]]) -> None:
+        """Passes on which machines have lost power, since no kubelet records the end of their containers."""
+        for event in events:
+            if event["event"] == "poweroff":
+                self._picture.beliefs.record(event["data"]["machine"], "poweroff", {})
 
     async def _date_election(self) -> None:
         """Looks up in its log when the leader that a new connection has found was elected."""
@@ -134,8 +197,9 @@ class Connection:
         picture.concealed = self.in_gym
         picture.engine = self.context.spec.engine
         picture.put("cluster", {"name": self.session.name, "engine": picture.engine, "gym": picture.concealed})
+        picture.set_members(self.context._member_names if self.context.spec.federation else None)
         picture.faults(now, faults)
-        for name in picture.machine_of.keys() - hosts:
+        for name in picture.world_machines().keys() - hosts:
             picture.remove_host(name)
         for name, host in hosts.items():
             lab = host.get("lab", {})
@@ -155,15 +219,17 @@ class Connection:
             await self.world.call("leash", end=leash)
         return faults
 
-    async def _follow_supervisor(self, seen: int) -> None:
+    async def _follow_supervisor(self, seen: int, group: asyncio.TaskGroup) -> None:
         """`refresh` wakes every process, so it is not called while nothing happens."""
         while True:
             events, seen = await self.world.events(seen, 1.0)
             if events:
                 self.strikes._note(events)
+                self._note_power(events)
                 self.context.reload()
             if events or self._counting or self.in_gym != self._picture.concealed:
                 await self.refresh()
+            await self._follow_members(group)
 
     async def _follow_journals(self) -> None:
         while True:
@@ -189,7 +255,11 @@ class Connection:
             await self.strikes.expire()
 
     async def _ask_members(self) -> None:
-        store, picture = await self.context.store(), self._picture
+        known = [context for context in self.context._clusters() if context._cluster in (HUB, *self._picture.parts)]
+        await asyncio.gather(*(self._ask_store(context, self._picture.of(context._cluster)) for context in known))
+
+    async def _ask_store(self, context: RunContext, picture: Picture) -> None:
+        store = await context.store()
 
         async def ask(name: str) -> None:
             fields = {"role": "silent"}
@@ -197,14 +267,20 @@ class Connection:
                 with suppress(StatusError):
                     fields = (await store.status(name, timeout=STATUS_TIMEOUT))._asdict()
                     del fields["name"]
-            picture.records(self.world.time(), self._tail.read())  # what is older than the answer comes first
+            self._picture.records(self.world.time(), self._tail.read())  # what is older than the answer comes first
             picture._catching_up = not self._leader_found.is_set()  # on a busy machine it may not answer at first
             picture.member(self.world.time(), name, **fields)
             picture._catching_up = False
-            if fields["role"] == "leader":
+            if fields["role"] == "leader" and picture is self._picture:
                 self._leader_found.set()
 
         own = [name for name in picture.machine_of if name.startswith("store-")]
-        for name in own or self.context.members:
+        for name in own or context.members:
             picture.member(self.world.time(), name)
-        await asyncio.gather(*map(ask, own or self.context.members))
+        await asyncio.gather(*map(ask, own or context.members))
+
+
+async def _run_both(watches: Watches, requests: Requests) -> None:
+    async with asyncio.TaskGroup() as group:
+        group.create_task(watches.run())
+        group.create_task(requests.run())

@@ -14,6 +14,7 @@ from cluster.documents.dumper import Dumper
 from cluster.scenario import reader
 from cluster.scenario.model import ClusterShape
 from cluster.scenario.sections import FORMAT
+from cluster.scenario.writer import _member
 from cluster.units import format_duration
 
 LEAD_IN = 3.0
@@ -69,7 +70,7 @@ class Draft:
         for click in clicks:
             origin = max(origin, click.time - end - LONGEST_PAUSE)
             at = click.time - origin
-            if not by_role and click.leader != leader and (not entries or at - end >= _CALM):
+            if not by_role and click.leader not in ("", leader) and (not entries or at - end >= _CALM):
                 leader = click.leader
                 entries += self._make_leader(leader, at)
             end = max(end, at + click.lasting)
@@ -95,6 +96,9 @@ class Draft:
     def text(self, name: str = NAME) -> str:
         shape, (timeline, end) = self.shape, self.timeline()
         cluster = {key: getattr(shape, key) for key in ("masters", "workers", "engine", "profile", "zones", "objects")}
+        if shape.members is not None:
+            members = {name: _member(member) for name, member in shape.members.items()}
+            cluster |= {"workers": (), "members": members, "failover": shape.failover}
         more = f", and {len(self.clicks) - 1} more" if len(self.clicks) > 1 else ""
         data = {
             "capstan": FORMAT,

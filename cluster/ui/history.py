@@ -17,7 +17,7 @@ ENTRY_BYTES = 150
 """What Python needs for one entry besides its text."""
 MAX_MARKS = 300
 GONE = b"null"
-_MARKED = ("strike", "heal", "election")
+_MARKED = ("strike", "heal", "election", "belief")
 
 State = dict[str, bytes]
 

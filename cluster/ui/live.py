@@ -15,15 +15,16 @@ import yaml
 from cluster._admin.component_logs import ComponentLog
 from cluster._admin.objects.pods import container_of, kubelet_of
 from cluster._admin.session import Session, folder
+from cluster._cluster_names import HUB, in_world
 from cluster.documents.dumper import Dumper
 from cluster.errors import StatusError, UsageError
 from cluster.experiments._injector import describe_missed, out_of_reach
-from cluster.scenario.model import Step
+from cluster.scenario.model import ClusterShape, Step
 from cluster.ui import clicks, objects
-from cluster.ui.connection import Connection
+from cluster.ui._world_picture import WorldPicture
+from cluster.ui.connection import _POLICIES, Connection
 from cluster.ui.draft import Click, Draft
 from cluster.ui.history import History, encode
-from cluster.ui.picture import Picture
 from cluster.ui.strikes import OWN
 from cluster.world.proc.layout import Layout
 
@@ -37,7 +38,7 @@ class Live:
     def __init__(self, name: str, notify: Callable[[], None]) -> None:
         self.name = name
         self.layout = Layout.of(folder(name))
-        self.picture = Picture()
+        self.picture = WorldPicture()
         self.history = History()
         self.draft = Draft()
         self._notify = notify
@@ -63,7 +64,8 @@ class Live:
         while True:
             try:
                 if not self.layout.is_up():
-                    remedy = f"start it with `{clicks.command_line(self.name, 'up')}`"
+                    words = ("federation", "up") if self.layout._members() else ("up",)
+                    remedy = f"start it with `{clicks.command_line(self.name, *words)}`"
                     raise UsageError(f"Cluster {self.name} is not up", remedy=remedy)
                 async with Session(self.name, observer=True) as session:
                     rpc = await session.rpc()
@@ -112,20 +114,22 @@ class Live:
         step = clicks.read_click(entry, await connection.context._shape())
         if step.action == "heal":
             return await self.heal()
-        before = [] if self.draft.clicks else [o for kind in objects.KEPT for o in connection.watches.cache.list(kind)]
+        before = None if self.draft.clicks else self._shape_with_objects()
         command = clicks.command_of(entry, step, self.name, file)
         if step.action == "apply":
             click = Click(connection.world.time(), dict(entry), "", command)
         else:
-            click = clicks._kept(connection.world.time(), step, picture, self._pod_hit_by(step), command)
+            click = clicks._kept(
+                connection.world.time(), step, picture.of(step.cluster), self._pod_hit_by(step), command
+            )
         result = await connection.strikes.strike(step, click)
         click.text = result.name
         connection.rpc.host.note("click", {"command": command})
         # Starting a process again ends the fault that stopped it, which the scenario has as that entry's `for`.
         mends = step.action in ("resume", "poweron", "restart") and (bool(result.hits) or not result.rules)
         if not mends and (not result.hits or any(row[2] for row in result.hits)):
-            if not self.draft.clicks:
-                self.draft._begin(replace(connection.shape(), objects=tuple(objects.manifests(before))))
+            if before and not self.draft.clicks:
+                self.draft._begin(before)
             self.draft.clicks.append(click)
         if result.undo is None:
             picture.event(click.time, "step", result.name, origin="this page")
@@ -135,8 +139,20 @@ class Live:
         self.draft_changed()
         return {"text": "; ".join([result.name, *describe_missed(out_of_reach(result.hits))]), "command": command}
 
+    def _shape_with_objects(self) -> ClusterShape:
+        shape = self.connection.shape()
+
+        def made_in(cluster: str, *more: str) -> tuple[dict[str, Any], ...]:
+            cache = self.connection._in(cluster).watches.cache
+            return tuple(objects.manifests(obj for kind in (*objects.KEPT, *more) for obj in cache.list(kind)))
+
+        if shape.members is None:
+            return replace(shape, objects=made_in(HUB))
+        members = {name: replace(member, objects=made_in(name)) for name, member in shape.members.items()}
+        return replace(shape, objects=made_in(HUB, *_POLICIES), members=members)
+
     def _pod_hit_by(self, step: Step) -> objects.Object | None:
-        cache, args = self.connection.watches.cache, step.args
+        cache, args = self.connection._in(step.cluster).watches.cache, step.args
         if step.action == "delete" and args["kind"].lower() == "pod":
             return cache.get("Pod", args.get("namespace", "default"), args.get("name", ""))
         if (targets := args.get("targets")) and (term := targets[0].included[0]).role == "pod":
@@ -160,33 +176,37 @@ class Live:
         text = "healed" if ids else "nothing to heal"
         return {"text": "healed what this page broke" if connection.in_gym else text, "command": command}
 
-    def _object(self, id: str) -> dict[str, Any]:
-        if f"object/{id}" in self.picture.values and (obj := self.connection.watches.cache.get(*id.split("/", 2))):
+    def _object(self, id: str, member: str) -> dict[str, Any]:
+        cache = self.connection._in(member).watches.cache
+        if f"object/{id}" in self.picture.of(member).values and (obj := cache.get(*id.split("/", 2))):
             return obj
         raise UsageError("it does not exist (any more)", place=id)
 
-    def manifest(self, id: str) -> str:
-        obj = self._object(id)
+    def manifest(self, id: str, _member: str = "") -> str:
+        obj = self._object(id, _member)
         metadata = {key: value for key, value in obj["metadata"].items() if key != "managedFields"}
         return yaml.dump({**obj, "metadata": metadata}, Dumper=Dumper, allow_unicode=True)
 
-    async def log(self, source: str, container: str) -> dict[str, str]:
+    async def log(self, source: str, container: str, _member: str = "") -> dict[str, str]:
         """`source`: a host, or the id of a pod."""
-        if source in self.picture.machine_of:
-            if source not in self._logs:
-                self._logs[source] = ComponentLog(self.layout, source, journal=False), deque(maxlen=LOG_LINES)
-            log, lines = self._logs[source]
+        own = _member if _member in self.picture.parts else self.name
+        if (host := in_world(_member or HUB, source)) in self.picture.world_machines():
+            if host not in self._logs:
+                layout = self.layout if own == self.name else Layout.of(folder(own))
+                self._logs[host] = ComponentLog(layout, source, journal=False), deque(maxlen=LOG_LINES)
+            log, lines = self._logs[host]
             lines.extend(text for _, text in log.new_lines())
-            command = clicks.command_line(self.name, "logs", "--component", source)
+            command = clicks.command_line(own, "logs", "--component", source)
             return {"text": "\n".join(lines)[-LOG_BYTES:], "command": command}
         if not source.startswith("Pod/"):
             raise UsageError("it has no log", place=source, remedy="a pod, or a process of the cluster")
-        pod, (_, namespace, name) = self._object(source), source.split("/", 2)
+        pod, (_, namespace, name) = self._object(source, _member), source.split("/", 2)
         container, data = container_of(pod, container), b""
         body = {"namespace": namespace, "pod": name, "container": container, "tail": LOG_LINES}
+        kubelet = in_world(_member or HUB, kubelet_of(pod))
         try:
-            await self.connection.session.require_running(kubelet_of(pod))
-            stream = self.connection.rpc.stream(kubelet_of(pod), "kubelet.logs", body)
+            await self.connection.session.require_running(kubelet)
+            stream = self.connection.rpc.stream(kubelet, "kubelet.logs", body)
             async with asyncio.timeout(LOG_TIMEOUT), stream as chunks:
                 async for chunk in chunks:
                     data = (data + chunk)[-LOG_BYTES:]
@@ -196,13 +216,16 @@ class Live:
             raise UsageError(
                 f"{kubelet_of(pod)} does not answer"
             ) from None  # whether it is dead or frozen is the riddle
-        command = clicks.kubectl_line(self.name, "logs", name, "-c", container, "-n", namespace)
+        command = clicks.kubectl_line(own, "logs", name, "-c", container, "-n", namespace)
         return {"text": data.decode(errors="replace"), "command": command}
 
     def summary(self) -> dict[str, Any]:
         values = self.picture.values
         found = {key: values.get(key) for key in ("headline", "problem", "cluster")}
+        if "federation" in values:
+            found |= {"headline": values["federation"]["headline"], "members": list(self.picture.parts)}
+        pictures = (self.picture, *self.picture.parts.values())
         for word, prefix in (("nodes", "object/Node/"), ("pods", "object/Pod/")):
-            tones = [value["tone"] for key, value in values.items() if key.startswith(prefix)]
+            tones = [value["tone"] for each in pictures for key, value in each.values.items() if key.startswith(prefix)]
             found[word] = f"{tones.count('ok')} of {len(tones)}"
         return found | {"name": self.name, "faults": [v["text"] for k, v in values.items() if k.startswith("fault/")]}

@@ -6,9 +6,20 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from cluster.api import views
+from cluster.api._federation import names
 from cluster.api._placeholders import marked_status, placeholder_images
 from cluster.api.core.printers import pod_status
-from cluster.api.meta import condition, controller_of, deep_copy, deleting, name_of, namespace_of, owners_of
+from cluster.api.meta import (
+    condition,
+    controller_of,
+    deep_copy,
+    deleting,
+    labels_of,
+    name_of,
+    namespace_of,
+    owners_of,
+    uid_of,
+)
 
 Object = Mapping[str, Any]
 SCALED = ("Deployment", "StatefulSet", "ReplicaSet")
@@ -96,6 +107,7 @@ def _pod(pod: Object, spec: Object, status: Object) -> dict[str, Any]:
         containers.append([container["name"], container.get("image", ""), state, now.get("restartCount", 0)])
     text = marked_status(text, pod)
     found = {"status": text, "tone": tone, "node": spec.get("nodeName") or "", "containers": containers}
+    found["uid"] = uid_of(pod)
     if status.get("phase") == "Failed":
         found["ended"] = True
     if placeholder_images(pod):
@@ -110,12 +122,21 @@ def manifests(objects: Iterable[Object]) -> list[dict[str, Any]]:
         for obj in objects
         if not (owners_of(obj) or deleting(obj) or (obj["kind"], name_of(obj)) in BUILT_IN)
         and (namespace_of(obj) or name_of(obj)) not in SYSTEM
+        and not _is_of_federation(obj)
     ]
+
+
+def _is_of_federation(obj: Object) -> bool:
+    """Returns whether the controllers of a federation have made it: a copy, an import, or a namespace for Works."""
+    labels, namespace = labels_of(obj), namespace_of(obj) or name_of(obj)
+    return "karmada.io/managed" in labels or names.IMPORTED_SERVICE in labels or namespace.startswith("karmada-")
 
 
 def _manifest(obj: Object) -> dict[str, Any]:
     found: dict[str, Any] = deep_copy({key: value for key, value in obj.items() if key != "status"})
     found["metadata"] = {k: v for k, v in found["metadata"].items() if k in ("name", "namespace", "labels")}
+    if labels := found["metadata"].get("labels"):  # a policy's claim names its uid, which is another in a new hub
+        found["metadata"]["labels"] = {k: v for k, v in labels.items() if not k.endswith("karmada.io/permanent-id")}
     spec = found.get("spec", {})
     if obj["kind"] == "Service" and spec.get("clusterIP") != "None":
         spec.pop("clusterIP", None)

@@ -11,7 +11,8 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
-from cluster._admin.session import SPEC, STATE
+from cluster._admin.session import SPEC, STATE, folder
+from cluster._cluster_names import HUB
 from cluster.checkers.registry import CHECKS
 from cluster.errors import UsageError
 from cluster.gym import _moves
@@ -24,6 +25,7 @@ from cluster.ui.clicks import apply_entry
 from cluster.ui.history import State, embedded, encode
 from cluster.ui.live import Live
 from cluster.ui.runs import Runs, catalogue, recording
+from cluster.world.proc.layout import Layout
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +44,8 @@ class Body:
     world: str = "sim"
     seed: int | None = None
     on: bool = False
+    member: str = ""
+    """The member of a federation that it is about."""
 
 
 Operation = Callable[[Body], Awaitable[Any]]
@@ -62,7 +66,7 @@ class Operations:
             "known-checks": self._known_checks,
             "gym-words": self._gym_words,
             "manifest": self._manifest,
-            "log": lambda body: self.live(body.cluster).log(body.id, body.name),
+            "log": lambda body: self.live(body.cluster).log(body.id, body.name, body.member),
         }
         self.changing: dict[str, Operation] = {
             "strike": self._strike,
@@ -82,12 +86,19 @@ class Operations:
         return sorted({self._first, *(name for name in found if re.fullmatch(r"[\w-]+", name))})
 
     def live(self, name: str) -> Live:
+        """Returns the page of a cluster. That of a federation's member is a part of its hub's."""
         name = name or self._first
+        if name not in self._clusters and name not in self._names():
+            raise UsageError(f"there is no cluster {name!r} here", remedy=f"one of {', '.join(self._names())}")
+        if self._member(name):
+            name = Layout.of(folder(name))._world.root.name
         if name not in self._clusters:
-            if name not in self._names():
-                raise UsageError(f"there is no cluster {name!r} here", remedy=f"one of {', '.join(self._names())}")
             self._clusters[name] = Live(name, self._notify)
         return self._clusters[name]
+
+    def _member(self, name: str) -> str:
+        """Returns the name of a cluster if it is a member of a federation, and otherwise ""."""
+        return Layout.of(folder(name or self._first))._member
 
     def state(self, live: Live) -> State:
         """All that a page is sent without asking."""
@@ -106,7 +117,7 @@ class Operations:
         return {"state": embedded(history.at(body.time)), "span": history.span() | {"timeline": timeline}}
 
     async def _overview(self, body: Body) -> list[dict[str, Any]]:
-        found = [self.live(name) for name in self._names()]
+        found = list(dict.fromkeys(map(self.live, self._names())))
         for live in found:
             live.open()
         return [live.summary() for live in found]
@@ -115,12 +126,14 @@ class Operations:
         return {name: check.doc for name, check in sorted(CHECKS.items())}
 
     async def _manifest(self, body: Body) -> dict[str, str]:
-        return {"text": self.live(body.cluster).manifest(body.id)}
+        return {"text": self.live(body.cluster).manifest(body.id, body.member)}
 
     async def _strike(self, body: Body) -> dict[str, str]:
         """An `entry`, or the `text` of the manifest `name`."""
         file = "" if body.entry else body.name or "manifest.yaml"
         entry = body.entry or apply_entry(body.text, file)
+        if body.member not in ("", HUB) and "heal" not in entry:
+            entry = {**entry, "cluster": body.member}
         if not body.run:
             return await self.live(body.cluster).click(entry, file)
         job = await self.runs.branch(body.run, body.time, entry)
@@ -137,7 +150,7 @@ class Operations:
         self.live(body.cluster).connection.clients.switch(body.on)
 
     async def _switch_requests(self, body: Body) -> None:
-        self.live(body.cluster).connection._requests.switch(body.id, body.on)
+        self.live(body.cluster).connection._in(body.member).requests.switch(body.id, body.on)
 
     async def _gym_words(self, body: Body) -> dict[str, Any]:
         return {"causes": {name: asdict(cause) for name, cause in gym_catalogue().causes.items()}, "parts": PARTS}

@@ -237,10 +237,12 @@ class Picture:
         known = (self.values.get(f"object/Node//{machine}") for machine in sorted(set(self.machine_of.values())))
         nodes = [node for node in known if node]
         not_ready = [node["name"] for node in nodes if node["tone"] != "ok"]
-        troubles = ["No apiserver sends news."] if "silence" in self.values else self._application.troubles()
         zones = {node["name"]: node["zone"] for node in nodes}
         self.put("sides", sides)
-        self.put("headline", explain.headline(sides, len(self._faults), not_ready, troubles, zones))
+        self.put("headline", explain.headline(sides, len(self._faults), not_ready, self._troubles(), zones))
+
+    def _troubles(self) -> list[str]:
+        return ["No apiserver sends news."] if "silence" in self.values else self._application.troubles()
 
     def _mark_cut(self, members: dict[str, dict[str, Any]]) -> None:
         """Marks the members that cannot hear the leader of their side, or cannot answer it."""

@@ -9,11 +9,14 @@ from dataclasses import replace
 from functools import partial
 from itertools import permutations
 
+from cluster._cluster_names import cluster_of, split
 from cluster.checkers.clients._requests import requests_of
+from cluster.history._members import cluster_of_client
 from cluster.history.record import Operation
 from cluster.history.run import InjectedFault, Run
 from cluster.topology import PORTS
 from cluster.ui import ledger
+from cluster.ui._world_picture import WorldPicture
 from cluster.ui.history import History
 from cluster.ui.network import EFFECTS, Fault
 from cluster.ui.picture import Picture
@@ -49,11 +52,16 @@ def history_of(run: Run) -> History:
 class _Replay:
     def __init__(self, run: Run) -> None:
         self.run = run
-        self.picture = Picture(run.meta.engine)
+        self.picture = WorldPicture(run.meta.engine)
+        self.picture.set_members(run.meta.federation.get("members"))
+        for name, part in self.picture.parts.items():
+            own = (pair for pair in run.meta.machines.items() if cluster_of(pair[0]) == name)
+            part.clients = {split(host)[1]: split(machine)[1] for host, machine in own}
         self._programs = run.meta.programs
         self.picture.clients = run.meta.machines
         self.picture.put("cluster", {"name": run.meta.scenario, "engine": run.meta.engine})
-        self._hosts = {h: m for h, m in run.meta.machines.items() if h.rpartition("-")[0] in PORTS}
+        self._hosts = {h: m for h, m in run.meta.machines.items() if split(h)[1].rpartition("-")[0] in PORTS}
+        self._started: set[str] = set()
         self._requests: dict[int, ledger.Request] = {}
         self._faults: dict[str, Fault] = {}
 
@@ -63,6 +71,10 @@ class _Replay:
         for e in run.events:
             if e.observer == "observer":
                 found.append((e.time, partial(picture.api_object, e.time, e.kind, e.object, gone=e.type == "DELETED")))
+        for name, member in run.members.items():
+            take = partial(picture.member_object, name)
+            seen = (e for e in member.events if e.observer == "observer")
+            found += [(e.time, partial(take, e.time, e.kind, e.object, gone=e.type == "DELETED")) for e in seen]
         for moment in run.moments:
             text = moment.text + (f": {moment.outcome}" if moment.outcome else "")
             found.append((moment.time, partial(picture.event, moment.time, "step", text)))
@@ -82,10 +94,13 @@ class _Replay:
         time, host, event, picture = record[0], record[2], record[4], self.picture
         if event == "remove":
             self._hosts.pop(host, None)
+            self._started.discard(host)
             picture.remove_host(host)
-        elif host in self._hosts and (event in STATES or host not in picture.machine_of):
-            if host.startswith("store-") and host not in picture.machine_of:
-                picture.member(time, host, role="replica" if picture.engine == "eventual" else "follower")
+        elif host in self._hosts and (event in STATES or host not in self._started):
+            cluster, plain = split(host)
+            if plain.startswith("store-") and host not in self._started:
+                picture.of(cluster).member(time, plain, role="replica" if picture.engine == "eventual" else "follower")
+            self._started.add(host)
             picture.host(time, host, self._hosts[host], STATES.get(event, "running"), self._programs.get(host, ""))
         picture.records(time, (record,))
 
@@ -99,6 +114,8 @@ class _Replay:
     def _rules(self, strike: InjectedFault) -> tuple[Rule, ...]:
         """A run keeps no rules, but the groups of a cut, and the links on which each fault met messages."""
         args, groups = strike.args, strike.groups
+        if not groups and (ends := self._clusters_at_ends(strike)):
+            return (Rule(ends[0], ends[1], tuple(args.get("kinds", ())), both=bool(args.get("both"))),)
         if not groups or args.get("shape") in ("bridge", "majorities-ring"):
             end = {h: (h if h in strike.targets else m,) for h, m in self.run.meta.machines.items()}
             pairs = [(end[link.src], end[link.dst]) for link in strike.links if link.src in end and link.dst in end]
@@ -110,13 +127,25 @@ class _Replay:
             if not (only_out and src != groups[0]) and not (only_in and dst != groups[0])
         )
 
+    def _clusters_at_ends(self, strike: InjectedFault) -> list[tuple[str, ...]]:
+        """Returns the machines at both ends of a fault between two clusters. Two members exchange no messages of the
+        bus, so the links that it met would not show it."""
+        sides = list(dict.fromkeys(map(cluster_of, strike.targets)))
+        if len(sides) != 2 or not all("cluster:" in str(strike.args.get(end)) for end in ("from", "to")):
+            return []
+        return [tuple(name for name in strike.targets if cluster_of(name) == side) for side in sides]
+
+    def _picture_of(self, operation: Operation) -> Picture:
+        return self.picture.of(cluster_of_client(self.run, operation.client))
+
     def _begin(self, number: int, operation: Operation) -> None:
         read = ledger.LOCAL_READ if operation.mode == "serializable" else ledger.READ
         row = read if operation.kind == "read" else ledger.WRITE
-        self._requests[number] = self.picture.ledger.begin(operation.start, operation.site, row, operation.key)
+        book = self._picture_of(operation).ledger
+        self._requests[number] = book.begin(operation.start, operation.site, row, operation.key)
 
     def _end(self, number: int, operation: Operation) -> None:
-        book, request = self.picture.ledger, self._requests.pop(number)
+        book, request = self._picture_of(operation).ledger, self._requests.pop(number)
         for missed in list(requests_of([operation]))[:-1]:
             outcome = ledger.failure(missed.error, definite=missed.outcome == "fail")
             book.count(replace(request, began=missed.due), ledger.ANSWERED if missed.outcome == "ok" else outcome)

@@ -101,7 +101,7 @@ class Server:
             return page
         changed = self._pages[page] = asyncio.Event()
         self._plan_rest()
-        sending = asyncio.create_task(self._send(page, live, changed))
+        sending = asyncio.create_task(self._send(page, live, changed, self._operations._member(hello.cluster)))
         try:
             async for _ in page:
                 pass
@@ -111,12 +111,12 @@ class Server:
             self._plan_rest()
         return page
 
-    async def _send(self, page: web.WebSocketResponse, live: Live, changed: asyncio.Event) -> None:
+    async def _send(self, page: web.WebSocketResponse, live: Live, changed: asyncio.Event, member: str) -> None:
         """A page that reads slowly gets the present next, and not all that it has missed."""
         if self._resting is not None:
             await asyncio.wait((self._resting,))
         live.open()
-        about = {"page": encode({"cluster": live.name, "readOnly": self._read_only, "grace": GRACE})}
+        about = {"page": encode({"cluster": live.name, "member": member, "readOnly": self._read_only, "grace": GRACE})}
         sent: State = {}
         with suppress(ConnectionError):
             while True:

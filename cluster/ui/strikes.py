@@ -83,8 +83,10 @@ class Strikes:
                 patch = "patch: {object: node/%s, patch: {spec: {unschedulable: false}}}"
                 return [("strike", patch % node) for node in strike.result.targets]
             if strike.action in MENDED_BY and not strike.result.rules:
-                targets = strike.result.targets
-                return [(MENDED_BY[strike.action], *(targets[:1] if strike.action == "poweroff" else targets))]
+                targets, hosts = strike.result.targets, {row[0] for row in strike.result.hits}
+                if strike.action == "poweroff":
+                    return [("poweron", name) for name in targets if name not in hosts]
+                return [(MENDED_BY[strike.action], *targets)]
             return [("heal", rule) for rule in strike.result.rules]
         what, _, name = id.partition(":")
         if what == "rule" and name:

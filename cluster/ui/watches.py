@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 
@@ -21,8 +21,19 @@ SILENT = "No news from any apiserver: pods and nodes are shown as they were last
 
 
 class Watches:
-    def __init__(self, client: Client, picture: Picture, timing: Timing, now: Callable[[], float]) -> None:
+    """`_more` are further kinds to watch, and `_take` gets each change in the place of the picture."""
+
+    def __init__(
+        self,
+        client: Client,
+        picture: Picture,
+        timing: Timing,
+        now: Callable[[], float],
+        _more: Sequence[str] = (),
+        _take: Callable[..., None] | None = None,
+    ) -> None:
         self.cache = Cache()
+        self._take = _take or picture.api_object
         self._client = client
         self._picture = picture
         self._now = now
@@ -31,7 +42,7 @@ class Watches:
         events = (event for key, event in picture.values.items() if key.startswith("event/"))
         self._shown = max((e["time"] for e in events if e["type"] in ("normal", "warning")), default=0.0)
         self._informers = {}
-        for kind in ("Node", "Lease", *KEPT, "Endpoints", "Event"):
+        for kind in ("Node", "Lease", *KEPT, "Endpoints", "Event", *_more):
             scope = ("kube-system" if kind == "Lease" else "", "", "")
             self._informers[kind] = Informer(client, kind, scope=scope, cache=self.cache)
             self.cache.on_change(kind, partial(self._changed, kind))
@@ -43,7 +54,7 @@ class Watches:
             time = parse_time(obj.get("lastTimestamp") or obj["metadata"]["creationTimestamp"])
             if time <= self._shown:
                 return
-        self._picture.api_object(time, kind, obj, gone=new is None)
+        self._take(time, kind, obj, gone=new is None)
 
     async def run(self) -> None:
         """An apiserver that is cut off keeps its watches open and silent."""

@@ -10,21 +10,49 @@ services    the history of each Service's endpoints, and mistakes in a Service
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+
+from cluster._cluster_names import HUB, MEMBERS
 from cluster.checkers.checker import Verdict
+from cluster.history._members import cluster_of_client
 from cluster.history.run import Run
 from cluster.report._explanation.outages import outages
 from cluster.report._explanation.own_clients import client_problems, violations
 from cluster.report._explanation.scenes import last_scene, scenes
 from cluster.report._explanation.section import Section, as_lines
+from cluster.report._federation import clusters_of
 
 __all__ = ["Section", "explain", "explanation_lines"]
 
 
 def explain(run: Run, verdict: Verdict) -> list[Section]:
     """Returns the parts of the explanation. A run that holds has only its expected violations and its outages."""
-    if verdict.outcome == "holds":
-        return [*violations(run, verdict), *outages(run)]
-    return [*client_problems(run), *violations(run, verdict), *([*scenes(run), *outages(run)] or last_scene(run))]
+    holds = verdict.outcome == "holds"
+    parts = _parts(run, holds) if run.members else {HUB: run}
+
+    def each(find: Callable[[Run], Iterable[Section]]) -> list[Section]:
+        found = ((name, section) for name, part in parts.items() for section in find(part))
+        return [
+            section if name == HUB else replace(section, title=f"{section.title} in {name}") for name, section in found
+        ]
+
+    if holds:
+        return [*violations(run, verdict), *each(outages)]
+    return [*each(client_problems), *violations(run, verdict), *([*each(scenes), *each(outages)] or each(last_scene))]
+
+
+def _parts(run: Run, holds: bool) -> dict[str, Run]:
+    """Returns the run of each cluster of a federation, with the conditions and the own clients that belong to it."""
+    found = {}
+    for name, part in clusters_of(run, journal=not holds or bool(run.operations)).items():
+        moments = tuple(m for m in run.moments if m.cluster in (("", HUB) if name == HUB else (name, MEMBERS)))
+        reports = {**run.finals.get("clients", {}), **part.finals.get("clients", {})}
+        here = {w for w, own in reports.items() if cluster_of_client(run, next(iter(own.get("names", ())), "")) == name}
+        meta = replace(part.meta, own_clients={w: type for w, type in run.meta.own_clients.items() if w in here})
+        logs = (*part.logs, *(log for log in run.logs if not log.pod and name != HUB))
+        found[name] = replace(part, meta=meta, moments=moments, finals={**part.finals, "clients": reports}, logs=logs)
+    return found
 
 
 def explanation_lines(run: Run, verdict: Verdict) -> list[str]:

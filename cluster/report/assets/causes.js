@@ -155,6 +155,7 @@ const Causes = {
     const [time, writer, kind, , revision] = write;
     let unknown = 0;
     for (const host of this.head.hosts) {
+      if (host.cluster !== State.clusterOf.get(writer)) continue; // each cluster of a federation counts its own revisions
       // With the engine "eventual" every replica has revisions of its own, so only the writer's apiserver knows this one.
       if (host.component !== "apiserver" || (this.head.engine === "eventual" && host.name !== writer)) continue;
       const first = host.cached.findIndex(([at, seen]) => seen >= Number(revision) && at > time - this.WINDOW / 1e6);

@@ -101,6 +101,9 @@ function bytes(count) {
   return count < 1e6 ? `${(count / 1e3).toFixed(1)} kB` : `${(count / 1e6).toFixed(2)} MB`;
 }
 
+// The name of a host or machine within its cluster.
+const plainName = (name, cluster) => (name.startsWith(`${cluster}.`) ? name.slice(cluster.length + 1) : name);
+
 const many = (count, one) => `${count.toLocaleString("en")} ${one}${count === 1 ? "" : "s"}`;
 
 // Turns shell patterns ("raft.*, !*.reply") into a test: a text passes if it matches a pattern and none after a "!".

@@ -14,6 +14,7 @@ async function begin() {
   Raft.begin(head);
   State.begin(head);
   Crowd.begin();
+  Clusters.begin(head);
   Operations.begin(tables.operations, head.operations);
   Charts.begin(head.series);
   if (tables.messages.rows || head.hosts.length) SpaceTime.begin(tables.messages, head);
@@ -31,7 +32,7 @@ async function begin() {
   View.point(moment ? Number(moment[1]) : head.opens);
   status.hidden = true;
   $("player").hidden = false;
-  window.capstan = { View, State, SpaceTime, Causes, Objects, Operations, Raft, Player, Network, Charts, head, tables, took: performance.now() - began };
+  window.capstan = { View, State, SpaceTime, Causes, Objects, Operations, Raft, Player, Network, Charts, Clusters, head, tables, took: performance.now() - began };
   document.documentElement.dataset.ready = "yes";
 }
 
@@ -91,6 +92,7 @@ function hosts(head, filter, apply) {
   const components = [...new Set(head.hosts.map((host) => host.component))];
   place.replaceChildren(
     el("button", { type: "button", onclick: () => all(() => true) }, "all"),
+    ...Clusters.names.map((cluster) => el("button", { type: "button", onclick: () => all((name) => State.clusterOf.get(name) === cluster) }, `only ${cluster}`)),
     ...components.slice(0, 12).map((component) => el("button", { type: "button", onclick: () => all((name) => (head.hosts.find((host) => host.name === name) || {}).component === component) }, `only ${component}`)),
   );
   for (const name of head.hostNames.filter((name) => Crowd.shows(State.machineOf.get(name)))) {

@@ -1,13 +1,18 @@
 // Machines as cards, with their links and messages on a canvas behind them. The report and the live page both use it.
 //
-// machine: {name, note, tone, role, term, processes: [{name, state, leads}], pods: [tone]}
+// machine: {name, title, note, tone, role, term, lines: [text], processes: [{name, state, leads}], pods: [tone]}
 // link:    {a, b, forth, back, rate, label, title}    forth, back: "" or a fault's effect
 // dot:     {from, to, share, colour}
 
 class ClusterMap {
   static MOST_PODS = 24;
-  static SHORT = { apiserver: "api", "controller-manager": "ctrl", scheduler: "sched" };
+  static SHORT = { apiserver: "api", "controller-manager": "ctrl", scheduler: "sched", "federation-manager": "federation", "federation-agent": "agent" };
   static SIGNS = { down: "✕ ", paused: "‖ " };
+
+  static label(host, state) {
+    const component = host.replace(/^.*\.|-\d+$/g, "");
+    return (ClusterMap.SIGNS[state] || "") + (ClusterMap.SHORT[component] || component);
+  }
 
   // `choose`: called with {machine} or {a, b} on a click; without it nothing is a button.
   constructor(canvas, choose) {
@@ -144,14 +149,14 @@ class ClusterMap {
     node.className = `map-machine side-${machine.tone || "none"} is-${machine.role || "plain"}`;
     node.replaceChildren();
     const head = this.add(node, "span", "map-head");
-    this.add(head, "b", "", machine.name);
+    this.add(head, "b", "", machine.title || machine.name);
     if (machine.note) this.add(head, "span", "map-note", machine.note);
     const role = machine.role && this.add(node, "span", "map-role", `${machine.role === "leader" ? "★ " : ""}${machine.role}`);
     if (machine.term) this.add(role, "span", "map-term", `, term ${machine.term}`);
+    for (const line of machine.lines || []) this.add(node, "span", "", line);
     const processes = this.add(node, "span", "map-processes");
     for (const { name, state, leads } of machine.processes) {
-      const component = name.replace(/-\d+$/, "");
-      const text = (ClusterMap.SIGNS[state] || "") + (ClusterMap.SHORT[component] || component);
+      const text = ClusterMap.label(name, state);
       this.add(processes, "span", `is-${state}${leads ? " leads" : ""}`, text).title = `${name}: ${state}${leads ? ", elected" : ""}`;
     }
     if (!machine.pods) return;

@@ -7,19 +7,47 @@ const Network = {
     this.m = messages;
     this.map = new ClusterMap($("network-canvas"));
     this.trail = 0;
+    // In a federation the first map has the clusters, and each cluster has another for its machines.
+    this.parts = Clusters.names.map((name) => {
+      const canvas = el("canvas", { role: "img", "aria-label": `Machines and links of ${name}` });
+      $("state-clusters").append(el("div", {}, el("h3", {}, name), el("div", { class: "map" }, canvas)));
+      const machines = State.machines.filter(({ hosts }) => hosts[0].cluster === name && hosts.some(State.isPart));
+      return { name, machines, map: new ClusterMap(canvas) };
+    });
     this.machineOf = head.hostNames.map((name) => State.machineOf.get(name) || name);
   },
 
   draw() {
     const time = View.cursor;
     const cuts = State.cuts(time);
-    const machines = State.machines.filter(({ name, hosts }) => Crowd.shows(name) && hosts[0].component !== "pack").map((machine) => this.machine(machine, time));
+    const dots = this.messages(time);
+    if (!this.parts.length) return this.show(this.map, State.machines, time, cuts, dots);
+    for (const { map, machines } of this.parts) this.show(map, machines, time, cuts, dots);
+    const links = this.parts.flatMap((one, n) => this.parts.slice(n + 1).map((other) => {
+      const severed = one.machines.slice(0, 12).flatMap((a) => other.machines.slice(0, 12).map((b) => State.severed(a.name, b.name, cuts)));
+      const effect = severed.every(Boolean) ? "cut" : severed.some(Boolean) ? "partly cut" : "";
+      return { a: one.name, b: other.name, forth: effect, back: effect };
+    }));
+    const crossing = dots.map((dot) => ({ ...dot, from: State.clusterOf.get(dot.from), to: State.clusterOf.get(dot.to) }));
+    this.map.show(this.parts.map(({ name }) => this.cluster(name, time)), links, crossing.filter(({ from, to }) => from !== to));
+  },
+
+  cluster(name, time) {
+    const { word, off, placed, running } = Clusters.at(name, time);
+    if (name === "hub") return { name, note: off ? "off" : "", tone: off ? "down" : "", processes: [] };
+    const tone = off ? "down" : Clusters.workload?.counted && running > placed ? "fail" : word === "Ready" ? "ok" : "unknown";
+    const lines = [`hub: ${word}`, ...(Clusters.workload?.counted ? [`hub: ${placed} placed`] : [])];
+    return { name, note: off ? "off" : "", tone, lines, processes: [], pods: Clusters.workload && Array(running).fill("ok") };
+  },
+
+  show(map, known, time, cuts, dots) {
+    const machines = known.filter(({ name, hosts }) => Crowd.shows(name) && hosts[0].component !== "pack").map((machine) => this.machine(machine, time));
     machines.sort((a, b) => !a.processes.length - !b.processes.length);
     const links = machines.flatMap(({ name: a }, n) => machines.slice(n + 1).map(({ name: b }) => {
       const effect = State.severed(a, b, cuts) ? "cut" : "";
       return { a, b, forth: effect, back: effect };
     }));
-    this.map.show(machines, links, this.messages(time));
+    map.show(machines, links, dots);
   },
 
   // Those in flight; while the run plays, also those that arrived since the last frame, half way.
@@ -39,10 +67,11 @@ const Network = {
 
   machine(machine, time) {
     const known = machine.hosts.filter((host) => host.life.length || host.member);
-    const processes = known.map((host) => ({ name: host.name, state: State.life(host, time) }));
+    const holders = this.parts.length ? State.elections(time).flatMap(([, hosts]) => hosts) : [];
+    const processes = known.map((host) => ({ name: host.name, state: State.life(host, time), leads: holders.includes(host.name) }));
     const off = known.length && processes.every(({ state }) => state === "down");
     const member = State.members(time).find((found) => found.machine === machine.name);
     const note = off ? "off" : known.length ? "" : "clients";
-    return { name: machine.name, note, tone: off ? "down" : "", role: member && (member.role || "member"), term: member?.term, processes };
+    return { name: machine.name, title: plainName(machine.name, machine.hosts[0].cluster), note, tone: off ? "down" : "", role: member && (member.role || "member"), term: member?.term, processes: off && this.parts.length ? [] : processes };
   },
 };

@@ -80,14 +80,16 @@ const Player = {
   members(time) {
     const members = State.members(time);
     // Bars start a little before the lowest applied index, so that differences between members are visible.
-    const known = members.filter((m) => m.last !== null);
-    const highest = Math.max(1, ...known.map((m) => m.last));
-    const lowest = Math.min(highest, ...known.map((m) => m.applied));
-    const base = Math.max(0, Math.floor(lowest - Math.max(4, highest - lowest)));
+    const range = ({ cluster }) => {
+      const known = members.filter((m) => m.last !== null && m.cluster === cluster);
+      const highest = Math.max(1, ...known.map((m) => m.last));
+      const lowest = Math.min(highest, ...known.map((m) => m.applied));
+      return [Math.max(0, Math.floor(lowest - Math.max(4, highest - lowest))), highest];
+    };
     $("state-members").replaceChildren(...members.map((m) => el("div", { class: `member ${m.role} ${m.life}` },
       el("div", { class: "head" }, el("strong", {}, m.name), el("span", { class: "pill" }, m.life === "paused" ? `${m.role}, paused` : m.role)),
       el("div", { class: "small" }, m.life === "down" ? "down" : !Raft.roles ? "no leader, no terms: every replica answers on its own" : `term ${m.term}, ${m.leader ? `leader: ${m.leader}` : "knows no leader"}`),
-      m.last === null ? (Raft.roles ? el("div", { class: "small" }, "log not recorded") : "") : this.log(m, base, highest))));
+      m.last === null ? (Raft.roles ? el("div", { class: "small" }, "log not recorded") : "") : this.log(m, ...range(m)))));
   },
 
   log(m, base, highest) {
@@ -120,9 +122,12 @@ const Player = {
     const lines = [];
     const active = Bands.list.filter((band) => band.since <= time && (time < band.until || (band.open && time <= band.until)));
     lines.push(active.length ? `Faults in force: ${active.map((band) => band.name).join("; ")}.` : "No faults are in force.");
-    const leaders = State.members(time).filter((m) => m.role === "leader");
-    if (leaders.length > 1) lines.push(`${leaders.length} members are in the role of leader: ${leaders.map((m) => `${m.name} (term ${m.term})`).join(", ")}.`);
-    for (const [name, hosts] of State.elections(time)) lines.push(`Leader of ${name}: ${hosts.join(" and ") || "none"}.`);
+    const stores = new Map();
+    for (const m of State.members(time)) if (m.role === "leader") append(stores, m.cluster, m);
+    for (const leaders of stores.values()) if (leaders.length > 1) lines.push(`${leaders.length} members are in the role of leader: ${leaders.map((m) => `${m.name} (term ${m.term})`).join(", ")}.`);
+    // A federation has too many Leases for a line each. Its maps mark their holders.
+    const offices = State.elections(time).filter(([, hosts]) => !Clusters.names.length || hosts.length > 1);
+    for (const [name, hosts] of offices) lines.push(`Leader of ${name}: ${hosts.join(" and ") || "none"}.`);
     if (cuts.length) lines.push("Dashed red links are cut.");
     const last = State.events.filter(([at]) => at <= time).slice(-1)[0];
     if (last) lines.push(`Last event: ${last[1]} (${seconds(last[0])}).`);

@@ -10,30 +10,42 @@ const Raft = {
     this.terms = head.terms;
     this.roles = this.members.some((member) => member.roles.length);
     this.elections = this.collect(head.hosts);
-    this.highest = 1;
-    for (const member of this.members) for (const entry of member.logs) this.highest = Math.max(this.highest, entry[2]);
+    // Each cluster of a federation has a block of rows. A single cluster is one block without a name.
+    let y = 0;
+    this.blocks = [...new Set(this.members.map((member) => member.cluster))].map((cluster) => {
+      const members = this.members.filter((member) => member.cluster === cluster);
+      const elections = this.elections.filter((election) => election[2] === cluster);
+      const terms = this.terms.filter(([, , leader]) => members.some((member) => member.name === leader));
+      const highest = members.flatMap((member) => member.logs).reduce((most, entry) => Math.max(most, entry[2]), 1);
+      const top = y + 16;
+      y = top + members.length * this.lane + elections.length * this.small + 6;
+      return { cluster, members, elections, terms, highest, top };
+    });
     if (!this.members.length) return;
     this.panel = new Panel($("raft-canvas"), {
-      height: () => TOP + STRIP * Bands.rows + 16 + this.members.length * this.lane + this.elections.length * this.small + AXIS + 6,
-      left: (width) => (width < 600 ? 62 : 96),
-      draw: (context, panel) => this.draw(context, panel),
+      height: () => TOP + STRIP * Bands.rows + y + AXIS,
+      left: (width) => (width < 600 ? 62 : head.federation ? 168 : 96),
+      draw: (context, panel) => this.blocks.forEach((block) => this.draw(context, panel, block)),
       hit: (x, y) => Bands.at(this.panel, x, y) || this.hit(x, y),
     });
   },
 
-  // For each Lease the changes of its holders: [name, [[time, host, leads]...]].
+  // For each Lease the changes of its holders: [name, [[time, host, leads]...], cluster].
   collect(hosts) {
-    const found = new Map();
+    const [found, clusters] = [new Map(), new Map()];
     for (const host of hosts) {
-      for (const [time, name, role] of host.offices) {
+      for (const [time, lease, role] of host.offices) {
+        const name = host.cluster ? `${lease} in ${host.cluster}` : lease;
+        clusters.set(name, host.cluster);
         if (!found.has(name)) found.set(name, []);
         found.get(name).push([time, host.name, role === "leader"]);
       }
       for (const [time, state] of host.life) {
-        if (state === "down" && host.offices.length) for (const list of found.values()) list.push([time, host.name, false]);
+        if (state !== "down" || !host.offices.length) continue;
+        for (const [name, list] of found) if (clusters.get(name) === host.cluster) list.push([time, host.name, false]);
       }
     }
-    return [...found].map(([name, changes]) => [name, changes.sort((a, b) => a[0] - b[0])]).sort();
+    return [...found].map(([name, changes]) => [name, changes.sort((a, b) => a[0] - b[0]), clusters.get(name)]).sort();
   },
 
   roleAt(member, time) {
@@ -53,22 +65,23 @@ const Raft = {
     return { leader: Theme.get("leader"), candidate: Theme.get("candidate"), "pre-candidate": Theme.get("candidate"), down: Theme.get("down") }[role] || Theme.get("follower");
   },
 
-  draw(context, panel) {
-    const base = panel.top + 16;
+  draw(context, panel, { cluster, members, elections, terms, highest, top }) {
+    const base = panel.top + top;
+    if (cluster) clusterName(context, panel, cluster, base - 16);
     context.save();
     context.beginPath();
     context.rect(panel.left, 0, panel.width - panel.left, panel.height);
     context.clip();
-    this.members.forEach((member, n) => this.member(context, panel, member, base + n * this.lane));
-    const below = base + this.members.length * this.lane;
-    this.elections.forEach(([, changes], n) => this.election(context, panel, changes, below + n * this.small));
-    this.boundaries(context, panel, base, below);
+    members.forEach((member, n) => this.member(context, panel, member, base + n * this.lane, highest));
+    const below = base + members.length * this.lane;
+    elections.forEach(([, changes], n) => this.election(context, panel, changes, below + n * this.small));
+    this.boundaries(context, panel, terms, base, below);
     context.restore();
-    this.members.forEach((member, n) => laneName(context, panel, member.name, base + n * this.lane + this.lane / 2 - 2));
-    this.elections.forEach(([name], n) => laneName(context, panel, name.replace(/^kube-/, ""), below + n * this.small + 9, "muted"));
+    members.forEach((member, n) => laneName(context, panel, plainName(member.name, cluster), base + n * this.lane + this.lane / 2 - 2));
+    elections.forEach(([name], n) => laneName(context, panel, name.replace(/^kube-| in .*/g, ""), below + n * this.small + 9, "muted"));
   },
 
-  member(context, panel, member, y) {
+  member(context, panel, member, y, highest) {
     const height = this.lane - 5;
     const changes = [0, ...member.life.map((e) => e[0]), ...member.roles.map((e) => e[0])].filter((t) => t <= View.end).sort((a, b) => a - b);
     for (let i = 0; i < changes.length; i++) {
@@ -91,12 +104,12 @@ const Raft = {
         context.fillText(text, at + 5, y + 9);
       }
     }
-    this.line(context, panel, member.logs, y, height, 2, Theme.get("on-lane"), [2, 2]);
-    this.line(context, panel, member.logs, y, height, 3, Theme.get("on-lane"), []);
+    this.line(context, panel, member.logs, highest, y, height, 2, Theme.get("on-lane"), [2, 2]);
+    this.line(context, panel, member.logs, highest, y, height, 3, Theme.get("on-lane"), []);
   },
 
-  // Draws one index of the log over time, as steps from 0 at the bottom of the row to the highest index of any member.
-  line(context, panel, logs, y, height, field, colour, dash) {
+  // Draws one index of the log over time, as steps from 0 at the bottom of the row to the highest index in its store.
+  line(context, panel, logs, highest, y, height, field, colour, dash) {
     if (!logs.length) return;
     context.strokeStyle = colour;
     context.lineWidth = 1.3;
@@ -106,7 +119,7 @@ const Raft = {
     let before = null;
     for (; first < logs.length && (before === null || logs[first][0] <= View.end); first++) {
       const x = panel.x(logs[first][0]);
-      const at = y + height - 2 - (logs[first][field] / this.highest) * (height - 4);
+      const at = y + height - 2 - (logs[first][field] / highest) * (height - 4);
       if (before === null) context.moveTo(x, at);
       else {
         context.lineTo(x, before);
@@ -137,12 +150,12 @@ const Raft = {
     });
   },
 
-  boundaries(context, panel, top, bottom) {
+  boundaries(context, panel, terms, top, bottom) {
     context.strokeStyle = Theme.get("text");
     context.fillStyle = Theme.get("muted");
     context.textAlign = "left";
     let free = -1;
-    for (const [term, time] of this.terms) {
+    for (const [term, time] of terms) {
       const x = panel.x(time);
       if (x < panel.left || x > panel.width) continue;
       context.globalAlpha = 0.35;
@@ -159,8 +172,8 @@ const Raft = {
   },
 
   hit(x, y) {
-    const n = Math.floor((y - this.panel.top - 16) / this.lane);
-    const member = this.members[n];
+    const block = this.blocks.findLast(({ top }) => this.panel.top + top <= y);
+    const member = block?.members[Math.floor((y - this.panel.top - block.top) / this.lane)];
     if (!member || x < this.panel.left) return null;
     return this.words(member, this.panel.time(x));
   },

@@ -22,7 +22,7 @@ const SpaceTime = {
     this.familyOf = Int32Array.from(head.kinds, (kind) => families.indexOf(kind.split(".")[0]));
     this.marks = this.collect(head);
     this.panel = new Panel($("spacetime-canvas"), {
-      height: () => TOP + STRIP * Bands.rows + Math.max(1, this.lanes().length) * this.lane() + AXIS + 10,
+      height: () => TOP + STRIP * Bands.rows + Math.max(1, this.lanes().length + this._titles.length) * this.lane() + AXIS + 10,
       left: (width) => (width < 600 ? 74 : 132),
       draw: (context, panel) => this.draw(context, panel),
       hit: (x, y) => this.hit(x, y),
@@ -58,6 +58,13 @@ const SpaceTime = {
       });
       this._places = new Int32Array(this.head.hostNames.length).fill(-1);
       this._lanes.forEach((host, place) => (this._places[host] = place));
+      // In a federation a row with the cluster's name comes before its hosts: [name, row].
+      this._titles = [];
+      this._rows = this._lanes.map((host, place) => {
+        const cluster = this.head.hosts[host]?.cluster;
+        if (cluster && cluster !== this._titles.at(-1)?.[0]) this._titles.push([cluster, place + this._titles.length]);
+        return place + this._titles.length;
+      });
     }
     return this._lanes;
   },
@@ -98,7 +105,7 @@ const SpaceTime = {
   },
 
   y(panel, host) {
-    return panel.top + 8 + (this._places[host] + 0.5) * this.lane();
+    return panel.top + 8 + (this._rows[this._places[host]] + 0.5) * this.lane();
   },
 
   draw(context, panel) {
@@ -120,7 +127,8 @@ const SpaceTime = {
     if (this.chain) this.drawChain(context, panel);
     if (this.chosen >= 0) this.strong(context, panel, this.chosen, true);
     context.restore();
-    for (const host of this.lanes()) laneName(context, panel, this.head.hostNames[host], this.y(panel, host));
+    for (const host of this.lanes()) laneName(context, panel, plainName(this.head.hostNames[host], this.head.hosts[host]?.cluster), this.y(panel, host));
+    for (const [name, row] of this._titles) clusterName(context, panel, name, panel.top + 6 + row * this.lane());
   },
 
   // A line for each host, with a block where it was down or paused.

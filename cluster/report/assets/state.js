@@ -7,6 +7,7 @@ const State = {
     for (const host of head.hosts) append(this.hostsOn, host.machine, host);
     this.machines = [...this.hostsOn].map(([name, hosts]) => ({ name, hosts }));
     this.machineOf = new Map(head.hosts.map((host) => [host.name, host.machine]));
+    this.clusterOf = new Map(head.hosts.flatMap((host) => [[host.name, host.cluster], [host.machine, host.cluster]]));
     this.nodes = head.objects.filter((object) => object.kind === "Node");
     this.pods = head.objects.filter((object) => object.kind === "Pod");
     for (const pod of this.pods) {
@@ -28,6 +29,9 @@ const State = {
         before = ready;
       }
     }
+    for (const [name, changes] of head.federation?.readiness || []) {
+      changes.forEach(([time, word], n) => word !== changes[n - 1]?.[1] && events.push([time, `for the hub, ${name} is ${word}`]));
+    }
     for (const [time, text] of head.moments) events.push([time, text]);
     this.events = events.filter(([time]) => time >= 0 && time <= View.longest).sort((a, b) => a[0] - b[0]);
   },
@@ -42,6 +46,11 @@ const State = {
       else merged.push(latest.set(kind, { time, text, more: 0 }).get(kind));
     }
     this.events = merged.map(({ time, text, more }) => [time, more ? `${text}, and ${more} more` : text]).sort((a, b) => a[0] - b[0]);
+  },
+
+  // Whether a host runs on a master or a worker, and is not a client of the run.
+  isPart(host) {
+    return host.life.length > 0 && /(^|\.)(master|worker)-\d+$/.test(host.machine);
   },
 
   life(host, time) {
@@ -80,6 +89,7 @@ const State = {
       return {
         name: host.name,
         machine: host.machine,
+        cluster: host.cluster,
         life,
         role: life === "down" ? "down" : Raft.roleAt(host, time),
         term: role ? role[1] : 0,
@@ -95,10 +105,11 @@ const State = {
   // Each node with its status in the API and the actual state of its machine.
   nodesAt(time) {
     const cuts = this.cuts(time);
-    const masters = this.machines.filter((m) => m.hosts.some((host) => host.component === "apiserver"));
+    const allMasters = this.machines.filter((m) => m.hosts.some((host) => host.component === "apiserver"));
     return this.nodes.filter((node) => lastBefore(node.changes, time)).map((node) => {
       const status = lastBefore(node.changes, time)[2];
       const hosts = this.hostsOn.get(node.key) || [];
+      const masters = allMasters.filter((master) => this.clusterOf.get(master.name) === this.clusterOf.get(node.key));
       const kubelet = hosts.find((host) => host.component === "kubelet");
       const reachable = masters.filter((master) => !this.severed(master.name, node.key, cuts));
       const life = kubelet ? this.life(kubelet, time) : "unknown";

@@ -316,3 +316,13 @@ function laneName(context, panel, text, y, look = "text") {
   for (let keep = text.length - 5; keep > 1 && context.measureText(shown).width > room; keep--) shown = `${text.slice(0, keep)}..${text.slice(-3)}`;
   context.fillText(shown, 2, y);
 }
+
+// A rule across a diagram, below which the rows of one cluster of a federation begin.
+function clusterName(context, panel, name, y) {
+  context.fillStyle = Theme.get("muted");
+  context.fillRect(0, Math.round(y), panel.width, 1);
+  context.save();
+  context.font = `700 ${context.font}`;
+  laneName(context, panel, name, y + 10);
+  context.restore();
+}

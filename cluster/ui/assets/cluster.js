@@ -1,7 +1,7 @@
 // The first view: the map, the store, what each side of a cut can do, the Services, the faults in force, and the events.
 
 import { Gym } from "./gym.js";
-import { act, all, mayChange, model, now, shown, span, travel } from "./model.js";
+import { act, all, isMember, mayChange, model, now, shown, showsFederation, span, travel, whole } from "./model.js";
 import { Card, Filter, Memo, Strike, Table, clock, empty, html, matches, name, sign } from "./parts.js";
 import { Services } from "./services.js";
 import { Census, LiveMap } from "./topology.js";
@@ -46,11 +46,11 @@ const Side = ({ side, alone }) => html`<div class="side tone-${toneOf(side)}">
 
 function Sides() {
   const { sides = [], clients } = shown();
-  const tools = !model.past && html`
+  const tools = !model.past && !isMember() && html`
     <button class="quiet" id="clients" disabled=${!mayChange()} onClick=${() => act("clients", { on: !clients })}>${clients ? "Stop" : "Start"} clients</button>`;
   return html`<${Card} id="sides" title=${sides.length > 1 ? "What each side can do" : "What clients get"} tools=${tools}>
     ${sides.map((side) => html`<${Side} side=${side} alone=${sides.length === 1} />`)}
-    ${!model.past?.run && empty(clients ? "A local read asks no majority, so it may be stale."
+    ${!model.past?.run && !isMember() && empty(clients ? "A local read asks no majority, so it may be stale."
       : "Clients write and read one key, from each master. They start with your first fault.")}
   <//>`;
 }
@@ -90,11 +90,26 @@ const eventRow = (event) => html`<li>
     <p class="muted">${name([event.about, event.origin && `by ${event.origin}`].filter(Boolean).join(" · "))}</p></div>
 </li>`;
 
+const inMember = new WeakMap();
+
+// The view of a whole federation has the events of its members too. Each member lists the same faults as the hub.
+function knownEvents() {
+  const found = all("event/").map(([, event]) => event);
+  for (const { name: cluster } of showsFederation() ? whole().federation.clusters.slice(1) : []) {
+    for (const [, event] of all("event/", shown(cluster))) {
+      if (event.type === "strike" || event.type === "heal") continue;
+      if (!inMember.has(event)) inMember.set(event, { ...event, cluster, about: [`in ${cluster}`, event.about].filter(Boolean).join(" · ") });
+      found.push(inMember.get(event));
+    }
+  }
+  return found;
+}
+
 export function Events() {
-  const events = all("event/").map(([, event]) => event).filter((e) => matches("events", `${e.type} ${e.text} ${e.about} ${e.origin}`));
+  const events = knownEvents().filter((e) => matches("events", `${e.type} ${e.text} ${e.about} ${e.origin}`));
   events.sort((a, b) => b.time - a.time || b.number - a.number);
   return html`<${Card} id="events" title="Events" tools=${html`<${Filter} what="events" />`}>
-    <ul class="list events">${events.slice(0, MOST_EVENTS).map((event) => html`<${Memo} key=${event.number} of=${[event]} show=${() => eventRow(event)} />`)}</ul>
+    <ul class="list events">${events.slice(0, MOST_EVENTS).map((event) => html`<${Memo} key=${`${event.cluster} ${event.number}`} of=${[event]} show=${() => eventRow(event)} />`)}</ul>
     ${!events.length && empty("No event to show.")}
   <//>`;
 }

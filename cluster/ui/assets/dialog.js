@@ -1,7 +1,8 @@
 // What can be done with the link, machine or object that was chosen.
 
 import { Component } from "./preact.min.js";
-import { mayChange, mayStrike, model, shown, strike, update } from "./model.js";
+import { mayChange, mayStrike, model, shown, strike, update, whole } from "./model.js";
+import { titleOf } from "./federation.js";
 import { Asked, Lasting, Strike, Text, clock, empty, html, name, showLog, sign } from "./parts.js";
 import { Processes, link, machines } from "./topology.js";
 import { scaling } from "./workloads.js";
@@ -17,14 +18,16 @@ const Form = ({ make, label, children }) => html`
 
 const lasting = (fault) => ({ entry: { ...fault, for: model.lasting } });
 
-function LinkActions({ a, b }) {
-  const { state, rate, lost } = link(a, b);
-  const ends = { from: a, to: b, both: true };
+// With `clusters`, the ends are two clusters of a federation.
+function LinkActions({ a, b, clusters }) {
+  const { state, rate, lost } = link(a, b, clusters ? whole().federation : shown());
+  const target = (end) => (clusters ? `cluster:${end}` : end);
+  const ends = { from: target(a), to: target(b), both: true };
   return html`<div class="card-head"><p>State: ${state}. Each second ${rate} messages arrive${lost ? `, ${lost} are lost` : ""}.</p><${Lasting} /></div>
     <div class="choices">
-      <${Choice} id="cut" title="Cut" fault=${{ partition: [a, b] }}>No message crosses.<//>
+      <${Choice} id="cut" title="Cut" fault=${{ partition: [a, b].map(target) }}>No message crosses.<//>
       ${[[a, b], [b, a]].map((between) => html`
-        <${Choice} title="Cut one way" fault=${{ partition: { between, oneWay: true } }}>${between[1]} gets nothing from ${between[0]}.<//>`)}
+        <${Choice} title="Cut one way" fault=${{ partition: { between: between.map(target), oneWay: true } }}>${between[1]} gets nothing from ${between[0]}.<//>`)}
     </div>
     <${Form} label="Make it slow" make=${(form) => lasting({ delay: { ...ends, by: `${form.get("by")}ms` } })}>
       <label><input name="by" type="number" min="1" max="60000" defaultValue="200" required /> ms of delay</label><//>
@@ -32,11 +35,29 @@ function LinkActions({ a, b }) {
       <label><input name="share" type="number" min="1" max="100" defaultValue="30" required /> % of messages lost</label><//>`;
 }
 
-function MachineActions({ machine: id }) {
-  const machine = machines().find((one) => one.name === id);
+function ClusterActions({ cluster: id }) {
+  const { clusters = [] } = whole().federation || {};
+  const own = clusters.find((one) => one.name === id);
+  if (!own) return empty("The federation has no cluster of this name.");
+  const target = `cluster:${id}`;
+  const others = clusters.filter((one) => one !== own).map((one) => one.name);
+  return html`<div class="card-head"><${Lasting} /><button id="open-cluster" onClick=${() => update({ inside: id, chosen: null })}>Show only ${titleOf(id)}</button></div>
+    <div class="choices">
+      ${own.off ? html`<${Choice} title="Power on" entry=${{ poweron: target }}>Its machines boot with their disks.<//>`
+        : html`<${Choice} id="poweroff" title="Power off" fault=${{ poweroff: target }}>All its processes and pods end at once.<//>`}
+      <${Choice} id="isolate" title="Cut off" fault=${{ isolate: target }}>It runs on, but reaches no other cluster.<//>
+    </div>
+    <ul class="list">${others.map((other) => html`<li key=${other}><div>Link to ${titleOf(other)}: ${link(id, other, whole().federation).state}</div>
+      <${Strike} fault=${{ partition: [target, `cluster:${other}`] }} aria-label="Cut ${id} from ${other}">Cut<//>
+      <button class="quiet" aria-label="More for ${id} and ${other}" onClick=${() => update({ chosen: { a: id, b: other, clusters: true } })}>More</button></li>`)}</ul>`;
+}
+
+function MachineActions({ machine: id, inside }) {
+  const known = machines(shown(inside));
+  const machine = known.find((one) => one.name === id);
   if (!machine) return empty("The cluster has no machine of this name.");
-  const others = machines().filter((one) => one.name !== id);
-  const zone = machines().filter((one) => one.zone === machine.zone).map((one) => one.name);
+  const others = known.filter((one) => one.name !== id);
+  const zone = known.filter((one) => one.zone === machine.zone).map((one) => one.name);
   const member = machine.role && machine.processes[0].name;
   return html`<${Lasting} />
     <div class="choices">
@@ -71,8 +92,8 @@ function PodActions({ pod }) {
       <label><input name="memory" type="number" min="1" max="65536" defaultValue="256" required /> MiB; above its limit it is OOMKilled</label><//>`;
 }
 
-function ObjectActions({ object: id }) {
-  const object = shown()[`object/${id}`];
+function ObjectActions({ object: id, inside }) {
+  const object = shown(inside)[`object/${id}`];
   if (!object) return empty("It does not exist any more.");
   return html`<div class="row"><p>${sign(object.tone)} ${object.status}</p>
       <${Strike} id="delete" entry=${{ delete: { kind: object.kind, name: object.name, namespace: object.namespace } }}>Delete<//>
@@ -112,8 +133,10 @@ export class Dialog extends Component {
   render() {
     const { chosen } = model;
     const close = () => update({ chosen: null });
-    const [title, Body] = chosen?.a ? [`${chosen.a} and ${chosen.b}`, LinkActions] : chosen?.machine ? [chosen.machine, MachineActions]
-      : chosen?.object ? [chosen.object, ObjectActions] : ["Apply a file", Apply];
+    const [subject, Body] = chosen?.a ? [`${chosen.a} and ${chosen.b}`, LinkActions] : chosen?.machine ? [chosen.machine, MachineActions]
+      : chosen?.cluster ? [`Cluster ${chosen.cluster}`, ClusterActions] : chosen?.object ? [chosen.object, ObjectActions] : ["Apply a file", Apply];
+    const inside = whole().federation && !chosen?.cluster && !chosen?.clusters && ((chosen?.inside ?? model.inside) || "hub");
+    const title = inside ? `${subject} in ${titleOf(inside)}` : subject;
     return html`<dialog aria-label=${title} onCancel=${close} onMouseDown=${(event) => event.target === this.base && close()}>${chosen && html`
       <div class="stack"><div class="row tight"><h2>${name(title)}</h2><button class="quiet" onClick=${close}>Close</button></div>
         ${caution() && html`<p class="side tone-unknown">${caution()}</p>`}<${Body} ...${chosen} /></div>`}

@@ -3,8 +3,9 @@
 import { render } from "./preact.min.js";
 import { Cluster } from "./cluster.js";
 import { Dialog } from "./dialog.js";
+import { Chooser, Federation } from "./federation.js";
 import { Logs } from "./logs.js";
-import { act, all, begin, mayChange, mayStrike, model, now, shown, shownRun, travel, update } from "./model.js";
+import { act, all, begin, mayChange, mayStrike, model, now, shown, shownRun, showsFederation, travel, update, whole } from "./model.js";
 import { Overview } from "./overview.js";
 import { Command, Lasting, Strike, clock, html, name, sign } from "./parts.js";
 import { Draft, Runs, reportLink, runs, stopButton } from "./scenarios.js";
@@ -13,7 +14,7 @@ import { Tables } from "./topology.js";
 import { Workloads } from "./workloads.js";
 
 const VIEWS = {
-  cluster: ["Cluster", Cluster],
+  cluster: ["Cluster", () => html`<${showsFederation() ? Federation : Cluster} />`],
   workloads: ["Workloads", Workloads],
   tables: ["Links and processes", Tables],
   logs: ["Logs", Logs],
@@ -22,6 +23,8 @@ const VIEWS = {
   overview: ["All clusters", Overview],
 };
 const OF_A_MOMENT = ["cluster", "workloads", "tables"];
+
+const summary = () => (showsFederation() ? whole().federation : shown()).headline;
 
 // On a phone the views are in one row that scrolls.
 const reveal = (button) => button && requestAnimationFrame(() => button.scrollIntoView({ block: "nearest", inline: "center" }));
@@ -56,8 +59,11 @@ function advice() {
   const faults = all("fault/").map(([, fault]) => fault);
   const leader = shown()[`member/${headline?.leader}`]?.machine;
   const clicks = !model.past && model.live.draft?.clicks.length > 0;
-  const cut = leader && !faults.length && mayStrike() && html`
-    <${Lasting} /><${Strike} id="cut-leader" class=${clicks ? "" : "primary"} fault=${{ isolate: leader }}>Cut the leader off<//>`;
+  const first = showsFederation() && whole().federation.clusters[1]?.name;
+  const [id, fault, label] = first ? ["cut-member", { partition: ["cluster:hub", `cluster:${first}`] }, `Cut ${first} from the hub`]
+    : ["cut-leader", { isolate: leader }, "Cut the leader off"];
+  const cut = (first || leader) && !faults.length && mayStrike() && html`
+    <${Lasting} /><${Strike} id=${id} class=${clicks ? "" : "primary"} fault=${fault}>${label}<//>`;
   if (model.awaited) return ["The other future is being simulated…"];
   if (model.past?.run && mayStrike()) {
     return ["Strike at any moment, and the run goes on differently from there.", faults.length ? html`<${Strike} entry=${{ heal: null }}>Heal at this moment<//>` : cut];
@@ -73,7 +79,7 @@ function advice() {
 }
 
 function Headline() {
-  const { headline, problem } = shown();
+  const [headline, { problem }] = [summary(), whole()];
   const { tone, text } = model.lost || problem ? { tone: "down", text: model.lost || problem } : headline || { tone: "down", text: "Connecting…" };
   const [line, buttons] = model.lost ? [] : advice();
   return html`<div class="headline tone-${tone}"><div><p id="headline">${sign(tone)} ${text}</p><p>${line}</p></div><div class="row">${buttons}</div></div>`;
@@ -105,6 +111,7 @@ function Page() {
   return html`<${Header} />
     <main class="stack">
       ${(ofAMoment || lost) && html`<${Futures} /><${Headline} />`}
+      ${!lost && (ofAMoment || view === "logs") && html`<${Chooser} />`}
       ${!lost && (!ofAMoment || shown().headline) && html`<${VIEWS[view][1]} />`}
       <p class="spoken" role="status">${spoken}</p>
     </main>
@@ -118,5 +125,5 @@ function Page() {
 const draw = () => render(html`<${Page} />`, document.getElementById("page"));
 
 // Screen readers get the headline at most once a second.
-setInterval(() => shown().headline?.text !== model.spoken && update({ spoken: shown().headline?.text }), 1000);
+setInterval(() => summary()?.text !== model.spoken && update({ spoken: summary()?.text }), 1000);
 begin(draw, Object.keys(VIEWS));

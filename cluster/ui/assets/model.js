@@ -6,7 +6,8 @@ export const model = {
   playing: false,
   view: "cluster",
   cluster: "", // as the address names it: without a name it is the one for which the command was started
-  chosen: null, // what the dialog is about
+  inside: "", // the one cluster of a federation that the views show: "hub" or a member
+  chosen: null, // what the dialog is about; `inside` in it names the cluster of a machine or an object
   lasting: "30s",
   notice: null,
   lost: "",
@@ -26,21 +27,21 @@ let token = sessionStorage.getItem("token") || "";
 // The address says what is shown. It never holds the token, so it can be bookmarked and handed on.
 function address() {
   const { id = "", name = "" } = model.view === "logs" ? model.log : {};
-  const parts = { view: model.view === "cluster" ? "" : model.view, cluster: model.cluster, source: id, container: name };
+  const parts = { view: model.view === "cluster" ? "" : model.view, cluster: model.cluster, in: model.inside, source: id, container: name };
   const query = String(new URLSearchParams(Object.entries(parts).filter(([, value]) => value)));
   return query ? `/?${query}` : "/";
 }
 
 function followAddress() {
   const query = new URLSearchParams(location.search);
-  const [view, cluster, id, name] = ["view", "cluster", "source", "container"].map((key) => query.get(key) || "");
-  Object.assign(model, { view: views.includes(view) ? view : "cluster", cluster, log: id ? { id, name } : {}, chosen: null });
+  const [view, cluster, inside, id, name] = ["view", "cluster", "in", "source", "container"].map((key) => query.get(key) || "");
+  Object.assign(model, { view: views.includes(view) ? view : "cluster", cluster, inside, log: id ? { id, name } : {}, chosen: null });
   history.replaceState(null, "", address());
 }
 
 export function update(changes = {}) {
   Object.assign(model, changes);
-  const moved = ["view", "cluster", "log"].some((key) => key in changes) && address() !== location.pathname + location.search;
+  const moved = ["view", "cluster", "inside", "log"].some((key) => key in changes) && address() !== location.pathname + location.search;
   if (moved) history.pushState(null, "", address());
   if (due) return;
   due = true;
@@ -50,7 +51,22 @@ export function update(changes = {}) {
   });
 }
 
-export const shown = () => model.past?.state || model.live;
+const parts = new WeakMap();
+
+// The state of one member, under its own names (_world_picture.py). Any other name gives the hub's, or a single cluster's.
+export function partOf(state, name) {
+  if (!state[`in/${name}/cluster`]) return state;
+  if (!parts.has(state)) parts.set(state, new Map());
+  const known = parts.get(state);
+  if (!known.has(name)) known.set(name, Object.fromEntries(all(`in/${name}/`, state)));
+  return known.get(name);
+}
+
+export const whole = () => model.past?.state || model.live;
+export const shown = (inside = model.inside) => partOf(whole(), inside);
+export const isMember = (inside = model.inside) => shown(inside) !== whole();
+export const showsFederation = () => Boolean(whole().federation) && model.inside !== "hub" && !isMember();
+const member = (inside = model.chosen?.inside ?? model.inside) => (isMember(inside) ? inside : "");
 export const span = () => model.past?.span || model.live.span || { since: 0, until: 0, marks: [] };
 export const now = () => model.past?.time ?? span().until;
 export const shownRun = () => model.live[`run/${model.past?.run}`];
@@ -76,7 +92,7 @@ async function post(path, body) {
 }
 
 export async function ask(operation, body) {
-  const { result, error } = await post(`/api/${operation}`, { cluster: model.live.page?.cluster, ...body });
+  const { result, error } = await post(`/api/${operation}`, { cluster: model.live.page?.cluster, member: member(), ...body });
   if (error) throw new Error(error);
   return result;
 }
@@ -96,7 +112,7 @@ export async function act(operation, body) {
 
 // `what`: {entry} of a timeline, or {name, text} of a manifest. In a simulated run it begins another future.
 export async function strike(what) {
-  const result = await act("strike", { ...what, run: model.past?.run, time: model.past?.time });
+  const result = await act("strike", { ...what, member: member(), run: model.past?.run, time: model.past?.time });
   if (result?.run) update({ awaited: result.run, playing: false });
 }
 
@@ -137,6 +153,8 @@ function insertSorted(keys, key) {
 }
 
 function receive(changes) {
+  parts.delete(model.live);
+  if (changes.page?.member && !model.inside) update({ cluster: changes.page.cluster, inside: changes.page.member });
   const known = sortedKeys.get(model.live) || new Map();
   for (const [key, value] of Object.entries(changes)) {
     for (const [prefix, keys] of known) {

@@ -3,14 +3,14 @@
 import { connect, update } from "./model.js";
 import { Asked, Card, empty, html, name, sign } from "./parts.js";
 
-function tile({ name: id, headline, problem, cluster, nodes, pods, faults }) {
+function tile({ name: id, headline, problem, cluster, members, nodes, pods, faults }) {
   const open = () => {
-    update({ view: "cluster", cluster: id, log: {} });
+    update({ view: "cluster", cluster: id, inside: "", log: {} });
     connect();
   };
   return html`<${Card} key=${id} title=${name(id)} tools=${html`<button aria-label="Open ${id}" onClick=${open}>Open</button>`}>
     ${!headline ? empty(problem || "Connecting…") : html`<p class="side tone-${headline.tone}">${sign(headline.tone)} ${headline.text}</p>
-      <dl><dt>Store</dt><dd>${cluster.engine}</dd><dt>Nodes Ready</dt><dd>${nodes}</dd><dt>Pods ready</dt><dd>${pods}</dd>
+      <dl>${members && html`<dt>Members</dt><dd>${members.join(", ")}</dd>`}<dt>Store</dt><dd>${cluster.engine}</dd><dt>Nodes Ready</dt><dd>${nodes}</dd><dt>Pods ready</dt><dd>${pods}</dd>
         <dt>Faults</dt><dd>${cluster.gym ? "not shown in the gym" : faults.join("; ") || "none"}</dd></dl>`}
   <//>`;
 }

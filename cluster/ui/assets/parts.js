@@ -12,7 +12,7 @@ export const sign = (tone) => html`<i class="sign sign-${tone}"></i>`;
 export const name = (text) => html`<bdi class="name" title=${text}>${text}</bdi>`;
 export const empty = (text) => html`<p class="muted">${text}</p>`;
 export const choose = (chosen) => () => update({ chosen, playing: false });
-export const showLog = (id, container = "") => () => update({ view: "logs", chosen: null, log: { id, name: container } });
+export const showLog = (id, container = "") => () => update({ view: "logs", chosen: null, inside: model.chosen?.inside ?? model.inside, log: { id, name: container } });
 
 export const Card = ({ id, title, tools, children }) => html`
   <section class="card" id=${id}><div class="card-head"><h2>${title}</h2>${tools}</div>${children}</section>`;

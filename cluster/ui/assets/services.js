@@ -1,6 +1,6 @@
 // The user's Ingresses and Services: their ready endpoints, and what real requests from each node get.
 
-import { act, all, mayChange, model } from "./model.js";
+import { act, all, isMember, mayChange, model, whole } from "./model.js";
 import { Card, Filter, empty, html, matches, name, sign } from "./parts.js";
 
 const MOST_ROWS = 8;
@@ -19,7 +19,7 @@ const row = ([id, { kind, namespace, name: own, status, tone, answers }]) => htm
 export function Services() {
   const ofKind = (kind) => all(`object/${kind}/`).map(([rest, object]) => [`${kind}/${rest}`, object]);
   const found = [...ofKind("Ingress"), ...ofKind("Service")].filter(([id, one]) => !isSystem(one.namespace) && id !== "Service/default/kubernetes");
-  if (!found.length) return null;
+  if (!found.length || (whole().federation && !isMember())) return null; // a hub has only templates
   const listed = found.length > MOST_ROWS ? found.filter(([id, one]) => one.answers || matches("services", `${id} ${one.status}`)) : found;
   const rank = ([, one]) => (one.answers ? 0 : one.tone === "ok" ? 2 : 1);
   if (listed.length > MOST_ROWS) listed.sort((one, other) => rank(one) - rank(other));

@@ -12,11 +12,10 @@ const SHADES = 6;
 const CALM = matchMedia("(prefers-reduced-motion: reduce)");
 
 // Without the balancer, which no timeline can name. If it stops, that is among the faults.
-export function machines() {
-  const state = shown();
-  const holders = all("holder/").map(([, holder]) => holder);
+export function machines(state = shown()) {
+  const holders = all("holder/", state).map(([, holder]) => holder);
   const found = new Map();
-  for (const [name, host] of all("host/")) {
+  for (const [name, host] of all("host/", state)) {
     if (host.machine === "balancer") continue;
     if (!found.has(host.machine)) found.set(host.machine, { name: host.machine, processes: [] });
     const machine = found.get(host.machine);
@@ -32,12 +31,12 @@ export function machines() {
     machine.note = machine.off ? "off" : node?.status || (side?.tone === "fail" ? "cut off" : "");
     if (node) Object.assign(machine, { pods: [], zone: node.zone });
   }
-  for (const [, pod] of all("object/Pod/")) found.get(pod.node)?.pods?.[pod.tone === "ok" ? "push" : "unshift"](pod.tone);
+  for (const [, pod] of all("object/Pod/", state)) found.get(pod.node)?.pods?.[pod.tone === "ok" ? "push" : "unshift"](pod.tone);
   return [...found.values()].sort((a, b) => byName(a.name, b.name));
 }
 
 // Of a large cluster: the masters, and workers that the filter finds, those in trouble first.
-function some(known) {
+export function some(known) {
   if (known.length <= MOST_MACHINES) return known;
   const rank = (one) => (!one.name.startsWith("worker") ? 0 : one.note !== "Ready" || one.tone === "fail" ? 1 : 2);
   const found = known.filter((one) => !rank(one) || matches("machines", `${one.name} ${one.note}`));
@@ -54,8 +53,7 @@ export function Census() {
     ${" "}A few are shown, those in trouble first.</p><${Filter} what="machines" /></div>`;
 }
 
-export function link(a, b) {
-  const { links = {}, traffic, cluster } = shown();
+export function link(a, b, { links = {}, traffic, cluster } = shown()) {
   const [up, down, lost] = traffic?.links[[a, b].sort().join(" ")] || [0, 0, 0];
   const [forth, back] = [links[`${a} ${b}`] || "", links[`${b} ${a}`] || ""];
   const oneWay = [forth && `${forth} towards ${b}`, back && `${back} towards ${a}`].filter(Boolean).join(", ");
@@ -88,7 +86,7 @@ class MapWithZones extends ClusterMap {
   }
 }
 
-function labelled(one) {
+export function labelled(one) {
   const { a, b, forth, back, rate, state } = one;
   const effect = WORST_FIRST.find((word) => word === forth || word === back);
   const towards = forth === back ? "" : effect === forth ? b : a;

@@ -2,9 +2,11 @@
 
 import { Events, Faults } from "./cluster.js";
 import { Gym } from "./gym.js";
-import { all, byName, mayStrike, model, shown, update } from "./model.js";
+import { all, byName, isMember, mayStrike, model, shown, update, whole } from "./model.js";
 import { Card, Filter, Memo, Strike, choose, empty, html, matches, name, showLog, sign } from "./parts.js";
 import { Services, isSystem } from "./services.js";
+
+const isHub = () => Boolean(whole().federation) && !isMember();
 
 const NAMED_PODS = 12;
 const MOST_ROWS = 20;
@@ -86,10 +88,10 @@ function Tree() {
     ${namespaces.slice(0, MOST_ROWS).map(([namespace, pairs]) => html`<div key=${namespace} class="namespace">
       <h3>${name(`Namespace ${namespace}`)}</h3>${branches(pairs, owned)}</div>`)}
     ${namespaces.length > MOST_ROWS && empty(`${namespaces.length - MOST_ROWS} more namespaces: the filter finds them.`)}
-    ${all("object/Pod/").every(([, pod]) => isSystem(pod.namespace)) && html`<div class="row">${empty("No pod of yours runs here yet.")}
+    ${isHub() ? empty("The hub has only templates. Choose a member above to see its copies and pods.") : all("object/Pod/").every(([, pod]) => isSystem(pod.namespace)) && html`<div class="row">${empty("No pod of yours runs here yet.")}
       <${Strike} id="sample" class="primary" entry=${{ apply: "deployment-nginx.yaml" }}>Deploy a sample app<//></div>`}
   <//>`;
 }
 
-export const Workloads = () => html`<div class="columns"><div class="stack"><${Nodes} /><${Tree} /></div>
+export const Workloads = () => html`<div class="columns"><div class="stack">${!isHub() && html`<${Nodes} />`}<${Tree} /></div>
   <div class="stack"><${Gym} /><${Faults} /><${Services} /><${Events} /></div></div>`;
