@@ -1,10 +1,14 @@
 """One federation on real processes, used in the order of this file: a hub, east (push) and west (pull)."""
 
+import sys
+
 import pytest
 
 import capstan
 from cluster._admin.session import load_spec
+from cluster.addresses import dns_ip
 from cluster.world.proc.layout import Layout
+from cluster.world.proc.network import seccomp
 from tests.kubectl.kubectl import Kubectl
 from tests.proc.harness import PATIENCE, Shell, shows
 from tests.subnets import SUBNET
@@ -29,6 +33,29 @@ metadata: {name: web}
 spec:
   resourceSelectors: [{apiVersion: apps/v1, kind: Deployment, name: web}]
   placement: {}
+"""
+EXPORTED = """
+{apiVersion: v1, kind: Service, metadata: {name: db}, spec: {clusterIP: None, selector: {app: db}, ports: [{port: 80}]}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: front}, spec: {selector: {app: db}, ports: [{port: 80}]}}
+---
+{apiVersion: multicluster.x-k8s.io/v1beta1, kind: ServiceExport, metadata: {name: db}}
+---
+{apiVersion: multicluster.x-k8s.io/v1beta1, kind: ServiceExport, metadata: {name: front}}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db}
+spec:
+  serviceName: db
+  selector: {matchLabels: {app: db}}
+  template: {metadata: {labels: {app: db}}, spec: {containers: [{name: db, image: whoami}]}}
+"""
+ONLY_FROM = """
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: db}
+spec: {podSelector: {matchLabels: {app: db}}, ingress: [{from: [%s]}]}
 """
 
 
@@ -86,6 +113,34 @@ def test_the_status_shows_a_cut_and_a_member_heals_only_its_own_faults(shell, ea
         east.run("heal")
         assert [rule["src"] for rule in shell.control("rules")] == [["west.balancer"]]
     assert shell.control("rules") == []
+
+
+@pytest.mark.skipif(bool(seccomp.unavailable()), reason=seccomp.unavailable())
+def test_a_pod_reaches_the_other_member_by_name_unless_a_cut_or_a_policy_is_in_the_way(shell):
+    west, name = Shell(shell.folder, "west"), "front.default.svc.clusterset.local"
+    subnet = load_spec(west.home).subnet
+
+    def in_west(command, text):
+        west.shows(text, "exec", "deploy/web", "--", "sh", "-c", command)
+
+    # This makes sure that no query will reach the machine's own server.
+    in_west("echo [$CAPSTAN_NAMESERVER $CAPSTAN_NODE]", f"[{dns_ip(subnet)} worker-0]")
+    with capstan.Federation.connect(directory=shell.folder) as federation:
+        federation["east"].apply(EXPORTED)
+        for host in (name, "db-0.east.db.default.svc.clusterset.local"):
+            in_west(f"curl -sm 20 {host}", "pod: db-0")
+        federation.partition("cluster:east", "cluster:west")
+        shell.shows(": partition\ndropped", "trace", "west.worker-0", name)
+        in_west(f"curl -sm 0.5 {name}; echo status $?", "status 28")
+        shell.control("heal")
+        lookup = f"import socket; print(socket.gethostbyname('{name}'))"
+        shell.shows(f"127.{subnet}.2", "run-on", "west.worker-0", "--cluster-dns", "--", sys.executable, "-c", lookup)
+        federation["east"].apply(ONLY_FROM % "{podSelector: {matchLabels: {app: web}}}")  # east has such a pod too
+        pod = federation["west"].list("pods")[0]["metadata"]["name"]
+        west.shows("denied by default/db", "trace", f"pod/{pod}", "pod/east.default/db-0:80")
+        in_west(f"curl -sm 0.5 {name}; echo status $?", "status 28")
+        federation["east"].apply(ONLY_FROM % f"{{ipBlock: {{cidr: 127.{subnet}.0.0/16}}}}")
+        in_west(f"curl -sm 20 {name}", "pod: db-0")
 
 
 def test_a_member_does_not_stop_alone(shell, east):
