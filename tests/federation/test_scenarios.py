@@ -5,10 +5,12 @@ import json
 from dataclasses import replace
 
 import pytest
+from jsonschema import Draft7Validator
 
 from capstan import Federation
 from cluster.campaign.pinned_timeline import pin_timeline
 from cluster.campaign.reductions import reduced_scenarios
+from cluster.checkers.registry import CHECKS
 from cluster.config import ClusterSpec, _Federation
 from cluster.errors import UsageError
 from cluster.experiments import run_directory
@@ -18,6 +20,7 @@ from cluster.experiments.observer import Observer
 from cluster.experiments.runner import simulate
 from cluster.history._members import of_cluster
 from cluster.scenario import reader, writer
+from cluster.scenario.generated.json_schema import schema
 from cluster.world.interface import eventually
 from cluster.world.sim import SimWorld
 
@@ -271,10 +274,11 @@ def test_a_seed_gives_one_digest():
     assert simulate(scenario, 3).meta.digest == simulate(scenario, 3).meta.digest
 
 
-def test_a_written_scenario_reads_back_the_same():
+def test_a_written_scenario_fits_the_schema_and_reads_back_the_same():
     nested = "- {cluster: east, parallel: [{kill: store-0}, {kill: store-0, cluster: hub}]}\n"
     scenario = read(TIMELINE + nested)
     again = reader.read(writer.dump(scenario), "again.yaml")
+    Draft7Validator(schema(CHECKS)).validate(writer.scenario_to_dict(scenario))
     assert again.shape == scenario.shape
     assert writer.dump(again) == writer.dump(scenario)
     assert [step.cluster for step in again.timeline[-1].steps] == ["east", ""]
@@ -318,6 +322,11 @@ def test_a_written_scenario_reads_back_the_same():
         ("timeline: [{await: 'cluster:east is NotReady'}]", "is several machines", "cluster east is NotReady"),
         ("timeline: [{await: cluster hub is Ready}]", "the hub is no member", "east, west"),
         ("timeline: [{await: placement deployment/web on north = 1}]", "there is no cluster 'north'", "one of"),
+        (
+            "workload: [register, {type: register, cluster: east, options: {keysOf: register}}]",
+            "another cluster",
+            "hub",
+        ),
         ("workload: http", "a hub runs none", "cluster: east"),
         ("workload: {type: register, cluster: north}", "there is no cluster 'north'", "one of"),
     ],

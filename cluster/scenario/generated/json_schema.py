@@ -102,7 +102,7 @@ def _object(specs: Mapping[str, FieldSpec], doc: str) -> Schema:
 
 
 def _field(name: str, spec: FieldSpec) -> Schema:
-    found = dict(_special(name) or _TYPES[spec.type](spec))
+    found = dict(_special(name, spec) or _TYPES[spec.type](spec))
     if spec.doc:
         found["description"] = spec.doc
     if spec.most is not None and spec.type in ("integer", "number", "cores"):
@@ -112,11 +112,11 @@ def _field(name: str, spec: FieldSpec) -> Schema:
     return found
 
 
-def _special(name: str) -> Schema | None:
+def _special(name: str, spec: FieldSpec) -> Schema | None:
     """Fields that have a form of their own."""
     if name == "capstan":
         return {"const": FORMAT}
-    if name == "cluster":
+    if spec is TOP["cluster"]:  # elsewhere it names a member
         return {"$ref": "#/definitions/cluster"}
     if name == "steadyState":
         return {"anyOf": [{"$ref": "#/definitions/steadyState"}, _many({"$ref": "#/definitions/condition"})]}
