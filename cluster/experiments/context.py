@@ -20,7 +20,6 @@ from cluster.errors import UsageError
 from cluster.experiments._holds import Holds
 from cluster.experiments.run_log import RunLog
 from cluster.rpc import Rpc
-from cluster.scenario._federation import federation_of
 from cluster.scenario.model import ClusterShape, Scenario, _MemberShape
 from cluster.topology import (
     _LAB_TARGETS,
@@ -82,6 +81,8 @@ SIM = RunEnvironment()
 
 def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec:
     """The cluster that the scenario asks for. UsageError if there can be no such cluster."""
+    from cluster.scenario._federation import federation_of  # it loads YAML, which few commands need
+
     shape = scenario.shape
     if shape.profile not in PROFILES:
         remedy = f"one of {', '.join(PROFILES)}"
