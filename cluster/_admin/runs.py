@@ -18,6 +18,7 @@ from cluster._admin._requirements import check_requirements, with_own_images
 from cluster._admin.results import Result
 from cluster._admin.runtime_choice import default_runtime
 from cluster._admin.session import STATE, load_spec
+from cluster._cluster_names import HUB
 from cluster.checkers.checker import Verdict
 from cluster.checkers.registry import CHECKS, evaluate
 from cluster.config import ClusterSpec
@@ -114,6 +115,27 @@ async def carry_out(runner: Runner, drive: Drive = Runner.run) -> Run:
         await runner.context.close()
 
 
+def spec_to_run_on(where: Path) -> ClusterSpec:
+    """Returns the spec of the cluster in `where`. Raises UsageError if there is none, or if it is a member."""
+    if (layout := Layout.of(where))._member:
+        raise _not_in_member(layout._member, f"--on {layout._world.root.name}")
+    return load_spec(where)
+
+
+def _not_in_member(member: str, hub: str) -> UsageError:
+    text = f"the end of a run heals every fault, also in the other clusters of the federation that {member!r} is in"
+    return UsageError(text, remedy=f"run it {hub}, with `cluster: {member}` in its entries and checks")
+
+
+def _with_members(hub: RunEnvironment, members: Mapping[str, RunEnvironment]) -> RunEnvironment:
+    """Returns a running hub's environment with its members. Its spec gets the numbers of workers that they have now."""
+    if hub.spec is None or (federation := hub.spec.federation) is None:
+        return hub
+    specs = {name: each.spec for name, each in members.items() if each.spec is not None}
+    sized = {name: replace(federation.members[name], workers=spec.workers) for name, spec in specs.items()}
+    return replace(hub, spec=replace(hub.spec, federation=replace(federation, members=sized)), _members=members)
+
+
 async def on_cluster(
     where: Path,
     scenario: Scenario,
@@ -125,15 +147,11 @@ async def on_cluster(
     """Runs a scenario in the cluster that is up in `where`. Its faults are healed even if this process is killed."""
     from cluster._admin.boot import folders, member_environments  # a slow import that simulated runs do without
 
-    spec, layout = load_spec(where), Layout.of(where)
-    if layout._member:
-        text = f"a run ends every fault in its world, and {where.name!r} shares that with a federation"
-        remedy = f"run it --on {layout._world.root.name}, with `cluster: {where.name}` in its entries and checks"
-        raise UsageError(text, remedy=remedy)
+    spec = spec_to_run_on(where)
     world = await ProcWorld.connect(where)
     try:
         there = replace(environment, spec=spec, folders=folders(where, world), subnet=spec.subnet)
-        there = replace(there, _members=member_environments(where, world))
+        there = _with_members(there, member_environments(where, world))
         runner = Runner(world, scenario, seed, there, on_progress)  # first: a run that is refused heals nothing
         await world.call("leash", end="heal")
         run = await carry_out(runner, drive)
@@ -250,15 +268,19 @@ async def in_cluster(
     """Runs a scenario in the cluster of a context, in either world."""
     from cluster._admin.context import LiveContext
 
+    if context._cluster != HUB:
+        raise _not_in_member(context._cluster, "in the hub")
     loaded, file = _load(scenario)
     await context._shape()
-    check_supported(loaded, context.environment.name, context.spec)
+    standing = _with_members(replace(context.environment, spec=context.spec), context.environment._members)
+    check_supported(loaded, context.environment.name, standing.spec)
     where = context.session.folder if isinstance(context, LiveContext) else None
     seed, environment = _prepare(loaded, file, context.environment.name, seed, place, where, repeatable=False)
     if where is not None:
         done = await on_cluster(where, loaded, seed, environment, ignore_progress)
     else:
-        done = await carry_out(Runner(context.world, loaded, seed, replace(environment, spec=context.spec)))
+        there = replace(environment, spec=standing.spec, _members=standing._members)
+        done = await carry_out(Runner(context.world, loaded, seed, there))
     return _result(done, loaded, place)
 
 

@@ -146,6 +146,8 @@ async def status_command(cluster: str, output: str) -> int:
     header = ["MACHINE", "HOST", "PID", "BOOT", "STATE", "RSS", *(["PROGRAM"] if any(row[-1] for row in rows) else [])]
     print(out.render_table(header, [row[: len(header)] for row in rows]))
     print(f"\nstore leader: {status['leader'] or 'none'}; faults in force: {'?' if hidden else len(status['rules'])}")
+    if session.spec.federation is not None:
+        print("the store is the hub's; `federation status` shows what the hub believes of its members")
     for problem in status["problems"]:
         print(problem)
     for host in status["hosts"]:

@@ -22,7 +22,7 @@ from cluster._admin._requirements import check_requirements, with_own_images
 from cluster._admin.replacements import add_labs, check_labs
 from cluster._admin.run_folders import new_folder
 from cluster._admin.runs import replaying
-from cluster._admin.session import STATE, load_spec
+from cluster._admin.session import STATE
 from cluster._admin.session import folder as cluster_folder
 from cluster.checkers.checker import Verdict
 from cluster.checkers.registry import CHECKS
@@ -103,7 +103,7 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     if flags["on"] and chosen == "sim":
         raise UsageError("a simulated run cannot use a running cluster", place="--on", remedy="--world proc")
     if flags["on"]:
-        load_spec(cluster_folder(flags["on"]))  # UsageError before anything is written
+        runs.spec_to_run_on(cluster_folder(flags["on"]))  # UsageError before anything is written
     for name in ("keep", "jobs"):
         if flags[name] not in ("", "auto"):
             raise UsageError("is for a campaign, and this is one run", place=f"--{name}", remedy="add --seeds N")

@@ -24,8 +24,9 @@ def test_members_join_are_cut_off_and_leave():
     with capstan.Federation.simulated(members=["east"], workers=1, profile="kubernetes") as federation:
         federation.hub.apply(WEB)
         west = federation.join("west", mode="pull", workers=1, labels={"tier": "b"})
-        west.wait("pods app=web ready = 1")
+        federation.wait("pods app=web ready = 2 in members")
         assert federation.hub.get("cluster", "west")["metadata"]["labels"] == {"tier": "b"}
+        assert (west.find("kind:store"), west.find("workers")) == (("store-0",), ("worker-0",))
         with pytest.raises(capstan.UsageError, match="is a member already"):
             federation.join("west")
         with pytest.raises(capstan.UsageError, match="north has not joined"):
@@ -51,10 +52,27 @@ def test_members_join_are_cut_off_and_leave():
         assert federation.members == ("west",)
         with pytest.raises(capstan.UsageError, match="does not stop alone"):
             west.down()
+        with pytest.raises(capstan.UsageError, match="run it in the hub"):
+            west.run("minority-with-leader")
         with pytest.raises(capstan.UsageError, match="a hub has no workers"):
             federation.hub.add_worker()
     with pytest.raises(capstan.UsageError, match="was closed"):
         west.status()
+
+
+def test_a_run_in_the_hub_finds_the_workers_that_a_member_has_now():
+    scenario = """
+        capstan: 1
+        name: grown
+        cluster: {members: {east: {workers: 1}}, profile: kubernetes}
+        timeline: [{await: nodes ready = 1 in east}]
+        checks: [one-leader-per-term]
+    """
+    with capstan.Federation.simulated(members=["east"], workers=0, profile="kubernetes") as federation:
+        with pytest.raises(capstan.UsageError, match="needs 1 worker"):
+            federation.hub.run(scenario)
+        federation["east"].add_worker()
+        assert federation.hub.run(scenario).run.meta.complete
 
 
 def test_a_seed_repeats_a_simulated_federation():
