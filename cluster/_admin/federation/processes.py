@@ -48,7 +48,7 @@ class Plan:
 def plan(where: Path, request: Request) -> Plan:
     """Completes the request with what the federation had, or the defaults. Raises UsageError, and changes nothing."""
     layout = Layout.of(where)
-    layout._refuse_member("cannot be a hub", "federation up")
+    layout._refuse_member("cannot be a hub")
     restart = boot.is_hub(where)
     if not restart and where.exists() and any(where.iterdir()):
         remedy = f"give the hub another --name, or remove that cluster with {suggest(where, 'down --wipe')}"
@@ -198,7 +198,7 @@ async def spec_for_join(hub: Path, name: str, member: _Member) -> tuple[ClusterS
     subnets = {spec.subnet: other for other, spec in {hub.name: hub_spec, **load_members(hub)}.items()}
     if not where.exists():
         return _member_spec(hub_spec, member, free_subnet(str(where), subnets)), True
-    Layout.of(where)._refuse_member("cannot join another", "federation up")
+    Layout.of(where)._refuse_member("cannot join another")
     if is_running(Layout.of(where)):
         remedy = f"stop it with {suggest(where, 'down')} and join again, which keeps its data; or choose another name"
         raise UsageError(f"a cluster {name!r} is up, with a supervisor of its own", remedy=remedy, status=1)

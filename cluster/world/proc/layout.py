@@ -123,14 +123,14 @@ class Layout:
             link.unlink()
         (member.root / _HUB).unlink(missing_ok=True)
 
-    def _refuse_member(self, what: str, remedy: str) -> None:
-        """Raises UsageError for a member of a federation. `remedy` are the words of a command for its hub."""
+    def _refuse_member(self, what: str, instead: str = "") -> None:
+        """Raises UsageError for a member of a federation. `instead` are the words of a command for its hub."""
         if self._member:
             hub, name = self._world.root, self._member
             leave = _cluster_command(hub, "federation", "leave", name, "--stop")
             text = f"{name!r} is a member of the federation {hub.name!r}, and {what}"
-            both = f"`{_cluster_command(hub, *remedy.split())}` does that for all clusters; `{leave}` takes it out"
-            raise UsageError(text, remedy=both, status=1)
+            other = f"`{_cluster_command(hub, *instead.split())}` does that for all" if instead else "use another name"
+            raise UsageError(text, remedy=f"{other}; `{leave}` takes it out", status=1)
 
     @property
     def bus_keys(self) -> Path:
