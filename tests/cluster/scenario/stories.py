@@ -29,8 +29,13 @@ TARGETS = (
     "machine of leader:store", "store-0, store-2",
 )  # fmt: skip
 EXAMPLES = [spec.example for name, subject in SUBJECTS.items() for spec in subject.predicates.values()]
-CONDITIONS = tuple(text for text in EXAMPLES if "clerks" not in text and " prints " not in text)
-"""A story draws its own conditions about workloads, and may be meant for the simulator, which runs no commands."""
+CONDITIONS = tuple(
+    text
+    for text in EXAMPLES
+    if "clerks" not in text and " prints " not in text and not text.startswith(("cluster ", "placement "))
+)
+"""A story draws its own conditions about workloads, has no members, and may be meant for the simulator, which runs no
+commands."""
 WORDS = st.text("abcdefghijklmnopqrstuvwxyz0123456789-", min_size=1, max_size=12).map(lambda w: f"x{w}")
 TEXTS = st.one_of(
     WORDS, st.sampled_from(["yes", "1:30", "null", "~", "# not a comment", "a: b", "- c", "two\nlines", "'", "ü"])
