@@ -235,7 +235,8 @@ class Grounds:
         if moment.in_vain:
             # What was awaited in vain is settled by the state at the end, but "never" needs the whole time.
             since = moment.time - (0.0 if violated else moment.in_vain)
-            seen = (self._observations[cluster] for cluster in _clusters_in(moment, self._recorded))
+            judged = self._recorded.members if moment.cluster == "members" else [moment.cluster or HUB]
+            seen = (each for cluster, each in self._observations.items() if cluster in judged)
             for gap in (gap for each in seen for gap in (*each.gaps, *each.delays)):
                 if gap.kind == moment.about and gap.since < moment.time and since < gap.until:
                     return _describe(gap)
@@ -286,8 +287,11 @@ class Grounds:
 
     @cached_property
     def _recorded_parts(self) -> dict[str, Run]:
-        run = self._recorded
-        return {name: of_cluster(run, name) for name in (HUB, *run.members)} if run.members else {HUB: run}
+        if not self._recorded.members:
+            return {HUB: self._recorded}
+        # No check reads the records of messages, which are most of a journal and would all have to be renamed.
+        run = replace(self._recorded, records=tuple(record for record in self._recorded.records if len(record) == 6))
+        return {name: of_cluster(run, name) for name in (HUB, *run.members)}
 
     @cached_property
     def _parts(self) -> dict[str, Run]:
@@ -317,11 +321,6 @@ def _history_read(name: str, check: Check, options: Options) -> Sequence[str] | 
     if "events" not in check.looks_at or name in WITHOUT_HISTORY or (name == "failover" and not options["workload"]):
         return None
     return READS.get(name, ())
-
-
-def _clusters_in(moment: TimelineEvent, run: Run) -> list[str]:
-    """Returns the member that a condition names, or all clusters."""
-    return [name for name in run.members if re.search(rf" in {name}(?![\w-])", moment.text)][:1] or [HUB, *run.members]
 
 
 def _workload_in(moment: TimelineEvent) -> str:

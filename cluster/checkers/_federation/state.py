@@ -11,6 +11,7 @@ from typing import Any
 
 from cluster.api import meta
 from cluster.api._federation import names
+from cluster.api.kinds import kind_key
 from cluster.checkers.object_checks import Object, ObjectCache
 from cluster.history.run import ObjectEvent, Run
 
@@ -54,7 +55,7 @@ class State:
     def works(self, cluster: str) -> dict[Identity, tuple[Object, Object]]:
         """Returns each manifest in the Works of a member, after its Work."""
         return {
-            (manifest["kind"], meta.key_of(manifest)): (work, manifest)
+            (kind_key(manifest), meta.key_of(manifest)): (work, manifest)
             for work in self.hub.by_kind(names.WORK).values()
             if meta.namespace_of(work) == names.execution_space(cluster)
             for manifest in work["spec"]["workload"]["manifests"]
@@ -74,7 +75,7 @@ def state_at(run: Run, time: float) -> State:
 
 def bound_to(binding: Object) -> Identity:
     resource = binding["spec"]["resource"]
-    return resource["kind"], meta.key_of({"metadata": resource})
+    return kind_key(resource), meta.key_of({"metadata": resource})
 
 
 def targets_of(binding: Object) -> dict[str, int]:
@@ -118,7 +119,7 @@ def _of_binding(state: State, identity: Identity, binding: Object) -> Iterator[s
         yield f"{what} is gone from the hub, but its binding is not"
         return
     wanted, scheduled = (template.get("spec") or {}).get("replicas"), meta.condition(binding, "Scheduled") or {}
-    if not scheduled:
+    if not scheduled and "placement" in binding["spec"]:  # a dependency only follows its dependents
         yield f"{what} has not been scheduled"
     if kind in _SCALED and targets and scheduled.get("status") == "True":
         given = {sum(targets.values())} if is_divided(binding) else set(targets.values())

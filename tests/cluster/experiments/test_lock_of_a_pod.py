@@ -1,0 +1,38 @@
+"""The workload `lock` with the option `pods`, whose clients hold the lock for the pod on their machine."""
+
+import json
+
+import pytest
+
+from cluster.checkers.clients.locks import lock_holds
+from cluster.errors import UsageError
+from tests.cluster.experiments.test_verdicts import play
+from tests.scenarios.mixed import resource, template
+
+HEAD = """\
+cluster: {masters: 1, workers: 2}
+workload: {type: lock, clients: 2, keys: 1, rate: 5, at: [workers], options: {pods: app=db, seconds: 2}}
+"""
+
+
+def pod_on(node):
+    pod = resource("Pod", f"db-{node}", template("db", nodeName=node)["spec"], "v1")
+    pod["metadata"]["labels"] = {"app": "db"}
+    return f"apply: {json.dumps(pod)}"
+
+
+def test_the_lock_follows_the_pod():
+    entries = pod_on("worker-1"), "wait: 1s", "delete: {kind: Pod, name: db-worker-1}", pod_on("worker-0")
+    run, verdict = play(HEAD, *entries, checks="{lock-exclusive: {holders: 2}}")
+    assert verdict.outcome == "holds", verdict.reason
+    assert [hold.site for hold in lock_holds(run.operations)] == ["worker-1", "worker-0"]
+
+
+def test_too_few_holders_leave_the_check_unknown():
+    _, verdict = play(HEAD, pod_on("worker-1"), checks="{lock-exclusive: {holders: 2}}")
+    assert verdict.reason == "lock-exclusive: only 1 client held a lock, and at least 2 should have"
+
+
+def test_clients_of_pods_need_machines():
+    with pytest.raises(UsageError, match="name workers in `at`"):
+        play(HEAD.replace("at: [workers], ", ""), "wait: 1s", checks="lock-exclusive")
