@@ -20,7 +20,7 @@ from cluster.cli import output as out
 from cluster.errors import UsageError
 from cluster.program import program
 
-COMPONENTS = ("store", "apiserver", "controllers", "scheduler", "kubelet", "proxy")
+COMPONENTS = ("store", "apiserver", "controllers", "scheduler", "kubelet", "proxy", "federation")
 COLUMNS = ("BUG", "COMPONENT", "CHECK", "FOUND", "SEEDS", "REPLAY")
 MAX_LINES = 12
 """Lines of a check's explanation that are printed."""

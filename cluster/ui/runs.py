@@ -55,6 +55,8 @@ def catalogue() -> list[dict[str, Any]]:
 
 def _group(scenario: Scenario) -> str:
     """Returns the heading under which a scenario is listed: what it is about, and the kind of its first fault."""
+    if scenario.shape.members is not None:
+        return "Federations"
     groups = (ACTIONS[step.action].group for step in walk_steps(scenario.timeline))
     faults = next((_FAULTS[group] for group in groups if group in _FAULTS), "other faults")
     if any(w.client or (w.type in WORKLOADS and WORKLOADS[w.type].asks_pods) for w in scenario.workloads):

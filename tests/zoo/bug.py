@@ -11,7 +11,7 @@ from typing import Literal, Protocol, get_args
 
 from tests.store.raft.bugs import Patch
 
-Component = Literal["store", "apiserver", "controllers", "scheduler", "kubelet", "proxy"]
+Component = Literal["store", "apiserver", "controllers", "scheduler", "kubelet", "proxy", "federation"]
 COMPONENTS: tuple[Component, ...] = get_args(Component)
 Install = Callable[[Patch], None]
 

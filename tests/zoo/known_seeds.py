@@ -88,6 +88,11 @@ KNOWN_SEEDS: Mapping[str, int] = {
     "endpoints-never-leave": 0,
     "unready-endpoints-served": 0,
     "relist-not-told": 1,
+    "silent-member-dropped": 0,
+    "evicts-without-failover": 0,
+    "copy-outlives-its-work": 0,
+    "hub-blames-its-members": 0,
+    "no-failure-threshold": 0,
 }
 """Name of the bug to the lowest seed that finds it (for bugs of the store: the seed that tests/store/bugs records)."""
 

@@ -10,6 +10,7 @@ import pytest
 
 from cluster.checkers.checker import Finding, Verdict
 from cluster.checkers.registry import evaluate
+from cluster.experiments.runner import simulate
 from cluster.history.run import Run
 from cluster.world.sim import SimWorld
 from tests.zoo.bug import Bug
@@ -39,10 +40,20 @@ def run_scenario(name: str, seed: int, bug: Bug | None = None, *, early: Collect
     """Exceptions of components are raised. The checks named in `early` also judge the run while it goes on, and their
     first violation ends it."""
     scenario = SCENARIOS[name]
-    with pytest.MonkeyPatch.context() as patch, SimWorld(seed, keep_records=False) as world:
+    with pytest.MonkeyPatch.context() as patch:
         if bug is not None:
             bug.install(patch)
-        cluster = SimulatedCluster(world, name, seed, scenario.shape)
+        if isinstance(scenario, Scenario):
+            return _run_activities(scenario, seed, early)
+        run = simulate(scenario, seed)
+    if not run.meta.complete:
+        raise RuntimeError(run.meta.problem)
+    return Result(run, evaluate(run, scenario.checks), run.meta.digest)
+
+
+def _run_activities(scenario: Scenario, seed: int, early: Collection[str]) -> Result:
+    with SimWorld(seed, keep_records=False) as world:
+        cluster = SimulatedCluster(world, scenario.name, seed, scenario.shape)
         if result := world.run(_boot_and_run(cluster, scenario, early)):
             return result
         run = cluster.run()

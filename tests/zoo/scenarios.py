@@ -10,7 +10,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster.checkers.registry import ManualCheckRequest
+from cluster.scenario import model
 from tests.zoo import faults
+from tests.zoo.federations import FEDERATIONS
 from tests.zoo.simulated_cluster import Activity
 from tests.zoo.workloads import api, jobs, owners, pods, replicas, volumes
 
@@ -375,4 +377,4 @@ _ALL = (
         settle=1.0,
     ),
 )
-SCENARIOS: Mapping[str, Scenario] = {scenario.name: scenario for scenario in _ALL}
+SCENARIOS: Mapping[str, Scenario | model.Scenario] = {**{scenario.name: scenario for scenario in _ALL}, **FEDERATIONS}

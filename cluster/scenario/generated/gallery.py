@@ -25,6 +25,7 @@ GROUPS = (
     ("The store", "Members of the store alone, and clients that read and write."),
     ("Other engines", "Another store engine under the same faults ([engines.md](engines.md))."),
     ("The cluster", "Masters, workers, and objects on them."),
+    ("Federations", "A hub and two members, and faults between them."),
     ("Real software", "Databases from their own images, which you pull first ([real-software.md](real-software.md))."),
 )
 
@@ -41,6 +42,8 @@ def page(scenarios: Iterable[Scenario]) -> str:
 def group_of(scenario: Scenario) -> str:
     if scenario.real_images:
         return "Real software"
+    if scenario.shape.members is not None:
+        return "Federations"
     if scenario.shape.engine != "raft":
         return "Other engines"
     return "The store" if scenario.shape.only == "store" else "The cluster"

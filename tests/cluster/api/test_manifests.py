@@ -22,8 +22,8 @@ def test_there_are_manifests() -> None:
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
 def test_shipped_manifests_are_valid(path: Path) -> None:
     for obj in yaml.safe_load_all(path.read_text()):
-        if obj["apiVersion"].startswith("gateway."):
-            continue  # custom resources: tests/kubectl/test_addons.py applies them
+        if obj["apiVersion"].startswith(("gateway.", "policy.karmada.io/", "multicluster.")):
+            continue  # custom resources: tests/kubectl/test_addons.py and the shipped scenarios apply them
         kind = kind_for_object(obj)
         if kind.prepare is not None:
             kind.prepare(obj, "2030-01-01T00:00:00Z")

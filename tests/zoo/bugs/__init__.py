@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from tests.zoo.bug import Bug
-from tests.zoo.bugs import apiserver, controllers, jobs, kubelet, proxy, replicas, scheduler, store, volumes
+from tests.zoo.bugs import apiserver, controllers, federation, jobs, kubelet, proxy, replicas, scheduler, store, volumes
 
 ALL: Mapping[str, Bug] = {
     **store.BUGS,
@@ -17,4 +17,5 @@ ALL: Mapping[str, Bug] = {
     **scheduler.BUGS,
     **kubelet.BUGS,
     **proxy.BUGS,
+    **federation.BUGS,
 }
