@@ -186,9 +186,9 @@ def scenario_text(seed):
     return yaml.safe_dump(data, sort_keys=False, default_flow_style=None, width=160)
 
 
-def play(seed):
+def play(seed, text_of=scenario_text):
     """Returns the run and the verdict of a seed, and a sentence for each check or condition that it violates."""
-    scenario = read(scenario_text(seed), f"mixed-{seed}.yaml", None, CHECKS)
+    scenario = read(text_of(seed), f"mixed-{seed}.yaml", None, CHECKS)
     run = simulate(scenario, seed)
     verdict = evaluate(run, scenario.checks)
     wrong = [f"{r.finding.check}: {r.finding.summary}" for r in verdict.results if r.finding.outcome == "violated"]
@@ -204,16 +204,20 @@ def _label(finding):
     return next((f"unknown: {cause}" for words, cause in causes.items() if words in finding.summary), "unknown: other")
 
 
-if __name__ == "__main__":
+def main(text_of):
     if len(sys.argv) == 2:
-        print(scenario_text(int(sys.argv[1])))
+        print(text_of(int(sys.argv[1])))
         sys.exit()
     outcomes = Counter()
     for number in range(*map(int, sys.argv[1:3])):
-        _, result, sentences = play(number)
+        _, result, sentences = play(number, text_of)
         outcomes["seeds with a violation"] += bool(sentences)
         outcomes.update(_label(each.finding) for each in result.results)
         for sentence in sentences:
             print(f"seed {number}: {sentence}", flush=True)
     print(dict(outcomes))
     sys.exit(bool(outcomes["seeds with a violation"]))
+
+
+if __name__ == "__main__":
+    main(scenario_text)
