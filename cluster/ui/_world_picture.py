@@ -189,7 +189,7 @@ class WorldPicture(Picture):
 
     def _headline(self, clusters: Sequence[Mapping[str, Any]], spreads: Mapping[str, Spread]) -> dict[str, str]:
         """Sums the federation up. Its tone is ok only if that of every cluster is, and the hub's beliefs are true."""
-        own = {each["name"]: self.of(each["name"]).values.get("headline") for each in clusters}
+        own = {each["name"]: self.of(each["name"]).values.get("headline", {}) for each in clusters}
         off = [each["name"] for each in clusters if each["off"]]
         wrong = [f"{'The hub' if name == HUB else name} is powered off." for name in off]
         for a, b in permutations(own, 2):
@@ -212,7 +212,9 @@ class WorldPicture(Picture):
         failed = [name for name, line in own.items() if name not in off and line and line["tone"] == "fail"]
         wrong += [f"The store of {'the hub' if name == HUB else name} cannot take writes." for name in failed]
         if not wrong:
-            wrong += [f"In {name}: {line['text']}" for name, line in own.items() if line and line["tone"] != "ok"][:1]
+            for name, line in [pair for pair in own.items() if pair[1] and pair[1]["tone"] != "ok"][:1]:
+                text = line["text"].removeprefix(f"{line['leader']} leads the store. ")
+                wrong.append(f"In {'the hub' if name == HUB else name}: {text}")
         if wrong:
             return {"tone": "fail" if HUB in (*off, *failed) else "unknown", "text": " ".join(wrong[:_MOST_SENTENCES])}
         joined = [name for name, belief in beliefs.items() if belief]

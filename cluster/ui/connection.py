@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -32,6 +33,7 @@ from cluster.ui.strikes import Strikes
 from cluster.ui.watches import Watches
 from cluster.world.journal_text import describe
 from cluster.world.proc.journal_tail import JournalTail
+from cluster.world.proc.layout import Layout
 from cluster.world.proc.world import STATES
 
 TICK = 0.1
@@ -70,7 +72,8 @@ class Connection:
         self.clients = Clients(self.context, picture)
         more = (*HUB_KINDS, *_POLICIES) if session.spec.federation else ()
         self.watches = Watches(self.context.api_client(rpc), picture, session.spec.timing, self.world.time, more)
-        self._requests = Requests(self.watches.cache, picture, self.world.layout.network, self._sources)
+        sources = partial(self._sources, picture, self.context)
+        self._requests = Requests(self.watches.cache, picture, self.world.layout.network, sources)
         self._picture: WorldPicture = picture
         self._members: dict[str, _Observed] = {}
         self._publish = publish
@@ -78,7 +81,7 @@ class Connection:
         self._journals: list[Path] = []
         self._counting = False
         self._leash = ""
-        self._leader_found = asyncio.Event()
+        self._leader_found: dict[Picture, asyncio.Event] = defaultdict(asyncio.Event)
 
     @property
     def in_gym(self) -> bool:
@@ -110,7 +113,8 @@ class Connection:
         return self._members[cluster]
 
     async def _follow_members(self, group: asyncio.TaskGroup) -> None:
-        """Watches the members that have been added, from a machine that belongs to no cluster, and leaves the gone."""
+        """Starts and stops the watches of members that have come or gone. They run on a machine that no fault names."""
+        layout = self.world.layout
         for name in self._members.keys() - self._picture.parts:
             if task := self._members.pop(name).task:
                 task.cancel()
@@ -119,12 +123,13 @@ class Connection:
                 context, take = self.context._in(name), partial(self._picture.member_object, name)
                 client = context.api_client((await context.client()).rpc)
                 watches = Watches(client, picture, context.spec.timing, self.world.time, (), take)
-                requests = Requests(watches.cache, picture, self.world.layout.network, partial(self._sources, name))
-                self._members[name] = _Observed(watches, requests, group.create_task(_run_both(watches, requests)))
+                requests = Requests(watches.cache, picture, layout.network, partial(self._sources, picture, context))
+                dating = partial(self._date_election, picture, layout._members().get(name, layout))
+                task = group.create_task(_run_all(watches.run, requests.run, dating))
+                self._members[name] = _Observed(watches, requests, task)
 
-    def _sources(self, cluster: str = "") -> dict[str, str]:
+    def _sources(self, picture: Picture, context: RunContext) -> dict[str, str]:
         """Returns the address of each worker that is not known to be off."""
-        picture, context = self._picture.of(cluster), self.context._in(cluster)
         on = {
             machine for host, machine in picture.machine_of.items() if picture.values[f"host/{host}"]["state"] != "down"
         }
@@ -140,8 +145,9 @@ class Connection:
                 group.create_task(self._follow_supervisor(seen, group))
                 for work in (self._follow_journals, self._each_second, self._expire, self.watches.run):
                     group.create_task(work())
-                for work in (self.clients.run, self._requests.run, self._date_election):
+                for work in (self.clients.run, self._requests.run):
                     group.create_task(work())
+                group.create_task(self._date_election(self._picture, self.world.layout))
         finally:
             self._tail.close()
             with suppress(StatusError, UsageError, OSError):
@@ -171,19 +177,19 @@ class Connection:
             if event["event"] == "poweroff":
                 self._picture.beliefs.record(event["data"]["machine"], "poweroff", {})
 
-    async def _date_election(self) -> None:
+    async def _date_election(self, picture: Picture, layout: Layout) -> None:
         """Looks up in its log when the leader that a new connection has found was elected."""
 
         def elected_at(name: str, term: int) -> float:
             words = describe("role", {"role": "leader", "term": term})
-            lines = ComponentLog(self.world.layout, name, journal=False).new_lines()
+            lines = ComponentLog(layout, name, journal=False).new_lines()
             return max((time for time, text in lines if text.endswith(words)), default=0.0)
 
-        await self._leader_found.wait()
-        for name, member in self._picture.members().items():
+        await self._leader_found[picture].wait()
+        for name, member in picture.members().items():
             with suppress(UsageError, OSError):  # an etcd outside of the cluster has no log here
                 if member["role"] == "leader" and (time := await asyncio.to_thread(elected_at, name, member["term"])):
-                    self._picture._date_election(name, member["term"], time)
+                    picture._date_election(name, member["term"], time)
 
     def _show_round(self) -> None:
         self._picture.put("round", _moves.standing(self.session.folder))
@@ -259,7 +265,7 @@ class Connection:
         await asyncio.gather(*(self._ask_store(context, self._picture.of(context._cluster)) for context in known))
 
     async def _ask_store(self, context: RunContext, picture: Picture) -> None:
-        store = await context.store()
+        store, found = await context.store(), self._leader_found[picture]
 
         async def ask(name: str) -> None:
             fields = {"role": "silent"}
@@ -268,11 +274,11 @@ class Connection:
                     fields = (await store.status(name, timeout=STATUS_TIMEOUT))._asdict()
                     del fields["name"]
             self._picture.records(self.world.time(), self._tail.read())  # what is older than the answer comes first
-            picture._catching_up = not self._leader_found.is_set()  # on a busy machine it may not answer at first
+            picture._catching_up = not found.is_set()  # on a busy machine it may not answer at first
             picture.member(self.world.time(), name, **fields)
             picture._catching_up = False
-            if fields["role"] == "leader" and picture is self._picture:
-                self._leader_found.set()
+            if fields["role"] == "leader":
+                found.set()
 
         own = [name for name in picture.machine_of if name.startswith("store-")]
         for name in own or context.members:
@@ -280,7 +286,7 @@ class Connection:
         await asyncio.gather(*map(ask, own or context.members))
 
 
-async def _run_both(watches: Watches, requests: Requests) -> None:
+async def _run_all(*works: Callable[[], Coroutine[None, None, None]]) -> None:
     async with asyncio.TaskGroup() as group:
-        group.create_task(watches.run())
-        group.create_task(requests.run())
+        for work in works:
+            group.create_task(work())

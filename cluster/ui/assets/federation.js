@@ -128,7 +128,12 @@ function Groups() {
     .filter(({ a, b, span }) => span === 2 || members.length <= FEW_MEMBERS || links[`${a} ${b}`] || links[`${b} ${a}`]);
   const long = pairs.filter(({ span }) => span > 2).sort((one, other) => other.span - one.span);
   const last = 4 + long.length;
-  const bracket = (pair) => ({ gridRow: `${pair.span > 2 ? 3 + long.indexOf(pair) : last - 1} / ${last}`, gridColumn: `${pair.from + 1} / span ${pair.span}`, "--inset": `${(pair.span > 2 ? 62 : 76) / pair.span}%` });
+  const bracket = (pair) => ({
+    gridRow: `${pair.span > 2 ? 3 + long.indexOf(pair) : last - 1} / ${last}`,
+    gridColumn: `${pair.from + 1} / span ${pair.span}`,
+    "--inset": `${(pair.span > 2 ? 62 : 76) / pair.span}%`,
+    "--shift": `${pair.span % 2 ? -50 / (pair.span - 1.24) : 0}%`, // the label stays clear of the hub's link to the member in the middle
+  });
   const rows = `auto ${members.length > 1 ? 26 : 42}px repeat(${long.length + 1}, ${members.length > 1 ? 28 : 0}px) auto`;
   return html`<div class="scroll"><div class="federation" style=${{ "--members": Math.max(1, members.length), "--last": last, gridTemplateRows: rows }}>
     <${Group} cluster=${hub} />
