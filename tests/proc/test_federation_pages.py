@@ -55,7 +55,7 @@ duration: 14s
 settle: 0s
 checks: [faults-hit]
 """
-CALM, ONE_WAY, TWICE, DARK = 1.0, 2.8, 11.9, 13.5
+CALM, ONE_WAY, TWICE, DARK = 1.0, 2.8, 11.9, 12.8
 
 
 @pytest.fixture(scope="module")

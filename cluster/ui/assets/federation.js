@@ -14,6 +14,11 @@ export const titleOf = (cluster) => (cluster === "hub" ? "the hub" : cluster);
 const sum = (counts) => Object.values(counts).reduce((total, count) => total + count, 0);
 const pods = (count) => (count === 1 ? "1 pod runs" : count ? `${count} pods run` : "no pod runs");
 
+// A member may be called "constructor", which every ordinary object has.
+const bare = (counts) => Object.assign(Object.create(null), counts);
+const knownWorkloads = () => whole().federation.workloads.map((one) => (
+  { ...one, placed: bare(one.placed), evicting: bare(one.evicting), reported: bare(one.reported), running: bare(one.running) }));
+
 export function Chooser() {
   if (!whole().federation) return null;
   const current = showsFederation() ? "" : model.inside;
@@ -59,7 +64,7 @@ function Actual({ cluster, state, known }) {
 
 function Beliefs({ cluster, state, known }) {
   const id = cluster.name;
-  const here = whole().federation.workloads.filter((one) => isIn(one, id)).sort(worstFirst(id));
+  const here = knownWorkloads().filter((one) => isIn(one, id)).sort(worstFirst(id));
   return html`<table class="beliefs" aria-label="Beliefs about ${id}">
     <thead><tr><th scope="col">The hub believes</th><th scope="col">Really</th></tr></thead>
     <tbody><tr><td><${Believed} belief=${cluster.belief} /></td><td><${Actual} cluster=${cluster} state=${state} known=${known} /></td></tr>
@@ -99,7 +104,7 @@ function Group({ cluster, place }) {
   const state = shown(id);
   const known = machines(state);
   const users = all("object/Pod/", state).filter(([, pod]) => !isSystem(pod.namespace));
-  const tones = whole().federation.workloads.map((one) => agreement(one, id));
+  const tones = knownWorkloads().map((one) => agreement(one, id));
   const doubted = id !== "hub" && (cluster.belief?.ready !== "True" || tones.includes("unknown"));
   const tone = cluster.off ? "down" : state.headline?.tone === "fail" || tones.includes("fail") ? "fail" : doubted ? "unknown" : "ok";
   const tag = id === "hub" ? cluster.off && "powered off" : cluster.belief && (cluster.belief.pull ? "pull" : "push");
@@ -144,7 +149,7 @@ function Groups() {
 }
 
 function Totals() {
-  const { clusters: [, ...members], workloads } = whole().federation;
+  const [members, workloads] = [whole().federation.clusters.slice(1), knownWorkloads()];
   const cell = (one, cluster) => {
     const [runs, wanted] = cluster ? [one.running[cluster] || 0, one.placed[cluster] || 0] : [sum(one.running), sum(one.placed)];
     return html`<td class="nowrap">${cluster && !isIn(one, cluster) ? "-" : html`${figure(one, cluster, runs)}${one.counted ? ` of ${wanted}` : ""}`}</td>`;
