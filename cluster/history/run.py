@@ -175,7 +175,7 @@ class StoreWatchEvent:
 
 @dataclass(frozen=True, slots=True)
 class _MemberRecord:
-    """What was observed in one member of a federation. The fields are those of `Run`, with the member's own names."""
+    """The record of one member of a federation. The fields are those of `Run`, with the member's own names."""
 
     events: tuple[ObjectEvent, ...] = ()
     watches: tuple[StoreWatchEvent, ...] = ()

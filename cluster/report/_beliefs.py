@@ -26,7 +26,7 @@ _WORKLOADS = (*_COUNTED, "DaemonSet", "Job", "CronJob")
 
 @dataclass(frozen=True, slots=True)
 class Belief:
-    """What a member's Cluster says. `ready` is the status of its condition Ready, or "" before the first probe, and
+    """The hub's view of one member. `ready` is the status of its condition Ready, or "" before the first probe, and
     `since` is the time at which that last changed. `why` is the condition's message."""
 
     ready: str
@@ -56,7 +56,7 @@ class Spread:
 
 @dataclass(frozen=True, slots=True)
 class _Pod:
-    """`owner` is a name such as "Deployment web", and is empty for a pod of the system."""
+    """A pod of a member. `owner` is a name such as "Deployment web", and is empty for a pod of the system."""
 
     owner: str
     containers: frozenset[str]

@@ -23,7 +23,9 @@ ALL = "all members"
 
 @dataclass(slots=True)
 class WorkloadHistory:
-    """`counts` has the changes in each member as (time, placed, evicting, running). Of a workload that is not
+    """One workload over the time of a run.
+
+    `counts` has the changes in each member as (time, placed, evicting, running). Of a workload that is not
     `counted`, such as a DaemonSet, `placed` is 1 where the hub wants a copy."""
 
     name: str
@@ -45,7 +47,7 @@ class Period:
 
 @dataclass(slots=True)
 class FederationHistory:
-    """`readiness` has the changes of each member's Cluster as (time, word, taints)."""
+    """A federation's run. `readiness` has the changes of each member's Cluster as (time, word, taints)."""
 
     seconds: float
     readiness: dict[str, list[tuple[float, str, tuple[str, ...]]]]

@@ -26,7 +26,7 @@ class FirstQueries:
         self._router = router
         self._loop = asyncio.get_running_loop()
         self._until: dict[str, float] = {}
-        """When the period of each cluster ends."""
+        """The time at which each cluster's period ends."""
         self._served: set[str] = set()
         self._held: dict[Callable[[], None], tuple[End, ServiceAddress]] = {}
 

@@ -44,7 +44,7 @@ MAX_REASONS = 10
 _FIRST_PROGRAMS_WITHIN = 5.0
 """Seconds that the pods of a starting cluster wait for their node's policies. A replaced proxy may never send any."""
 _MACHINES = ("master-", "worker-", BALANCER)
-"""How the names of a cluster's own machines begin. Observers and commands have other machines."""
+"""The names of a cluster's own machines begin with one of these. Observers and commands have other machines."""
 PATHS_PER_RULE = 3
 """Different ways of connections that it hit, which the journal gets for the report."""
 

@@ -32,7 +32,7 @@ _RESERVED = ("runs", "cap", "tour")
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """How a federation is to be started. `new` names the members that have no folder yet."""
+    """A plan for starting a federation. `new` names the members that have no folder yet."""
 
     hub: boot.Boot
     members: Mapping[str, ClusterSpec]

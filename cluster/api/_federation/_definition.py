@@ -18,7 +18,9 @@ def definition(
     *,
     wide: Mapping[str, str] | None = None,
 ) -> Object:
-    """`columns` maps the titles of printer columns to JSON paths, and `wide` those that `-o wide` adds. `older` are
+    """Returns the definition of the kind `key`.
+
+    `columns` maps the titles of printer columns to JSON paths, and `wide` those that `-o wide` adds. `older` are
     versions with the same schema."""
     kind, _, group = key.partition(".")
     stored = API_VERSIONS[key].partition("/")[2]

@@ -37,7 +37,9 @@ Identity = tuple[str, str]
 
 @dataclass(frozen=True, slots=True)
 class State:
-    """`recorded` has the kinds of which the run has seen an object in the hub."""
+    """The objects of all clusters at one moment.
+
+    `recorded` has the kinds of which the run has seen an object in the hub."""
 
     hub: ObjectCache
     members: Mapping[str, ObjectCache]

@@ -1,4 +1,4 @@
-"""What the hub knows of exported Services, and how the exports of several members become one Service (KEP-1645).
+"""The hub's records of exported Services, and the rules by which several exports become one Service (KEP-1645).
 
 The hub keeps each member's export in that member's execution namespace: the Service as a ServiceImport with the name
 NAMESPACE.NAME, and its endpoints as EndpointSlices. The annotation SERVICE has the

@@ -32,7 +32,7 @@ _REFUSALS = ("Invalid", "Forbidden", "BadRequest", "NotFound", "TooLarge", "Inte
 
 @dataclass(slots=True)
 class _Memory:
-    """What a link knows of its own writes.
+    """A link's record of its own writes.
 
     Some differences between a manifest and its copy survive an update, such as the defaults of a container that an
     override has added. They are remembered, or the same update would be sent at every reconciliation."""

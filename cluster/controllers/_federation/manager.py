@@ -31,7 +31,9 @@ _MAX_APISERVERS = 9
 
 @dataclass(frozen=True, slots=True)
 class Config:
-    """`apiservers` are those of its own cluster, the preferred one first. Only an agent has `hub_apiservers`."""
+    """The configuration of a manager or an agent.
+
+    `apiservers` are those of its own cluster, the preferred one first. Only an agent has `hub_apiservers`."""
 
     apiservers: tuple[str, ...]
     timing: Timing = field(default_factory=Timing)

@@ -1,4 +1,5 @@
-"""What a federation's controller has beyond an ordinary one: kinds that it learns of while it runs, and a member."""
+"""A federation's controller as a value. Unlike an ordinary one, it can watch kinds that it learns of while it runs,
+and it can read and write a member."""
 
 from __future__ import annotations
 

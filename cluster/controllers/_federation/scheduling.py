@@ -18,7 +18,7 @@ SUCCESS, NO_FIT = "Success", "NoClusterFit"
 
 @dataclass(frozen=True, slots=True)
 class Refusal:
-    """Why a cluster gets nothing. `filter` has the name of Karmada's plugin."""
+    """The reason why a cluster gets nothing. `filter` has the name of Karmada's plugin."""
 
     filter: str
     reason: str
@@ -26,7 +26,7 @@ class Refusal:
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """Where a binding is to go. `reason` and `message` are those of its condition Scheduled.
+    """The result for a binding. `reason` and `message` are those of its condition Scheduled.
 
     `targets` has the replicas for each chosen cluster, which are 0 for an object without replicas. `group` is the
     affinityName of the chosen group. `weights` has the static weights, or each cluster's room where that decides."""

@@ -44,7 +44,7 @@ _ARRIVAL_TIMEOUT = 5.0
 
 @dataclass(slots=True)
 class _Target:
-    """What the clients of one workload ask. `service` is the Service that they connect to, as it was last seen, and
+    """The target of one workload's clients. `service` is the Service that they connect to, as it was last seen, and
     `behind` the one that answers in the end. If `is_imported`, `name` is that of the exported Service, and `service`
     the one that was derived from it."""
 
