@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from cluster._cluster_names import HUB
 from cluster.program import program
-from cluster.scenario import _http_options, _limits, _own_client, target_semantics
+from cluster.scenario import _federation_checks, _http_options, _limits, _own_client, target_semantics
 from cluster.scenario._upstream import programs_of
 from cluster.scenario.actions import _LONGEST, ACTIONS
 from cluster.scenario.condition_subjects import CLUSTER_ONLY
@@ -250,10 +250,22 @@ def _workloads(scenario: Scenario, reading: ParseContext) -> None:
             reading.problems.add(part, text, remedy)
         for text, remedy in _shared_key_problems(workload, scenario):
             reading.problems.add(part, text, remedy)
+        for text, remedy in _lock_problems(workload, scenario) if workload.type == "lock" else ():
+            reading.problems.add(part, text, remedy)
         worlds = WORKLOADS[workload.type].worlds
         if not set(scenario.worlds) & set(worlds):
             text = f"workload {workload.type} cannot be played in {', '.join(scenario.worlds)}"
             reading.problems.add(part, text, f"worlds: [{', '.join(worlds)}]")
+
+
+def _lock_problems(workload: Workload, scenario: Scenario) -> Iterator[tuple[str, str]]:
+    if not workload.options.get("pods"):
+        return
+    yield from _federation_checks.selector_problems(workload.options)
+    if not workload.at or scenario.shape.only == "store":
+        yield "with `pods`, a client holds the lock for a pod on its own machine", "name workers in `at`"
+    if "hold" in workload.options:
+        yield "with `pods`, a lock is held for as long as its pod runs", "leave out `hold`"
 
 
 def _shared_key_problems(workload: Workload, scenario: Scenario) -> Iterator[tuple[str, str]]:
@@ -280,6 +292,8 @@ def _checks(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
     types = {workload.type for workload, _ in reading.workloads}
     names = [workload.name or workload.type for workload, _ in reading.workloads]
     for check, where in reading.checks:
+        for text, remedy in _federation_checks.problems(check, scenario.shape):
+            reading.problems.add(where, text, remedy)
         name = check.options.get("workload") if not check.check.endswith("failover") else None
         if name and names and str(name) not in names:
             reading.problems.add(where, f"there is no workload {name!r}", suggest(str(name), names))

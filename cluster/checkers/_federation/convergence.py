@@ -36,6 +36,9 @@ def _check(run: Run, options: Options) -> Finding:
     if unseen := sorted({kind for kind, _ in placed} - state.recorded):
         summary = f"a run does not record {unseen[0]} objects; name the other kinds in the option `kinds`"
         return Finding(NAME, "unknown", summary, looked_at)
+    if unmatched := [kind for kind in kinds if kind not in {each for each, _ in placed} and kind != "Service"]:
+        known = ", ".join(sorted({bound_to(each)[0] for each in state.bindings}))
+        return Finding(NAME, "unknown", f"the hub has placed no {unmatched[0]}; its kinds are {known}", looked_at)
     if strangers := sorted({name for each in state.bindings for name in targets_of(each)} - set(state.members)):
         return Finding(NAME, "unknown", f"the run has not observed the member {strangers[0]}", looked_at)
     services = f" and {counted(len(exported), 'exported Service')}" if exported else ""

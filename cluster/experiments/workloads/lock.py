@@ -14,7 +14,7 @@ from functools import partial
 from cluster._cluster_names import in_world, split
 from cluster.api import meta
 from cluster.api._pod_selectors import parse_pods
-from cluster.errors import StatusError, UsageError
+from cluster.errors import StatusError
 from cluster.experiments.workloads.client import OperationResult, WorkloadClient, WorkloadType
 from cluster.experiments.workloads.register import store_key
 from cluster.topology import apiservers
@@ -95,12 +95,6 @@ class _LocalPod:
         return self._runs
 
 
-async def _prepare(client: WorkloadClient) -> None:
-    if client.option("pods", "") and not (client.site and client.context.has_apiservers):
-        text = "with `pods`, a client holds the lock for a pod on its own machine"
-        raise UsageError(text, place=client.workload.place, remedy="name workers in `at`")
-
-
 async def acquire(store: StoreClient, lock: str, owner: str, ttl: int, held: list[int]) -> OperationResult:
     """Result False: another owner has the lock. The lease's id is appended to `held` as soon as it is granted."""
     try:
@@ -137,5 +131,4 @@ LOCK = WorkloadType(
     run_client,
     "locks on leases: acquire, keep alive, release",
     {"seconds": 2, "hold": 1.0, "pods": ""},
-    prepare=_prepare,
 )

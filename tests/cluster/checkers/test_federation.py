@@ -6,9 +6,12 @@ from dataclasses import asdict, replace
 import pytest
 
 from cluster.api._federation import names
-from cluster.checkers.registry import ManualCheckRequest, evaluate
+from cluster.checkers._clusters import OF_FEDERATION
+from cluster.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster.config import PROFILES, _Federation
+from cluster.errors import UsageError
 from cluster.history.run import ObjectEvent, TimelineEvent, _Gap, _MemberRecord
+from cluster.scenario.reader import read
 from tests.cluster.checkers.runs import node, note, obj, pod, run, run_check, strike
 
 HOSTS = {"store-0": "master-0", "apiserver-0": "master-0", "federation-manager-0": "master-0"}
@@ -235,6 +238,14 @@ def test_convergence_is_unknown_for_what_was_not_seen(parts, words):
     assert run_check("clusters-converge", settled(**parts), kinds="Service").outcome == "ok"
 
 
+def test_a_misspelt_kind_is_not_passed_over():
+    finding = run_check("clusters-converge", settled(), kinds="Deployment,configmaps")
+    assert (finding.outcome, finding.summary) == (
+        "unknown",
+        "the hub has placed no configmaps; its kinds are Deployment",
+    )
+
+
 # ── a hub that is lost ──
 
 HUB_OFF = strike("poweroff", 5, 10, "master-0")
@@ -318,6 +329,21 @@ def test_a_gap_in_a_member_is_a_gap_of_the_federation(name):
     finding = run_check(name, case, **OPTIONS.get(name, {}))
     assert finding.outcome == "unknown"
     assert finding.summary.endswith("from 0.0 s to the end (in west, why)")
+
+
+@pytest.mark.parametrize(
+    ("shape", "check", "problem"),
+    [
+        *(("{}", name, f"{name} needs a federation") for name in OF_FEDERATION),
+        ("{members: [a]}", "runs-once", "needs either `pods` or `job`"),
+        ("{members: [a]}", "{runs-once: {pods: '=,('}}", "is no selector"),
+        ("{members: [a]}", "{replicas-over-clusters: {atMost: 1}}", "needs `pods`"),
+        ("{members: [a]}", "{replicas-over-clusters: {pods: a=b, atLeast: 3, atMost: 1}}", "is more than atMost"),
+    ],
+)
+def test_a_check_that_could_only_be_unknown_is_refused(shape, check, problem):
+    with pytest.raises(UsageError, match=problem):
+        read(f"capstan: 1\ncluster: {shape}\ntimeline: [wait: 1s]\nchecks: [{check}]\n", "s.yaml", None, CHECKS)
 
 
 # ── the checks of one cluster ──

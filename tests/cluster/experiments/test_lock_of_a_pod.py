@@ -33,6 +33,14 @@ def test_too_few_holders_leave_the_check_unknown():
     assert verdict.reason == "lock-exclusive: only 1 client held a lock, and at least 2 should have"
 
 
-def test_clients_of_pods_need_machines():
-    with pytest.raises(UsageError, match="name workers in `at`"):
-        play(HEAD.replace("at: [workers], ", ""), "wait: 1s", checks="lock-exclusive")
+@pytest.mark.parametrize(
+    ("old", "new", "words"),
+    [
+        ("at: [workers], ", "", "name workers in `at`"),
+        ("app=db", "'=,('", "no selector"),
+        ("seconds", "hold", "`hold`"),
+    ],
+)
+def test_what_cannot_be_meant_is_refused(old, new, words):
+    with pytest.raises(UsageError, match=words):
+        play(HEAD.replace(old, new), "wait: 1s", checks="lock-exclusive")

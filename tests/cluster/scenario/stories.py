@@ -178,7 +178,7 @@ def workloads(draw: st.DrawFn) -> Workload:
     options = {
         name: draw(st.sampled_from(HTTP_OPTIONS[name]) if name in HTTP_OPTIONS else _value("", name, spec))
         for name, spec in WORKLOADS[kind].options.items()
-        if name != "keysOf" and draw(st.booleans())
+        if name not in ("keysOf", "pods") and draw(st.booleans())
     }
     at = draw(st.sampled_from([(), (target("masters"),), (target("master-0"), target("worker-1"))]))
     return Workload(
