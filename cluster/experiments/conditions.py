@@ -18,7 +18,7 @@ from dataclasses import replace
 from typing import Any
 
 from cluster._cluster_names import HUB, MEMBERS
-from cluster.api._federation.names import BINDING, CLUSTER, CLUSTER_BINDING
+from cluster.api._federation.names import BINDING, CLUSTER, CLUSTER_BINDING, is_available
 from cluster.api._pod_selectors import parse_pods
 from cluster.api.coordination._holder import holder_of
 from cluster.api.kinds import lookup
@@ -259,7 +259,9 @@ class ConditionEvaluator:
         cluster = self.observer.object(CLUSTER, c.name, "")
         if c.predicate == "exists":
             return cluster is not None
-        return None if cluster is None else _node_condition(cluster, c)
+        if cluster is None:
+            return None
+        return is_available(cluster) if c.predicate == "is Ready" else _node_condition(cluster, c)
 
     async def _placement(self, c: Condition) -> ConditionValue:
         bindings = (*self.observer.objects(BINDING), *self.observer.objects(CLUSTER_BINDING))

@@ -158,8 +158,18 @@ class TargetResolver:
         if term.role in _SETS and (anywhere or (not names and self.context._cluster == HUB)):
             names += self._in_other_clusters(_SETS[term.role] or term.arg)
         if not names:
-            raise UsageError(_why_none(term), place=describe(term), status=1)
+            raise self._in_member(term) or UsageError(_why_none(term), place=describe(term), status=1)
         return list(dict.fromkeys(self.machine(name) for name in names)) if term.machine else names
+
+    def _in_member(self, term: TargetTerm) -> UsageError | None:
+        """Returns the error for a term that looks for a member's pods in the hub, which runs none."""
+        members = sorted({self._owner(host) for host in self._hosts} - {HUB})
+        if self.context._cluster != HUB or not members or term.role not in _OF_PODS:
+            return None
+        stated, _, rest = term.arg.partition(".")
+        member, plain = (stated, rest) if stated in members and rest else (members[0], term.arg)
+        remedy = f"write {term.role}:{plain} with `--name {member}`, or with `cluster: {member}` in a scenario"
+        return UsageError("a hub runs no pods; they are in its members", place=describe(term), remedy=remedy)
 
     async def _asked(self, term: TargetTerm, query: _PodQuery) -> Sequence[str]:
         """Returns what a term means if only the pods that print the query's line count, and logs those pods."""
@@ -377,6 +387,7 @@ NONE_FOUND: Mapping[str, str] = {
     "nodes-of": "no pod with these labels is on a node now",
 }
 """By role: why it means no host now."""
+_OF_PODS = ("pod", "pods", "pods-on", "node-of", "zone-of", "nodes-of")
 
 
 def select_amount(names: list[str], target: Target, rng: Random) -> list[str]:

@@ -176,7 +176,9 @@ SUBJECTS: Mapping[str, Subject] = {
     "cluster": Subject(
         "a member of a federation, as its Cluster in the hub has it",
         {
-            "is Ready": Predicate("its condition Ready is True", "", "cluster east is Ready"),
+            "is Ready": Predicate(
+                "its condition Ready is True, and the hub's NoSchedule taint is gone", "", "cluster east is Ready"
+            ),
             "is NotReady": Predicate("its condition Ready is not True", "", "cluster east is NotReady"),
             "is Unknown": Predicate("its condition Ready is Unknown", "", "cluster west is Unknown"),
             "has taint": Predicate(

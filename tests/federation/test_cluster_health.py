@@ -195,7 +195,7 @@ def binding(name="web", clusters=("east", "west"), health=None, tolerations=(), 
 
 def evictor(*objects, settings=SETTINGS):
     """Returns a bench on which east and west have been Ready, and which got the objects at the time 100."""
-    bench = Bench(eviction.reconciler(settings))
+    bench = Bench(eviction.reconciler(settings, eviction.Clocks()))
     for name in ("east", "west"):
         bench.put(member(name))
     for obj in objects:
@@ -247,7 +247,7 @@ def test_a_hub_that_sees_no_ready_member_evicts_nothing_and_then_gives_each_time
 
 
 def test_a_new_term_gives_a_tainted_member_time_to_return():
-    bench = Bench(eviction.reconciler(SETTINGS))
+    bench = Bench(eviction.reconciler(SETTINGS, eviction.Clocks()))
     for obj in (member("west"), member("east", "False", [DOWN]), binding()):
         bench.put(obj, 100)
     assert bench.first_write("a/web", 100)[0] == 100 + RECOVERY

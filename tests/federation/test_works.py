@@ -23,6 +23,7 @@ from cluster.controllers._federation import (
     works,
 )
 from cluster.controllers._federation.reconciler import in_member
+from cluster.controllers._federation.selection import binding_name
 from cluster.controllers.plan import Create, Delete, Update, Verify
 from tests.cluster.controllers.objects import NOW, ctx
 
@@ -62,11 +63,13 @@ def binding(clusters, of=None, **spec):
         "placement": {"replicaScheduling": {"replicaSchedulingType": "Divided"}},
     }
     claimed = {"labels": {"propagationpolicy.karmada.io/permanent-id": "1"}}
-    return made(names.BINDING, "web-deployment", metadata=claimed, spec=spec)
+    return made(names.BINDING, binding_name(of), metadata=claimed, spec=spec)
 
 
 def actions(*objects):
-    return binding_works.reconcile(view(*objects), "default/web-deployment", ctx()).actions
+    cache = view(*objects)
+    key = next(map(meta.key_of, cache.list(names.BINDING)), "default/web-deployment")
+    return binding_works.reconcile(cache, key, ctx()).actions
 
 
 def works_for(clusters):
@@ -141,7 +144,7 @@ def test_a_divided_job_shares_its_completions_and_leaves_its_selector_behind():
 
 @pytest.mark.parametrize(
     ("name", "labels", "count"),
-    [("shop", {}, 2), ("default", {}, 0), ("kube-x", {}, 0), ("shop", {namespaces._SKIP: "true"}, 0)],
+    [("shop", {}, 2), ("default", {}, 0), ("kube-x", {}, 0), ("shop", {namespaces.SKIP: "true"}, 0)],
 )
 def test_which_namespaces_are_propagated(name, labels, count):
     plan = namespaces.reconcile(view(made("Namespace", name, "", {"labels": labels})), name, ctx(memory={}))

@@ -30,12 +30,12 @@ def test_a_cluster_calls_its_own_parts_by_plain_names(world, hub, east):
     assert in_world("hub", hub) == in_world("east", east) == world
 
 
-def copier(settings, cluster, pull):
+def copier(settings, cluster, clocks):
     def reconcile(view, key, ctx):
         if not view.last_sync_revision(in_member("ConfigMap")) or view.get(in_member("ConfigMap"), "default", key):
             return DONE
         copy = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": key, "namespace": "default"}}
-        return Plan((to_member(Create(copy | {"data": {"pull": str(pull)}})),))
+        return Plan((to_member(Create(copy | {"data": {"pull": str(clocks is None)}})),))
 
     def keys(view, kind, old, new):
         return [meta.name_of(new)] if kind == "ConfigMap" and new else []

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from cluster.api._federation.names import API_VERSIONS
+from cluster.api._federation.names import API_VERSIONS, BUILT_IN
 from cluster.api.apiextensions._schema_parts import _ruled
 from cluster.api.meta import Object
 
@@ -40,7 +40,7 @@ def definition(
     return {
         "apiVersion": "apiextensions.k8s.io/v1",
         "kind": "CustomResourceDefinition",
-        "metadata": {"name": f"{plural}.{group}", "annotations": {"federation.capstan.io/built-in": "true"}},
+        "metadata": {"name": f"{plural}.{group}", "annotations": {BUILT_IN: "true"}},
         "spec": {
             "group": group,
             "names": {**names, "shortNames": [short]} if short else names,

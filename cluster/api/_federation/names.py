@@ -36,6 +36,9 @@ API_VERSIONS = {
 MANAGER_LEASE = "karmada-controller-manager"
 """The hub's managers elect their leader by this Lease in kube-system."""
 
+BUILT_IN = "federation.capstan.io/built-in"
+"""The definitions of the federation's own kinds have this annotation."""
+
 APISERVERS = "federation.capstan.io/apiservers"
 """This annotation of a Cluster says how many apiservers the member has on the bus. Without it there is one."""
 

@@ -11,10 +11,10 @@ from cluster.api.kinds import kind_key
 from cluster.controllers._federation import claims, copy_health, manifests, template_status, works
 from cluster.controllers._federation.overrides import OverrideFailed
 from cluster.controllers._federation.reconciler import Reconciler
+from cluster.controllers._federation.selection import BINDINGS, binding_kind, binding_name
 from cluster.controllers.controller import Context, Controller, View
 from cluster.controllers.plan import DONE, Action, Emit, Object, Plan, Update, Verify
 
-_BINDINGS = (names.BINDING, names.CLUSTER_BINDING)
 _NOT_YET = "the member has not applied the Work yet"
 
 
@@ -33,7 +33,7 @@ class _Wanted:
 
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
     namespace, name = meta.split_key(key)
-    kind = names.BINDING if namespace else names.CLUSTER_BINDING
+    kind = binding_kind(namespace)
     binding = view.get(kind, namespace, name)
     existing = {works.cluster_of(work): work for work in view.by_index(names.WORK, works.binding_of, key)}
     if binding is None or meta.deleting(binding):
@@ -43,6 +43,8 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     template = _template(view, binding)
     if template is None:  # the cache lags, or the binding is about to follow its template
         return DONE
+    if why := claims.never_placed(template) or _why_stray(template, binding):
+        return Plan(tuple(_report(binding, template, [], ("SyncWorkFailed", why), ctx.now)))
     wanted = _wanted(view, template, binding, existing)
     writes, waits_for = _writes(view, binding, wanted, existing)
     refused = ctx.failure if writes and ctx.failure and ctx.failure.reason in ("Invalid", "TooLarge") else None
@@ -69,6 +71,14 @@ def _template(view: View, binding: Object) -> Object | None:
     if template is None or resource.get("uid") not in (None, meta.uid_of(template)):
         return None
     return template
+
+
+def _why_stray(template: Object, binding: Object) -> str:
+    """Returns why the binding may not write the template's Works, or "". Two bindings would take turns for ever."""
+    own = "/".join(filter(None, (meta.namespace_of(template), binding_name(template))))
+    if meta.key_of(binding) == own:
+        return ""
+    return f"the binding {meta.key_of(binding)} has no effect, since that of this object has to be named {own}"
 
 
 def _wanted(view: View, template: Object, binding: Object, existing: dict[str, Object]) -> _Wanted:
@@ -201,7 +211,7 @@ def _template_of(binding: Object) -> Iterator[tuple[str, str, str]]:
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterator[str]:
     obj = new or old or {}
-    if kind in _BINDINGS:
+    if kind in BINDINGS:
         yield meta.key_of(obj)
     elif kind == names.WORK:
         yield from (key for work in (old, new) if work is not None for key in works.binding_of(work))
@@ -210,14 +220,14 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
     elif kind == names.OVERRIDE_POLICY:
         yield from map(meta.key_of, view.list(names.BINDING, meta.namespace_of(obj)))
     elif kind == names.CLUSTER_OVERRIDE_POLICY or works.changes_clusters(kind, old, new):
-        yield from (meta.key_of(binding) for each in _BINDINGS for binding in view.list(each))
-    for each in _BINDINGS:
+        yield from (meta.key_of(binding) for each in BINDINGS for binding in view.list(each))
+    for each in BINDINGS:
         yield from map(meta.key_of, view.by_index(each, _template_of, (kind, *meta.split_key(meta.key_of(obj)))))
 
 
 def _template_kinds(kind: str, obj: Object) -> list[str]:
-    return [kind_key(obj["spec"]["resource"])] if kind in _BINDINGS else []
+    return [kind_key(obj["spec"]["resource"])] if kind in BINDINGS else []
 
 
-_KINDS = (*_BINDINGS, *claims.OVERRIDES, names.WORK, names.CLUSTER, "Namespace")
+_KINDS = (*BINDINGS, *claims.OVERRIDES, names.WORK, names.CLUSTER, "Namespace")
 RECONCILER = Reconciler(Controller("binding-controller", _KINDS, _keys, reconcile), _template_kinds)

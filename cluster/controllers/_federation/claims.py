@@ -8,12 +8,18 @@ from cluster.api import meta
 from cluster.api._federation import names
 from cluster.api.kinds import kind_key
 from cluster.api.meta import Object
+from cluster.controllers._federation.namespaces import SKIP, goes_everywhere
 from cluster.controllers._federation.selection import is_propagated, is_reserved, selector_priority
 from cluster.controllers.controller import View
 
 POLICIES = (names.PROPAGATION_POLICY, names.CLUSTER_PROPAGATION_POLICY)
 OVERRIDES = (names.OVERRIDE_POLICY, names.CLUSTER_OVERRIDE_POLICY)
-_MADE_BY_EACH_CLUSTER = (("ConfigMap", "kube-root-ca.crt"),)
+_MADE_BY_EACH_CLUSTER = (
+    ("ConfigMap", "kube-root-ca.crt"),
+    ("Namespace", "default"),
+    ("Service", "default/kubernetes"),
+)
+"""Each entry has a kind, and a name or a key. A copy would fight with the member's own controller."""
 _PREFIXES = ("propagationpolicy.karmada.io/", "clusterpropagationpolicy.karmada.io/")
 
 
@@ -27,8 +33,13 @@ def never_placed(template: Object) -> str:
     namespace = meta.name_of(template) if kind == "Namespace" else meta.namespace_of(template)
     if not is_propagated(kind):
         return f"objects of the kind {template['kind']} are never propagated"
-    if (kind, meta.name_of(template)) in _MADE_BY_EACH_CLUSTER:  # a copy would fight with the member's controller
-        return f"each cluster makes its own {kind} {meta.name_of(template)}"
+    name = meta.name_of(template)
+    if any((kind, each) in _MADE_BY_EACH_CLUSTER for each in (name, meta.key_of(template))):
+        return f"each cluster makes its own {kind} {name}"
+    if kind == "CustomResourceDefinition" and names.BUILT_IN in meta.annotations_of(template):
+        return f"the federation installs the definition {name} wherever it is needed"
+    if kind == "Namespace" and goes_everywhere(template):  # a move would delete all that runs in it
+        return f"the namespace {name} goes to every member unless it has the label {SKIP}=true"
     return f"the namespace {namespace} is reserved for the hub" if is_reserved(namespace) else ""
 
 

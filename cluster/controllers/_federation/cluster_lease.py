@@ -73,8 +73,15 @@ def observe(last_signs: dict[str, float], kind: str, old: Object | None, new: Ob
             last_signs.pop(name, None)
         elif names.readiness(old) != names.readiness(new) or fields_changed(old, new, "spec.syncMode", "metadata.uid"):
             last_signs[name] = monotonic
-    elif new and meta.namespace_of(new) == names.execution_space(name) and fields_changed(old, new, "spec.renewTime"):
+    elif renewed_by(old, new):
         last_signs[name] = monotonic
+
+
+def renewed_by(old: Object | None, new: Object | None) -> str:
+    """Returns the member whose agent has made this change of a Lease, or ""."""
+    if new is None or not fields_changed(old, new, "spec.renewTime"):
+        return ""
+    return meta.name_of(new) if meta.namespace_of(new) == names.execution_space(meta.name_of(new)) else ""
 
 
 def reconcile(settings: _FederationSettings, view: View, key: str, ctx: Context) -> Plan:

@@ -13,8 +13,9 @@ from cluster.api._federation import names
 from cluster.controllers._federation import service_import
 from cluster.controllers._federation.clusterset import remove
 from cluster.controllers._federation.reconciler import Reconciler
+from cluster.controllers._federation.works import with_condition
 from cluster.controllers.controller import Context, Controller, View
-from cluster.controllers.plan import Action, Create, Emit, Object, Patch, Plan
+from cluster.controllers.plan import Action, Create, Emit, Object, Patch, Plan, Update
 
 FINALIZER = "karmada.io/cluster-controller"
 _SYSTEM = "karmada.io/system"
@@ -26,12 +27,22 @@ def reconciler() -> Reconciler:
 
 
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
+    if "/" in key:
+        return Plan(tuple(_refuse(view.get(names.WORK, *meta.split_key(key)), ctx.now)))
     cluster, space = view.get(names.CLUSTER, "", key), view.get("Namespace", "", names.execution_space(key))
     if cluster is None:
         return Plan(tuple(_abandon(view, space)))
     if meta.deleting(cluster):
         return Plan(tuple(_leave(view, cluster, space, ctx.memory)))
     return Plan(tuple(_join(cluster, space)))
+
+
+def _refuse(work: Object | None, now: float) -> Iterator[Action]:
+    """Reports on a Work outside the execution namespaces, which no link reads."""
+    if work is not None and meta.condition(work, "Applied") is None:
+        message = f"no member reads this namespace; create the Work in {names.execution_space('CLUSTER')}"
+        conditions = with_condition(work, [], "Applied", ("False", "AppliedFailed", message), now)
+        yield Update({**work, "status": {"conditions": conditions}}, "status")
 
 
 def _join(cluster: Object, space: Object | None) -> Iterator[Action]:
@@ -86,3 +97,5 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
         yield meta.name_of(obj)
     elif cluster := names.cluster_of_space(meta.namespace_of(obj) or meta.name_of(obj)):
         yield cluster
+    elif kind == names.WORK:
+        yield meta.key_of(obj)

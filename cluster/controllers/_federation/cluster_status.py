@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 
@@ -35,16 +35,20 @@ class Probes:
     began: float = 0.0
     since: float = 0.0
     reported: bool = True
+    on_pass: Callable[[float], None] | None = None
 
     def record(self, began: float, result: str) -> None:
         if not self.result or (result == READY) != (self.result == READY):
             self.since = began
         self.result, self.began, self.reported = result, began, False
+        if result == READY and self.on_pass is not None:
+            self.on_pass(began)
 
 
-def reconciler(settings: _FederationSettings, cluster: str) -> Reconciler:
-    keys, work = partial(_keys, cluster), partial(reconcile, settings)
-    controller = Controller("cluster-status-controller", (names.CLUSTER,), keys, work, memory=Probes)
+def reconciler(settings: _FederationSettings, cluster: str, on_pass: Callable[[float], None] | None) -> Reconciler:
+    """`on_pass` is called with the time at which each probe that passes has begun."""
+    keys, work, memory = partial(_keys, cluster), partial(reconcile, settings), partial(Probes, on_pass=on_pass)
+    controller = Controller("cluster-status-controller", (names.CLUSTER,), keys, work, memory=memory)
     return Reconciler(controller, lambda kind, obj: _SUMMED_UP)
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from cluster.config import _FederationSettings
 from cluster.controllers._federation import (
     binding_works,
@@ -21,7 +23,7 @@ from cluster.controllers._federation import (
 from cluster.controllers._federation.reconciler import Reconciler
 
 
-def of_hub(settings: _FederationSettings) -> list[Reconciler]:
+def of_hub(settings: _FederationSettings, clocks: eviction.Clocks) -> list[Reconciler]:
     return [
         detector.reconciler(),
         scheduler.reconciler(settings.failover),
@@ -31,16 +33,17 @@ def of_hub(settings: _FederationSettings) -> list[Reconciler]:
         namespaces.RECONCILER,
         cluster_lease.monitor(settings),
         cluster_taints.reconciler(settings),
-        eviction.reconciler(settings),
+        eviction.reconciler(settings, clocks),
     ]
 
 
-def of_link(settings: _FederationSettings, cluster: str, *, pull: bool) -> list[Reconciler]:
-    """Returns the controllers between the hub and the member `cluster`."""
+def of_link(settings: _FederationSettings, cluster: str, clocks: eviction.Clocks | None) -> list[Reconciler]:
+    """Returns the controllers between the hub and the member `cluster`. The manager gives its `clocks`, and an agent
+    has none."""
     return [
-        cluster_status.reconciler(settings, cluster),
+        cluster_status.reconciler(settings, cluster, partial(clocks.note_sign, cluster) if clocks else None),
         execution.reconciler(cluster),
-        *([cluster_lease.renewer(settings, cluster)] if pull else []),
+        *([] if clocks else [cluster_lease.renewer(settings, cluster)]),
         service_export.reconciler(cluster),
         service_import.reconciler(cluster),
     ]

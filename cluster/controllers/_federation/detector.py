@@ -12,7 +12,7 @@ from collections.abc import Iterator
 
 from cluster.api import meta
 from cluster.api._federation import names
-from cluster.api.kinds import kind_key
+from cluster.api.kinds import KINDS, kind_key
 from cluster.api.patch import merge
 from cluster.controllers._federation import claims, template_needs
 from cluster.controllers._federation.reconciler import Reconciler
@@ -41,7 +41,8 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     if template is None or meta.deleting(template):
         return DONE
     policy = claims.claimant(view, template)
-    users = [each for each in view.by_index(names.BINDING, _depends_on, key) if not meta.deleting(each)]
+    needed_by = () if claims.never_placed(template) else view.by_index(names.BINDING, _depends_on, key)
+    users = [each for each in needed_by if not meta.deleting(each)]
     old = view.get(binding_kind(namespace), namespace, binding_name(template))
     actions = _claim(view, template, policy)
     problem, retry = "", None
@@ -156,8 +157,9 @@ def _key_of(reference: Object) -> str:
 def _depends_on(binding: Object) -> list[str]:
     """Returns the keys of the objects that go with a binding's template. It is an index."""
     try:
-        keys = [_key_of(each) for each in json.loads(meta.annotations_of(binding).get(DEPENDENCIES, "[]"))]
-    except (ValueError, TypeError, KeyError, AttributeError):  # the annotation was edited; the next write mends it
+        listed = json.loads(meta.annotations_of(binding).get(DEPENDENCIES, "[]"))
+        keys = [_key_of(each) for each in listed if kind_key(each) in KINDS]
+    except (ValueError, TypeError, KeyError, AttributeError, RecursionError):  # it was edited; the next write mends it
         return []
     return [key for key in keys if key.split("/")[1] == meta.namespace_of(binding)]
 

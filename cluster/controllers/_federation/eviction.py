@@ -16,12 +16,14 @@ from typing import Literal
 from cluster.api import meta, views
 from cluster.api._federation import names
 from cluster.config import _FederationSettings
+from cluster.controllers._federation.cluster_lease import renewed_by
 from cluster.controllers._federation.reconciler import Reconciler
 from cluster.controllers._federation.scheduling import describe_taint, tolerated_for
+from cluster.controllers._federation.selection import BINDINGS, binding_kind
 from cluster.controllers.controller import Context, Controller, View, fields_changed
 from cluster.controllers.plan import DONE, Emit, Object, Plan, PlanBuilder, Update
 
-_BINDINGS = (names.BINDING, names.CLUSTER_BINDING)
+_OF_CLUSTER = ("status.conditions", "spec.taints", "metadata.deletionTimestamp")
 _TASKS = "gracefulEvictionTasks"
 
 
@@ -29,22 +31,43 @@ _TASKS = "gracefulEvictionTasks"
 class Clocks:
     """The times that evictions depend on."""
 
+    patience: float = math.inf
+    """A hub that has had no sign of any member for this long is probably cut off itself."""
+    last_sign: float = -math.inf
     ready: dict[str, bool] = field(default_factory=dict)
     tainted: dict[str, dict[str, float]] = field(default_factory=dict)
     """It says for each member since when it has each of its NoExecute taints."""
     spared: dict[str, float] = field(default_factory=dict)
-    """These members were in trouble when the term began, or when the hub came to see a Ready member again."""
+    """These members were in trouble when the term began, or when the hub came to reach a member again."""
     since: dict[str, dict[str, float]] = field(default_factory=dict)
     """It says for each binding since when it has each of its tasks and unhealthy copies."""
     last_eviction: tuple[str, float] = ("", -math.inf)
 
+    def is_silent(self, monotonic: float) -> bool:
+        return monotonic - self.last_sign > self.patience
 
-def reconciler(settings: _FederationSettings) -> Reconciler:
-    kinds, work = (names.CLUSTER, *_BINDINGS), partial(reconcile, settings)
-    return Reconciler(Controller("eviction-controller", kinds, _keys, work, memory=Clocks, observe=observe))
+    def note_sign(self, cluster: str, monotonic: float) -> None:
+        """Records that a member has passed a probe, or that its agent has renewed its Lease."""
+        if self.is_silent(monotonic):
+            self.spared = dict.fromkeys(self.ready, monotonic)
+        self.last_sign = max(self.last_sign, monotonic)
+        if self.ready.get(cluster) and not self.tainted[cluster]:
+            self.spared.pop(cluster, None)
+
+
+def clocks_for(settings: _FederationSettings) -> Clocks:
+    """Returns the clocks of one term. Two periods pass before any member is missed, since that takes three."""
+    return Clocks(patience=2 * max(settings.status_update, settings.lease_renew))
+
+
+def reconciler(settings: _FederationSettings, clocks: Clocks) -> Reconciler:
+    kinds, work = (names.CLUSTER, "Lease", *BINDINGS), partial(reconcile, settings)
+    return Reconciler(Controller("eviction-controller", kinds, _keys, work, memory=lambda: clocks, observe=observe))
 
 
 def observe(clocks: Clocks, kind: str, old: Object | None, new: Object | None, monotonic: float) -> None:
+    if kind == "Lease" and old is not None and (cluster := renewed_by(old, new)):
+        clocks.note_sign(cluster, monotonic)
     if kind != names.CLUSTER:
         return
     name, was_isolated = meta.name_of(new or old or {}), not any(clocks.ready.values())
@@ -69,7 +92,7 @@ def _evicting(cluster: Object) -> list[Object]:
 
 def reconcile(settings: _FederationSettings, view: View, key: str, ctx: Context) -> Plan:
     namespace, name = meta.split_key(key)
-    binding = view.get(names.BINDING if namespace else names.CLUSTER_BINDING, namespace, name)
+    binding = view.get(binding_kind(namespace), namespace, name)
     before = ctx.memory.since.pop(key, {})
     if binding is None or meta.deleting(binding):
         return DONE
@@ -181,8 +204,8 @@ class _Review:
     def _is_due(self, cluster: str, time: float) -> bool:
         """Returns whether the time has come to act against a member, and otherwise plans to look again then.
 
-        A hub that sees no Ready member is more likely cut off itself, and does not act. Afterwards, and at the start of
-        a term, each member has time to become Ready."""
+        A hub that sees no Ready member, or has had no sign of any, is more likely cut off itself, and does not act.
+        Afterwards, and at the start of a term, each member has time to become Ready."""
         if time == math.inf:
             return False
         if not any(self._clocks.ready.values()):
@@ -192,6 +215,8 @@ class _Review:
             return False
         recovery = self._settings.startup_grace + self._settings.success_threshold
         left = max(time, self._clocks.spared.get(cluster, -math.inf) + recovery) - self._ctx.monotonic
+        if left <= 0 and self._clocks.is_silent(self._ctx.monotonic):
+            left = self._settings.status_update
         if left > 0:
             self._plan.requeue_in(left)
         return left <= 0
@@ -220,7 +245,7 @@ class _Review:
 
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterator[str]:
-    if kind != names.CLUSTER:
+    if kind in BINDINGS:
         yield meta.key_of(new or old or {})
-    elif fields_changed(old, new, "status.conditions", "spec.taints", "metadata.deletionTimestamp"):
-        yield from (meta.key_of(binding) for each in _BINDINGS for binding in view.list(each))
+    elif kind == names.CLUSTER and fields_changed(old, new, *_OF_CLUSTER):
+        yield from (meta.key_of(binding) for each in BINDINGS for binding in view.list(each))

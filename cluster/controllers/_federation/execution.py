@@ -15,7 +15,7 @@ from cluster.api import meta
 from cluster.api._federation import names
 from cluster.api.kinds import KINDS, kind_key
 from cluster.api.wire._empty_values import same
-from cluster.controllers._federation import copy_health, retention, works
+from cluster.controllers._federation import clusterset, copy_health, retention, works
 from cluster.controllers._federation.reconciler import Reconciler, in_member, to_member
 from cluster.controllers.controller import Context, Controller, Failure, View
 from cluster.controllers.plan import DONE, Action, Create, Delete, Emit, Object, Plan, Update, Verify
@@ -121,6 +121,8 @@ def _obstacle(view: View, work: Object, found: Object | None, copy: Object | Non
     if (other := retention.work_of(found)) and view.get(names.WORK, meta.namespace_of(work), other):
         return f"{what} belongs to the Work {other}; delete one of the two Works"
     if meta.annotations_of(work).get(works.CONFLICT_RESOLUTION) == "overwrite":
+        return ""
+    if kind_key(found) == names.SERVICE_IMPORT and any(clusterset.service_of(found)):  # the federation has made it
         return ""
     return f"the member already has {what}; delete it there, or take it over with conflictResolution: Overwrite"
 

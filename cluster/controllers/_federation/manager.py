@@ -7,17 +7,19 @@ Lease, by lists of the store's latest state, so that it never acts on less than 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Callable, Coroutine, Iterable
 from dataclasses import dataclass, field
+from functools import partial
 
-from cluster._cluster_names import HUB, in_world
+from cluster._cluster_names import in_world
 from cluster.addons.install import install
 from cluster.api import meta
 from cluster.api._federation import definitions, names
 from cluster.client.client import Client
 from cluster.client.election import lead
 from cluster.config import Timing, _FederationSettings
-from cluster.controllers._federation import controllers, runner
+from cluster.controllers._federation import controllers, eviction, runner
+from cluster.controllers._federation.probe import until_store_is_replaced
 from cluster.controllers._federation.watches import Watches
 from cluster.controllers.plan import Object
 from cluster.errors import StatusError
@@ -27,6 +29,7 @@ from cluster.world.host import Host
 
 MANAGER_LEASE, AGENT_LEASE = names.MANAGER_LEASE, "karmada-agent"
 _MAX_APISERVERS = 9
+_Work = Coroutine[None, None, None]
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,23 +50,34 @@ async def run_manager(host: Host, config: Config) -> None:
     async def work() -> None:
         await _define(client, definitions.of_hub())
         async with asyncio.TaskGroup() as group:
-            hub = Watches(client, group)
-            for reconciler in controllers.of_hub(config.settings):
+            hub, clocks = Watches(client, group), eviction.clocks_for(config.settings)
+            for reconciler in controllers.of_hub(config.settings, clocks):
                 group.create_task(runner.run(host, config.timing, reconciler, hub))
-            await _keep_links(host, config, hub, group)
+
+            async def push(cluster: str, apiservers: int) -> None:
+                member = _fenced_like(client, (in_world(cluster, f"apiserver-{i}") for i in range(apiservers)))
+                await _while_same_store(member, config, partial(_link, host, config, cluster, hub, member, clocks))
+
+            await _keep_links(hub, group, lambda cluster: not names.pulls(cluster), push)
 
     await lead(client, host, MANAGER_LEASE, config.timing, work)
 
 
 async def run_agent(host: Host, config: Config) -> None:
-    client, cluster = _own_client(host, config), cluster_of_host(host)
-    scopes = {names.WORK: (names.execution_space(cluster), "", "")}
+    client, own = _own_client(host, config), cluster_of_host(host)
+
+    async def follow(hub_client: Client) -> None:
+        async with asyncio.TaskGroup() as group:
+            hub = Watches(hub_client, group, {names.WORK: (names.execution_space(own), "", "")})
+
+            async def pull(cluster: str, apiservers: int) -> None:
+                await _link(host, config, cluster, hub, client, None)
+
+            await _keep_links(hub, group, lambda cluster: names.pulls(cluster) and meta.name_of(cluster) == own, pull)
 
     async def work() -> None:
-        async with asyncio.TaskGroup() as group:
-            await _keep_links(
-                host, config, Watches(_fenced_like(client, config.hub_apiservers), group, scopes), group, client
-            )
+        hub_client = _fenced_like(client, config.hub_apiservers)
+        await _while_same_store(hub_client, config, partial(follow, hub_client))
 
     await lead(client, host, AGENT_LEASE, config.timing, work)
 
@@ -81,27 +95,31 @@ def _fenced_like(own: Client, apiservers: Iterable[str]) -> Client:
 
 
 async def _keep_links(
-    host: Host, config: Config, hub: Watches, group: asyncio.TaskGroup, own_member: Client | None = None
+    hub: Watches, group: asyncio.TaskGroup, is_served: Callable[[Object], bool], link: Callable[[str, int], _Work]
 ) -> None:
-    """Runs one link for each Cluster that is pushed to, or in an agent for its own Cluster while that pulls."""
+    """Runs `link` with the name and the number of apiservers of each Cluster that this component serves."""
     changed = asyncio.Event()
     links: dict[tuple[str, str, int], asyncio.Task[None]] = {}
     hub.listen(names.CLUSTER, lambda old, new: changed.set())
     while True:
         await changed.wait()
         changed.clear()
-        clusters = hub.cache.list(names.CLUSTER)
-        if own_member is None:
-            clusters = [each for each in clusters if not names.pulls(each)]
-        else:
-            clusters = [each for each in clusters if names.pulls(each) and meta.name_of(each) == cluster_of_host(host)]
+        clusters = filter(is_served, hub.cache.list(names.CLUSTER))
         wanted = [(meta.name_of(each), meta.uid_of(each), _count_apiservers(each)) for each in clusters]
         for key in [key for key in links if key not in wanted]:
             links.pop(key).cancel()
         for key in (key for key in wanted if key not in links):
-            cluster, _, count = key
-            member = own_member or _fenced_like(hub.client, (in_world(cluster, f"apiserver-{i}") for i in range(count)))
-            links[key] = group.create_task(_link(host, config, cluster, hub, member))
+            links[key] = group.create_task(link(key[0], key[2]))
+
+
+async def _while_same_store(client: Client, config: Config, work: Callable[[], _Work]) -> None:
+    """Runs `work`, and begins it anew when the other cluster has lost its data, since a cache never goes back."""
+    async with asyncio.TaskGroup() as group:
+        while True:
+            task = group.create_task(work())
+            await until_store_is_replaced(client, config.settings.monitor_grace)
+            client.rpc.host.note("store-replaced", {"apiserver": client.server})
+            task.cancel()
 
 
 def _count_apiservers(cluster: Object) -> int:
@@ -109,11 +127,13 @@ def _count_apiservers(cluster: Object) -> int:
     return int(stated) if stated in map(str, range(1, _MAX_APISERVERS + 1)) else 1
 
 
-async def _link(host: Host, config: Config, cluster: str, hub: Watches, client: Client) -> None:
+async def _link(
+    host: Host, config: Config, cluster: str, hub: Watches, client: Client, clocks: eviction.Clocks | None
+) -> None:
     async with asyncio.TaskGroup() as group:
         member = Watches(client, group)
         group.create_task(_define(client, definitions.of_member()))
-        for reconciler in controllers.of_link(config.settings, cluster, pull=cluster_of_host(host) != HUB):
+        for reconciler in controllers.of_link(config.settings, cluster, clocks):
             group.create_task(runner.run(host, config.timing, reconciler, hub, member))
 
 

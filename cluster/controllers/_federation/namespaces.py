@@ -13,7 +13,7 @@ from cluster.controllers._federation.selection import is_reserved
 from cluster.controllers.controller import Context, Controller, View
 from cluster.controllers.plan import DONE, Emit, Object, Plan, Verify
 
-_SKIP = "namespace.karmada.io/skip-auto-propagation"
+SKIP = "namespace.karmada.io/skip-auto-propagation"
 _MADE_FOR = "federation.capstan.io/namespace"
 
 
@@ -33,19 +33,14 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         ctx.memory[key] = str(error)
         return Plan((Emit(namespace, "Warning", "ApplyOverridePolicyFailed", str(error)),))
     ctx.memory.pop(key, None)
-    return Plan(tuple(action for work in wanted if not _is_bound(view, work) for action in works.write(view, work)))
+    return Plan(tuple(action for work in wanted for action in works.write(view, work)))
 
 
 def goes_everywhere(namespace: Object) -> bool:
     name = meta.name_of(namespace)
     if name == "default" or is_reserved(name):
         return False
-    return meta.labels_of(namespace).get(_SKIP, "").lower() != "true" and not meta.deleting(namespace)
-
-
-def _is_bound(view: View, wanted: Object) -> bool:
-    """Returns whether a policy propagates the namespace to that cluster too. Its binding then writes the Work."""
-    return any(works.binding_of(view.get(names.WORK, meta.namespace_of(wanted), meta.name_of(wanted)) or {}))
+    return meta.labels_of(namespace).get(SKIP, "").lower() != "true" and not meta.deleting(namespace)
 
 
 def _namespace_of(work: Object) -> Iterator[str]:

@@ -1,10 +1,12 @@
-"""The requests that find out whether a member is healthy."""
+"""The requests that find out whether a member is healthy, and whether a cluster still has its data."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable
+from contextlib import suppress
 
+from cluster.api import meta
 from cluster.client.client import Client, Object
 from cluster.errors import StatusError
 
@@ -25,6 +27,19 @@ async def probe(client: Client) -> Object:
     finally:
         for task in (*reads, *greetings):
             task.cancel()
+
+
+async def until_store_is_replaced(client: Client, period: float) -> None:
+    """Returns when the cluster's revision has gone back, or its namespace kube-system is another one."""
+    uid, revision = "", 0
+    while True:
+        with suppress(StatusError):
+            answer = await client.list("Namespace", fields="metadata.name=kube-system")
+            found = "".join(map(meta.uid_of, answer["items"]))
+            if uid not in ("", found) or meta.revision_of(answer) < revision:
+                return
+            uid, revision = found, meta.revision_of(answer)
+        await asyncio.sleep(period)
 
 
 async def _succeeds(request: Awaitable[object]) -> bool:

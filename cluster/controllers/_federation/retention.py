@@ -6,7 +6,9 @@ import re
 from collections.abc import Callable
 
 from cluster.api import meta
+from cluster.api._federation.names import SERVICE_IMPORT
 from cluster.api.kinds import kind_key
+from cluster.controllers._federation import clusterset
 from cluster.controllers._federation.manifests import JOB_LABELS, TOKEN_SECRET
 from cluster.controllers.plan import Object
 
@@ -120,6 +122,11 @@ def _claim(result: Object, copy: Object) -> None:
     _fill(result["spec"], copy["spec"], *(name for name in ("storageClassName",) if name not in result["spec"]))
 
 
+def _service_import(result: Object, copy: Object) -> None:
+    """Drops the mark of an import that the federation has made, or two controllers would write its spec."""
+    result["metadata"]["annotations"].pop(clusterset.SERVICE, None)
+
+
 def _secret(result: Object, copy: Object) -> None:
     if result.get("type") == TOKEN_SECRET:
         _take(result, copy, "data")
@@ -139,5 +146,6 @@ _RETAINERS: dict[str, Callable[[Object, Object], None]] = {
     "PersistentVolumeClaim": _claim,
     "PersistentVolume": lambda result, copy: _take(result["spec"], copy["spec"], "claimRef"),
     "Secret": _secret,
+    SERVICE_IMPORT: _service_import,
     "ClusterRole": _cluster_role,
 }

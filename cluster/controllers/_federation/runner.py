@@ -11,9 +11,9 @@ from cluster.client.cache import Cache
 from cluster.config import Timing
 from cluster.controllers._federation.reconciler import Reconciler
 from cluster.controllers._federation.watches import BothSides, Watches
-from cluster.controllers.controller import Controller
+from cluster.controllers.controller import Controller, Failure
 from cluster.controllers.manager import Runner, _Recorder
-from cluster.controllers.plan import Object
+from cluster.controllers.plan import Object, Plan
 from cluster.controllers.plan_executor import PlanExecutor
 from cluster.world.host import Host
 
@@ -62,7 +62,13 @@ class _Runner(Runner):
     def _watch(self, kind: str) -> None:
         self._watched[kind] = None
         side, plain = self._view.side(kind)
-        self._listening.callback(side.listen(plain, partial(self._changed, kind)))
+        self._listening.callback(side.listen(plain, partial(self._changed, kind), partial(self._needs, kind)))
+
+    def _needs(self, wanted: str) -> bool:
+        kinds = self.controller.kinds
+        return wanted in kinds or any(
+            wanted in self._more_kinds(kind, obj) for kind in kinds for obj in self._view.list(kind)
+        )
 
     async def _wait_listed(self, kind: str) -> None:
         side, plain = self._view.side(kind)
@@ -71,7 +77,10 @@ class _Runner(Runner):
     def _changed(self, kind: str, old: Object | None, new: Object | None) -> None:
         if new is not None and kind in self.controller.kinds:
             for wanted in self._more_kinds(kind, new):
-                if wanted not in self._watched:
+                if wanted in self._watched:
+                    side, plain = self._view.side(wanted)
+                    side.resume(plain)
+                else:
                     self._watch(wanted)
                     self._group.create_task(self._begin_with(wanted))
         super()._changed(kind, old, new)
@@ -80,6 +89,14 @@ class _Runner(Runner):
         await self._wait_listed(kind)
         if self._leading:
             await self._enqueue_all()
+
+    def _reconcile(self, key: str) -> Plan | None:
+        """Manifests and reported statuses have no schema, so more can go wrong with them than with built-in kinds."""
+        try:
+            return super()._reconcile(key)
+        except (AttributeError, LookupError, ArithmeticError, RecursionError) as error:
+            self._failed(key, Failure("reconcile", "", type(error).__name__, str(error)), None)
+            return None
 
     def _resynced_kinds(self) -> tuple[str, ...]:
         return tuple(self._watched)

@@ -88,7 +88,7 @@ def _placement_changed(binding: Object) -> bool:
 
     try:
         applied = relevant(json.loads(meta.annotations_of(binding)[APPLIED_PLACEMENT]))
-    except (ValueError, TypeError, KeyError, AttributeError):
+    except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
         return True
     return applied != relevant(binding["spec"]["placement"])
 

@@ -32,17 +32,27 @@ class Watches:
         self._group = group
         self._scopes = scopes or {}
         self._informers: dict[str, Informer] = {}
-        self._listeners: dict[str, list[Listener]] = {}
+        self._listeners: dict[str, dict[Listener, Callable[[], bool]]] = {}
+        self._running: set[str] = set()
 
-    def listen(self, kind: str, listener: Listener) -> Callable[[], None]:
-        """Watches the kind, calls the listener for each later change, and returns the function that ends this."""
+    def listen(
+        self, kind: str, listener: Listener, is_needed: Callable[[], bool] = lambda: True
+    ) -> Callable[[], object]:
+        """Watches the kind, calls the listener for each later change, and returns the function that ends this.
+
+        A kind that is not served is asked for only while a listener needs it, and again after `resume`."""
         if kind not in self._informers:
             informer = Informer(self.client, kind, scope=self._scopes.get(kind, ("", "", "")), cache=self.cache)
-            self._informers[kind], self._listeners[kind] = informer, []
+            self._informers[kind], self._listeners[kind] = informer, {}
             informer.on_change(partial(self._changed, kind))
-            self._group.create_task(_keep_watching(informer))
-        self._listeners[kind].append(listener)
-        return partial(self._listeners[kind].remove, listener)
+        self._listeners[kind][listener] = is_needed
+        self.resume(kind)
+        return partial(self._listeners[kind].pop, listener)
+
+    def resume(self, kind: str) -> None:
+        if kind not in self._running:
+            self._running.add(kind)
+            self._group.create_task(self._keep_watching(self._informers[kind]))
 
     async def wait_listed(self, kind: str) -> None:
         await self._informers[kind].wait_synced()
@@ -51,14 +61,15 @@ class Watches:
         for listener in tuple(self._listeners[kind]):
             listener(old, new)
 
-
-async def _keep_watching(informer: Informer) -> None:
-    """Runs an informer whose kind may be defined later, or be deleted and defined again."""
-    for delay in _UNSERVED.delays():
-        with suppress(StatusError):
-            await informer.run()
-        informer._relist = True
-        await asyncio.sleep(delay)
+    async def _keep_watching(self, informer: Informer) -> None:
+        """Runs an informer whose kind may be defined later, or be deleted and defined again."""
+        delays = _UNSERVED.delays()
+        while any(is_needed() for is_needed in self._listeners[informer.kind].values()):
+            with suppress(StatusError):
+                await informer.run()
+            informer._relist = True
+            await asyncio.sleep(next(delays))
+        self._running.remove(informer.kind)
 
 
 class BothSides:

@@ -38,7 +38,7 @@ def silent_member_dropped(patch: Patch) -> None:
 )
 def evicts_without_failover(patch: Patch) -> None:
     right = eviction.reconciler
-    patch.setattr(eviction, "reconciler", lambda settings: right(replace(settings, failover=True)))
+    patch.setattr(eviction, "reconciler", lambda settings, clocks: right(replace(settings, failover=True), clocks))
     patch.setattr(eviction, "_evicting", lambda cluster: cluster["spec"].get("taints") or [])
 
 
@@ -72,6 +72,7 @@ def hub_blames_its_members(patch: Patch) -> None:
     def observe_clocks(memory: eviction.Clocks, *change: Any) -> None:
         clocks(memory, *change)
         memory.spared.clear()
+        memory.patience = math.inf
 
     patch.setattr(cluster_lease, "observe", observe_signs)
     patch.setattr(eviction, "observe", observe_clocks)
