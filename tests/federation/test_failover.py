@@ -1,13 +1,14 @@
 """Members that fail, return and leave in the simulator, at the times that the settings predict."""
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 
 from cluster.api import views
 from cluster.api._federation import names
 from cluster.api.meta import condition, deleting, name_of
-from cluster.config import _Member
+from cluster.config import _Federation, _Member
 from cluster.errors import StatusError
 from cluster.experiments._federation import cluster_object
 from cluster.world.interface import eventually
@@ -121,6 +122,34 @@ def test_a_member_that_is_cut_off_is_evicted_at_the_predicted_time_and_loses_its
             assert (await events(federation, reason)).keys() == {"ResourceBinding", "Deployment"}
 
     simulate(main, failover=True)
+
+
+def test_an_eviction_without_a_replacement_does_not_time_out_and_is_taken_back(monkeypatch):
+    usual = _Federation.settings
+    monkeypatch.setattr(_Federation, "settings", lambda *given: replace(usual(*given), graceful_eviction=0.5))
+
+    async def main(federation):
+        async def placed():
+            spec = (await federation.get("hub", names.BINDING, "web-deployment") or {}).get("spec", {})
+            return spec.get("clusters", []), len(spec.get("gracefulEvictionTasks", ()))
+
+        await until(state(federation, "east"), "ClusterReady")
+        await federation.apply(WEB)
+        await until(placed, ([{"name": "east", "replicas": 2}], 0))
+        await asyncio.sleep(0.5)
+        before = (await federation.get("east", "Deployment", "web"))["metadata"]
+        await federation["hub"].patch(names.CLUSTER, "east", {"spec": {"taints": [DOWN]}})
+        await until(placed, ([], 1))
+        await asyncio.sleep(1)
+        assert await placed() == ([], 1)
+        await federation["hub"].patch(names.CLUSTER, "east", {"spec": {"taints": None}})
+        await until(placed, ([{"name": "east", "replicas": 2}], 0))
+        await asyncio.sleep(0.5)
+        after = (await federation.get("east", "Deployment", "web"))["metadata"]
+        assert (after["uid"], after["generation"]) == (before["uid"], before["generation"])
+        assert (await events(federation, "EvictionTakenBack")).keys() == {"ResourceBinding", "Deployment"}
+
+    simulate(main, {"east": _Member(workers=1)}, failover=True)
 
 
 def test_a_hub_that_returns_after_a_power_cut_changes_nothing_and_does_not_bring_back_the_default_policy():

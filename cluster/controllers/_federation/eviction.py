@@ -1,8 +1,9 @@
 """Evicts a binding from a member that has a NoExecute taint or an unhealthy copy, and ends the eviction.
 
 An eviction moves the member from the binding's `spec.clusters` into its `spec.gracefulEvictionTasks`. The scheduler
-then places what is missing, and the old copy stays as long as the task does. All times are counted on the monotonic
-clock from when this manager first saw their cause, so they begin anew with each term.
+then places what is missing, and the old copy stays as long as the task does. If the scheduler finds no place, the
+eviction is taken back when its cause is gone. All times are counted on the monotonic clock from when this manager
+first saw their cause, so they begin anew with each term.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ import math
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import partial
+from operator import itemgetter
 from typing import Literal
 
 from cluster.api import meta, views
@@ -117,7 +119,9 @@ class _Review:
         tasks, targets = self._spec.get(_TASKS) or [], self._spec.get("clusters") or []
         endings = [(task, self._why_ended(task)) for task in tasks]
         evictions = [(target, self._task_for(target["name"])) for target in targets]
-        if ended := [(task, why) for task, why in endings if why]:
+        if needless := next(filter(self._is_needless, tasks), None):
+            self._take_back(needless, targets, tasks)
+        elif ended := [(task, why) for task, why in endings if why]:
             self._write({_TASKS: [task for task, why in endings if not why]})
             for task, why in ended:
                 message = f"the eviction from {task['fromCluster']} has ended, since {why}"
@@ -137,6 +141,31 @@ class _Review:
         self._write({"clusters": [each for each in targets if each is not target], _TASKS: [*others, task]})
         fate = {"Directly": "is removed first", "Never": "stays"}.get(task["purgeMode"], "stays until it is replaced")
         self._emit("Warning", task["reason"], f"evicted from {cluster}, since {task['message']}; its copy there {fate}")
+
+    def _is_needless(self, task: Object) -> bool:
+        """Returns whether the cause of an eviction is gone, and the scheduler has found no other place."""
+        name = task["fromCluster"]
+        cluster = self._view.get(names.CLUSTER, "", name)
+        if cluster is None or meta.deleting(cluster) or "suppressDeletion" in task or not self._is_unplaced():
+            return False
+        if self._status.get("schedulerObservedGeneration") != meta.generation_of(self._binding):
+            return False
+        tolerations = self._spec.get("placement", {}).get("clusterTolerations", ())
+        if any(tolerated_for(tolerations, taint) < math.inf for taint in _evicting(cluster)):
+            return False
+        return task.get("reason") != "ApplicationFailure" or self._health.get(name) == "Healthy"
+
+    def _is_unplaced(self) -> bool:
+        return (meta.condition(self._binding, "Scheduled") or {}).get("status") == "False"
+
+    def _take_back(self, task: Object, targets: list[Object], tasks: list[Object]) -> None:
+        """Makes the member a target in the write that ends its task, so that its Work is never removed."""
+        name = task["fromCluster"]
+        target = {"name": name} | ({"replicas": task["replicas"]} if task.get("replicas") else {})
+        targets = sorted(({name: target} | {each["name"]: each for each in targets}).values(), key=itemgetter("name"))
+        self._write({"clusters": targets, _TASKS: [each for each in tasks if each is not task]})
+        message = f"the eviction from {name} is taken back, since its cause is gone and no other member fits"
+        self._emit("Normal", "EvictionTakenBack", message)
 
     def _task_for(self, name: str) -> Object | None:
         """Returns the task with which a member is to be evicted now, if any."""
@@ -185,6 +214,10 @@ class _Review:
             return "" if task["suppressDeletion"] else "suppressDeletion was set to false"
         if self._is_replaced():
             return f"the copies in {', '.join(each['name'] for each in self._spec['clusters'])} are healthy"
+        # The time counts only while there is a replacement. A failed application is the exception: its Work is frozen
+        # during the eviction, so a corrected template reaches the member only after the task has ended.
+        if self._is_unplaced() and task.get("reason") != "ApplicationFailure":
+            return ""
         seconds = task.get("gracePeriodSeconds", self._settings.graceful_eviction)
         if self._is_due(name, self._since(f"task of {name} at {task.get('creationTimestamp')}") + seconds):
             return f"{seconds:g} seconds have passed, although no healthy copy has replaced that one"
