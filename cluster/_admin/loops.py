@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+import atexit
 import concurrent.futures
 import threading
+import weakref
 from collections.abc import Callable, Coroutine
 from contextvars import Context
-from typing import Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
+
+if TYPE_CHECKING:
+    from cluster.world.sim import SimWorld
 
 T = TypeVar("T")
 
@@ -76,7 +81,10 @@ class VirtualLoop:
     def __init__(self, seed: int) -> None:
         from cluster.world.sim import SimWorld
 
-        self.world = SimWorld(seed, tolerate_exits=True)
+        for owner in list(_WORLDS):
+            if owner() is None:
+                _close(owner)
+        self.world = _WORLDS[weakref.ref(self)] = SimWorld(seed, tolerate_exits=True)
         self._thread = concurrent.futures.ThreadPoolExecutor(1, "capstan")
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
@@ -89,11 +97,29 @@ class VirtualLoop:
         self.world.loop.call_soon(callback, context=Context())  # it only appends to a deque, which threads may
 
     def close(self) -> None:
-        """Closes the world and ends its thread. The world's tasks are ended in that thread, because since Python 3.14 a
-        thread can be inside of one task only."""
-        try:
-            closed = self._thread.submit(self.world.close)
-        except RuntimeError:  # the interpreter is ending, and has ended that thread
-            return self.world.close()
         self._thread.shutdown()
-        return closed.result()
+        _close(weakref.ref(self))
+
+
+_WORLDS: dict[weakref.ref[VirtualLoop], SimWorld] = {}
+"""The worlds that are not closed yet. The garbage collector would end their coroutines outside of their loop, each with
+a traceback. A finalizer cannot close them either, since it may run in the middle of another world's turn. So a world
+that was dropped stays here until the next one is made, or until the program ends."""
+
+
+def _close(owner: weakref.ref[VirtualLoop]) -> None:
+    """Closes a world in another thread, because since Python 3.14 a thread can be inside of one task only."""
+    if (world := _WORLDS.pop(owner, None)) is None:
+        return
+    with concurrent.futures.ThreadPoolExecutor(1, "capstan") as thread:
+        try:
+            closed = thread.submit(world.close)
+        except RuntimeError:  # the interpreter is ending, and starts no thread
+            return world.close()
+    return closed.result()
+
+
+@atexit.register
+def _close_all() -> None:
+    for owner in list(_WORLDS):
+        _close(owner)

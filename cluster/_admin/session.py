@@ -7,13 +7,14 @@ import json
 import os
 import shlex
 from collections.abc import Mapping
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, suppress
 from dataclasses import asdict
 from itertools import count
 from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
+from cluster._cluster_names import HUB
 from cluster.client.client import Client
 from cluster.config import ClusterSpec, Etcd, parse
 from cluster.durable import replace_file
@@ -81,6 +82,8 @@ def load_spec(path: Path, name: str = SPEC) -> ClusterSpec:
             require_linux()
             others = ", ".join(sorted(found.parent.name for found in path.parent.glob(f"*/{SPEC}")))
             remedy = f"start one with {suggest(path, 'up')}" + (f", or name one of: {others}" if others else "")
+            if path.name == HUB and (hubs := _hubs_in(path.parent)):
+                remedy = f"the federation's hub is named by its folder: use --name {' or --name '.join(hubs)}"
             raise UsageError(f"there is no cluster {path.name!r} here", remedy=remedy, status=1) from None
         problem = "it is missing, and the cluster's data fits only the options that it had"
     except ValueError as error:
@@ -88,6 +91,15 @@ def load_spec(path: Path, name: str = SPEC) -> ClusterSpec:
     except UsageError as error:
         problem = f"damaged, or written by another version: {error}"
     raise UsageError(problem, place=str(file), remedy=f"{suggest(path, 'doctor')} shows the way back", status=1)
+
+
+def _hubs_in(state: Path) -> list[str]:
+    hubs = []
+    for file in sorted(state.glob(f"*/{SPEC}")):
+        with suppress(UsageError):
+            if load_spec(file.parent).federation is not None:
+                hubs.append(file.parent.name)
+    return hubs
 
 
 def load_members(hub: Path) -> dict[str, ClusterSpec]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+import sys
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
@@ -200,11 +201,30 @@ async def _leave(cluster: str, member: str, **flags: Any) -> None:
     """Delete a member's Cluster. The hub removes what it has placed there, and the cluster goes on running."""
     async with await _connect(cluster) as federation:
         ran = member in federation.members
+        if not flags["force"]:
+            await _announce_wait(federation, member, flags["within"])
         await federation.leave(member, **flags)
     after = f"it goes on running, and `federation join {member}` registers it again"
     if flags["wipe"] or flags["stop"]:
         after = "its files are removed" if flags["wipe"] else f"it is down, and `up --name {member}` starts it alone"
     print(f"{member} left; {after}" if ran else f"{member} left")
+
+
+async def _announce_wait(federation: AsyncFederation, member: str, within: str) -> None:
+    """Says what `leave` is about to wait for, if the member is not Ready."""
+    from cluster._admin import waiting
+    from cluster._admin.federation import registration
+    from cluster.api._federation import names
+
+    limit = waiting.seconds(within, "within")
+    found = (await registration.clusters(await federation.hub._live.client())).get(member)
+    if found is not None and names.readiness(found) != "True":
+        print(
+            f"{member} is not Ready. Waiting up to {limit:g} s until the hub can remove its objects there; "
+            "with --force it leaves at once, and keeps them.",
+            file=sys.stderr,
+            flush=True,
+        )
 
 
 @federation_command.command("down")

@@ -132,7 +132,8 @@ async def _resolve(
         machines = {host["machine"]: host["ip"] for host in (await session.world.call("hosts")).values()}
         if word not in machines:
             raise UsageError(
-                f"what is {word!r}?", remedy=f"pod/NAME, svc/NAME, or one of {', '.join(sorted(machines))}"
+                f"{word!r} is no pod, Service or machine",
+                remedy=f"use pod/NAME, svc/NAME, or one of {', '.join(sorted(machines))}",
             )
         return machines[word], {}
     own, _, name = rest.rpartition("/")

@@ -187,3 +187,32 @@ def test_why_a_copy_does_not_fail_over(failover, taints, placement, other, why):
 def test_a_namespace_needs_no_policy():
     found = explain(view_of(cluster("a")), template("Namespace", "v1", "shop", namespace=""), failover=False)
     assert (found.targets, found.afresh) == ({"a": 0}, {"a": 0})
+
+
+@pytest.mark.parametrize(
+    ("placement", "weight", "why", "problem"),
+    [
+        (weights(a=0, b=0), 0, "its weight is 0", "are zero"),
+        (
+            {"spreadConstraints": [{"spreadByField": "cluster", "minGroups": 3}]},
+            None,
+            "it fits, but spreadConstraints cannot be met",
+            "at least 3 clusters, but only 2 fit (a, b)",
+        ),
+    ],
+)
+def test_why_a_cluster_that_fits_gets_nothing(placement, weight, why, problem):
+    stored = binding(1, placement)
+    stored["spec"]["resource"]["uid"] = meta.uid_of(template())
+    found = explain(view_of(stored, cluster("a"), cluster("b")), template(), failover=False)
+    assert (found.members[0].weight, found.members[0].reason) == (weight, why)
+    assert problem in found.problem
+
+
+def test_a_finished_job_is_not_shown_in_a_cluster_where_it_will_never_run():
+    job = template("Job", "batch/v1") | {"status": {"conditions": [{"type": "Complete", "status": "True"}]}}
+    stored = binding(1, weights(a=1, b=5), {"a": 1})
+    stored["metadata"]["name"], stored["spec"]["resource"]["uid"] = "web-job", meta.uid_of(job)
+    found = explain(view_of(stored, cluster("a"), cluster("b")), job, failover=False)
+    assert (found.targets, found.afresh, found.members[0].reason) == ({}, {}, "the Job has finished")
+    assert "not run again" in found.problem

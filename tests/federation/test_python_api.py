@@ -8,9 +8,11 @@ import pytest
 import capstan
 from cluster._admin import boot
 from cluster._admin.backup import _spec_for
+from cluster._admin.doctor.running import stopped_hosts
 from cluster._admin.federation import processes, request
 from cluster._admin.federation.status import describe
-from cluster._admin.session import folder, load_members, save_spec, suggest
+from cluster._admin.loops import VirtualLoop
+from cluster._admin.session import folder, load_members, load_spec, save_spec, suggest
 from cluster.cli.main import main
 from cluster.config import ClusterSpec, _Federation, _Member
 from cluster.world.faults import Delay, Partition
@@ -194,3 +196,39 @@ def test_a_restored_hub_has_the_members_of_its_folder(hub):
     for where, spec in ((hub.with_name("east"), old), (hub, replace(old, federation=None))):
         with pytest.raises(capstan.UsageError, match="each other's backups"):
             _spec_for(where, spec, 0, 0, inferred=False)
+
+
+def test_the_name_hub_points_to_the_real_name(hub):
+    with pytest.raises(capstan.UsageError, match=f"use --name {hub.name}$"):
+        load_spec(hub.with_name("hub"))
+
+
+def test_a_whole_cluster_that_is_paused_is_resumed_by_its_name(hub):
+    states = {"store-0": "running", "east.store-0": "stopped", "east.kubelet-0": "stopped"}
+    states |= {"west.store-0": "stopped", "west.kubelet-0": "running"}
+    hosts = {name: {"state": state, "machine": name} for name, state in states.items()}
+    [found] = stopped_hosts(hub, {"hosts": hosts})
+    assert found.remedy == suggest(hub, "resume cluster:east west.store-0")
+
+
+def test_a_simulation_that_is_dropped_is_closed_when_the_next_one_starts():
+    ended = []
+
+    async def forever():
+        try:
+            await asyncio.Event().wait()
+        finally:
+            ended.append(asyncio.get_running_loop())
+
+    async def begin():
+        task = asyncio.create_task(forever())
+        await asyncio.sleep(1)
+        assert not task.done()
+
+    dropped = VirtualLoop(0)
+    dropped.run(begin())
+    loop = dropped.world.loop
+    del dropped
+    VirtualLoop(1).close()
+    assert loop.is_closed()
+    assert ended == [loop]

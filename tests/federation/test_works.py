@@ -332,3 +332,24 @@ def test_a_job_ends_when_it_has_ended_everywhere(ends, expected):
 
 def test_the_hubs_own_ca_is_never_propagated():
     assert [bool(claims.never_placed(made("ConfigMap", name))) for name in ("kube-root-ca.crt", "web")] == [True, False]
+
+
+def test_a_work_that_the_hub_holds_back_is_not_blamed_on_its_member():
+    absent = {"plaintext": [{"path": "/spec/no/such", "operator": "replace", "value": 1}]}
+    failing = policy("{}")
+    failing["spec"]["overrideRules"] = [{"targetCluster": {"clusterNames": ["west"]}, "overriders": absent}]
+    east, west = actions(web(), binding({"east": 2, "west": 2}), failing)[0].obj["status"]["aggregatedStatus"]
+    assert "the hub holds its Work back" in east["appliedMessage"]
+    assert "/spec/no/such" in west["appliedMessage"]
+
+
+@pytest.mark.parametrize(("west", "expected"), [("True", "True"), ("False", "False"), (None, "Unknown")])
+def test_an_export_is_ready_at_the_hub_when_it_is_in_every_member(west, expected):
+    def reporting(name, value):
+        ready = {"type": "Ready", "status": value, "reason": "Because", "message": "so"}
+        return item(name, 2, 2) | {"status": {"conditions": [ready] if value else []}}
+
+    items = [reporting("east", "True"), reporting("west", west)]
+    status = template_status.gather(made(names.SERVICE_EXPORT), items, [], True, NOW)
+    assert meta.condition({"status": status}, "Ready")["status"] == expected
+    assert template_status.gather(made(names.SERVICE_EXPORT, status=status), items, [], True, NOW + 9) is None

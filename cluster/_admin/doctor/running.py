@@ -14,6 +14,7 @@ from typing import Any
 
 from cluster._admin.doctor.finding import Finding, some
 from cluster._admin.session import Session, hides_faults, suggest
+from cluster._cluster_names import cluster_of
 from cluster.config import ClusterSpec
 from cluster.errors import StatusError
 from cluster.topology import apiservers, members
@@ -85,10 +86,20 @@ def stopped_hosts(where: Path, status: Status) -> Iterator[Finding]:
     on = {host["machine"] for host in status["hosts"].values() if host["state"] != "dead"}
     hosts = {name: host for name, host in status["hosts"].items() if host["machine"] in on}
     if off := sorted({host["machine"] for host in status["hosts"].values()} - on):
-        yield Finding("warning", "faults", f"powered off: {some(off)}", suggest(where, f"poweron {' '.join(off)}"))
+        targets = _as_targets(off, [host["machine"] for host in status["hosts"].values()])
+        yield Finding("warning", "faults", f"powered off: {some(off)}", suggest(where, f"poweron {targets}"))
     for state, done, verb in (("dead", "killed", "restart"), ("stopped", "paused", "resume")):
         if names := [name for name, host in hosts.items() if host["state"] == state]:
-            yield Finding("warning", "faults", f"{done}: {some(names)}", suggest(where, f"{verb} {' '.join(names)}"))
+            targets = _as_targets(names, list(status["hosts"]))
+            yield Finding("warning", "faults", f"{done}: {some(names)}", suggest(where, f"{verb} {targets}"))
+
+
+def _as_targets(names: Sequence[str], among: Sequence[str]) -> str:
+    """Returns the names as a command's targets, with `cluster:NAME` for a whole cluster of a federation."""
+    if len(set(map(cluster_of, among))) == 1:
+        return " ".join(names)
+    partly = {cluster_of(name) for name in among if name not in names}
+    return " ".join(dict.fromkeys(n if cluster_of(n) in partly else f"cluster:{cluster_of(n)}" for n in names))
 
 
 async def store_leader(session: Session, status: Status, timeout: float) -> str:

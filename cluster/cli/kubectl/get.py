@@ -88,6 +88,8 @@ async def get_command(
         missing = NotFoundErrors(flags["ignore_not_found"])
         show = _get_whole if view.output in ("yaml", "json", "name") else _get_tables
         seen = await show(client, wanted, view, missing)
+        if show is _get_tables and not seen.widths and any(target.kind.key == "Pod" for target in wanted):
+            _point_to_members(session)
         if flags["follow"] and not missing.status:
             await _follow(client, wanted[0], view, seen)
         if view.headers and view.output in ("", "wide") and any(target.kind.kind == "Service" for target in wanted):
@@ -95,6 +97,12 @@ async def get_command(
         if view.headers and view.output in ("", "wide"):
             await explain_missing_addons(session, {target.kind.key for target in wanted}, view.namespace)
         return missing.status
+
+
+def _point_to_members(session: Session) -> None:
+    if session.spec.federation is not None and session.spec.federation.members:
+        flags = " or ".join(f"--name {name}" for name in session.spec.federation.members)
+        print(f"note: a hub runs no pods; for those of a member, use {flags}", file=sys.stderr, flush=True)
 
 
 @dataclass(slots=True)

@@ -16,6 +16,7 @@ from cluster.controllers.controller import Context, Controller, View
 from cluster.controllers.plan import DONE, Action, Emit, Object, Plan, Update, Verify
 
 _NOT_YET = "the member has not applied the Work yet"
+_HELD_BACK = "the hub holds its Work back, since an override fails for another cluster"
 
 
 @dataclass(slots=True)
@@ -142,17 +143,17 @@ def _writes(view: View, binding: Object, wanted: _Wanted, existing: dict[str, Ob
 
 
 def _aggregate(binding: Object, wanted: _Wanted, existing: dict[str, Object]) -> list[Object]:
-    items = []
+    items, unwritten = [], _HELD_BACK if wanted.failed_override else _NOT_YET
     for name in sorted({*wanted.clusters, *(name for name in _evicted(binding, directly=False) if name in existing)}):
         work = existing.get(name)
         if work is None or meta.deleting(work):
-            items.append(_item(name, {}, wanted.without.get(name, _NOT_YET)))
+            items.append(_item(name, {}, wanted.without.get(name, unwritten)))
             continue
         applied = meta.condition(work, "Applied") or {}
         why_not = "" if applied.get("status") == "True" else applied.get("message") or _NOT_YET
         is_old = name in wanted.works and not works.is_as(work, wanted.works[name])
         if is_old or applied.get("observedGeneration") != meta.generation_of(work):
-            why_not = _NOT_YET
+            why_not = unwritten if is_old else _NOT_YET
         items.append(_item(name, works.report_of(work), wanted.without.get(name, why_not)))
     return items
 

@@ -10,9 +10,12 @@ from cluster.api._federation import names
 from cluster.api.kinds import kind_key
 from cluster.api.meta import Object
 from cluster.controllers._federation import claims, namespaces, policy_warnings, scheduler, scheduling, works
+from cluster.controllers._federation.copy_health import is_finished_job
 from cluster.controllers._federation.scheduling import Decision, describe_taint
 from cluster.controllers._federation.selection import binding_kind, binding_name
 from cluster.controllers.controller import View
+
+_FINISHED = "Finished"
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +77,11 @@ def explain(view: View, template: Object, failover: bool) -> Explanation:
     if _goes_everywhere(template):
         required = dict.fromkeys(map(meta.name_of, clusters), 0)
     targets = required | scheduling.targets_of(spec)
+    if binding is not None and is_finished_job(template):
+        made = view.by_index(names.WORK, works.binding_of, meta.key_of(binding))
+        targets = {name: count for name, count in targets.items() if name in map(works.cluster_of, made)}
+        problem = "It has finished, and is not run again in any cluster"
+        decision = afresh = Decision(_FINISHED, "")
     found = policy_warnings.problems(view, policy, failover) if policy else ()
     return Explanation(
         template=_title(template),
@@ -172,7 +180,7 @@ def _member(
         fate = _eviction(task)
     elif any(works.cluster_of(work) == name and meta.deleting(work) for work in made):
         fate = "has not confirmed that its copy is removed. The copy may run on until the member is in reach"
-    elif name in scheduling.targets_of(spec):
+    elif name in scheduling.targets_of(spec) and decision.reason != _FINISHED:
         fate = _failover(spec, cluster, view.list(names.CLUSTER), failover)
     else:
         fate = ""
@@ -194,14 +202,17 @@ def _member(
 def _gets_none(name: str, spec: Object, decision: Decision) -> str:
     if "placement" not in spec:
         return "nothing there depends on it"
-    if decision.reason != scheduling.SUCCESS:
-        return "it passes the filters"
+    if decision.reason == _FINISHED:
+        return "the Job has finished"
     if name in decision.targets:
         return "it fits, and gets its share at the next scheduling"
     if decision.weights.get(name) == 0 and spec.get("replicas"):
-        return (
-            "it has no weight" if scheduling.strategy_of(spec["placement"]) == scheduling.STATIC else "it has no room"
-        )
+        is_static = scheduling.strategy_of(spec["placement"]) == scheduling.STATIC
+        return "its weight is 0" if is_static else "it has no room"
+    if decision.reason == "SchedulerError":
+        return "it fits, but spreadConstraints cannot be met"
+    if decision.reason != scheduling.SUCCESS:
+        return "it fits, but there is no room for all replicas"
     return "it fits, but no replica is left for it"
 
 

@@ -112,6 +112,8 @@ def _decide(spec: Object, group: Object, fitting: list[Object], refusals: dict[s
             targets = {each.name: replicas for each in chosen}
         elif strategy == STATIC:
             weights = _weights(static_weights(placement), fitting)
+            if not any(weights.values()):
+                raise Unplaceable("Unschedulable", f"the weights of {', '.join(weights)} are zero; give one at least 1")
             targets = division.by_weight(replicas, weights, spec["resource"].get("uid", ""))
         else:
             weights = {each.name: each.room for each in chosen}
@@ -178,8 +180,6 @@ def _weights(rules: list[Object], fitting: list[Object]) -> dict[str, int]:
     weights = {name: max(found, default=0) for name, found in matched.items()}
     if not any(weights.values()) and (not rules or any(rule["weight"] for rule in rules)):
         weights = {name: int(not found) for name, found in matched.items()}
-    if not any(weights.values()):
-        raise Unplaceable("Unschedulable", f"the weights of {', '.join(weights)} are zero; give one at least 1")
     return weights
 
 

@@ -44,7 +44,8 @@ def spread(candidates: list[Candidate], constraints: Sequence[Object], replicas:
 
 def _require(least: int, what: str, found: Sequence[str]) -> None:
     if len(found) < least:
-        message = f"spreadConstraints ask for at least {least} {what}, but there is only {', '.join(sorted(found))}"
+        fitting = f"{len(found)} {'fits' if len(found) == 1 else 'fit'} ({', '.join(sorted(found))})"
+        message = f"spreadConstraints ask for at least {least} {what}, but only {fitting}"
         raise Unplaceable("SchedulerError", message)
 
 

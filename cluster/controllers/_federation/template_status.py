@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from cluster.api import meta
+from cluster.api._federation import names
 from cluster.api.batch._status_rules import has_condition
 from cluster.api.kinds import kind_key
 from cluster.api.wire._empty_values import same
@@ -171,6 +172,24 @@ def _load_balancer(reports: _Reports) -> Object:
     return reports.old | {"loadBalancer": {"ingress": [by_address[address] for address in sorted(by_address)]}}
 
 
+def _service_export(reports: _Reports) -> Object:
+    """Gives each condition the worst value that it has in any member."""
+    conditions = reports.old.get("conditions") or []
+    for type, good in (("Valid", "True"), ("Ready", "True"), ("Conflict", "False")):
+        found = {name: meta.condition({"status": status}, type) for name, status in reports.targets.items()}
+        bad = {name: each for name, each in found.items() if each and each["status"] != good}
+        if bad:
+            name, worst = min(bad.items())
+            said = worst["status"], worst["reason"], f"{name}: {worst['message']}"
+        elif reports.is_current and all(found.values()):
+            first = found[min(found)] or {}
+            said = good, first["reason"], first["message"]
+        else:
+            said = "Unknown", "Pending", "not every member has reported it" if found else "it is placed in no cluster"
+        conditions = meta.set_condition(conditions, type, *said, reports.now)
+    return {"conditions": conditions}
+
+
 _BY_KIND: dict[str, Callable[[_Reports], Object]] = {
     **dict.fromkeys(_COUNTS, _counted),
     "Deployment": _deployment,
@@ -181,4 +200,5 @@ _BY_KIND: dict[str, Callable[[_Reports], Object]] = {
     "PersistentVolumeClaim": _phased("accessModes", "capacity"),
     "Service": _load_balancer,
     "Ingress": _load_balancer,
+    names.SERVICE_EXPORT: _service_export,
 }
