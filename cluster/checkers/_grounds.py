@@ -22,13 +22,14 @@ from dataclasses import replace
 from functools import cached_property
 
 from cluster._cluster_names import HUB
+from cluster.api._federation import names
 from cluster.checkers import _clusters, _own_clients, run_validity
 from cluster.checkers._observation import Observation, observation_of
 from cluster.checkers._stand_ins import StandIn, stand_ins, unenforced
 from cluster.checkers.checker import Check, Finding
 from cluster.checkers.clients._requests import requests_of, workload_of
 from cluster.checkers.clients.availability import _of_these_clients
-from cluster.checkers.fault_windows import add_causes
+from cluster.checkers.fault_windows import add_causes, fault_end
 from cluster.checkers.options import Options
 from cluster.history._members import of_cluster
 from cluster.history.record import _FINAL, Operation
@@ -37,7 +38,8 @@ from cluster.history.run import ObjectEvent, Run, TimelineEvent, _Gap
 _BY_KINDS = {
     "": "created-once finalizers-held status-apart foreground-waits namespaces-emptied garbage-collected "
     "controllers-spare watch-tells-all caches-follow clusters-converge hub-loss-harmless cluster-failover",
-    "Pod": "bound-once own-status ready-after-probe restart-policy replicas-over-clusters runs-once",
+    "Pod": "bound-once own-status ready-after-probe restart-policy replicas-over-clusters",
+    f"Pod Job {names.BINDING}": "runs-once",
     "Pod Node": "one-running-pod-per-identity terminating-explained ended-with-their-pods deleted-pods-end ready-again "
     "deletion-announced taints-respected placed-as-asked bound-to-what-is no-overcommit ports-distinct "
     "nothing-new-on-not-ready-nodes",
@@ -59,7 +61,7 @@ _BY_KINDS = {
     "Lease": "one-holder-per-lease",
 }
 READS: Mapping[str, Sequence[str]] = {
-    name: kinds.split() for kinds, names in _BY_KINDS.items() for name in names.split()
+    name: kinds.split() for kinds, checks in _BY_KINDS.items() for name in checks.split()
 }
 """The kinds whose history each check rests on. An empty list, or no entry for a check of events, means all."""
 WITHOUT_HISTORY = ("observer-never-goes-back", "one-writer-per-volume")
@@ -69,6 +71,8 @@ AT_THE_END = (
     "clusters-converge",
 )
 """Checks of the state at the end. A gap that has closed does not matter to them, but the run has to have its end."""
+_DURING_FAULTS = ("cluster-failover",)
+"""These checks read nothing after the end of the last fault, so a gap that begins later does not matter."""
 OF_PODS = ("Pod", "Deployment", "ReplicaSet", "DaemonSet", "StatefulSet", "Job", "EndpointSlice", "Event")
 """Kinds whose state depends on what containers do."""
 _OF_CONTAINERS = ("replicas-over-clusters", "runs-once", "cluster-failover")
@@ -141,6 +145,9 @@ class Grounds:
         if kinds is None:
             return None
         gaps = [gap for each in clusters for gap in self._observations[each].gaps if not kinds or gap.kind in kinds]
+        if name in _DURING_FAULTS:
+            end = max((fault_end(fault, self._recorded) for fault in self._recorded.strikes), default=math.inf)
+            gaps = [gap for gap in gaps if gap.since <= end]
         counting = (gap for gap in gaps if name not in AT_THE_END or gap.until == math.inf)
         return min(counting, key=lambda gap: gap.since, default=None)
 

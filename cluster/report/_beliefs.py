@@ -14,9 +14,10 @@ from typing import Any
 from cluster._cluster_names import cluster_of, in_world
 from cluster.api import meta, views
 from cluster.api._federation import names
+from cluster.checkers._federation.state import is_overridden
 
 Object = Mapping[str, Any]
-HUB_KINDS = (names.CLUSTER, names.BINDING)
+HUB_KINDS = (names.CLUSTER, names.BINDING, names.WORK)
 MEMBER_KINDS = ("Pod", "Job")
 JOURNAL_EVENTS = ("container", "containers", "orphan-removed", "poweroff")
 _COUNTED = ("Deployment", "StatefulSet", "ReplicaSet", "Pod")
@@ -40,7 +41,9 @@ class Belief:
 @dataclass(slots=True)
 class Spread:
     """One workload over the members. `placed` and `evicting` have the replicas that its binding gives to each member
-    and takes from it. `reported` has the ready replicas in the binding's status, and `running` the pods that run.
+    and takes from it, or those of its Work after an override.
+
+    `reported` has the ready replicas in the binding's status, and `running` the pods that run.
 
     `counted` says that the placed replicas are a number of pods, which is not so for a DaemonSet or a Job. `problem`
     says why the hub cannot place it."""
@@ -69,6 +72,8 @@ class Beliefs:
     def __init__(self) -> None:
         self.clusters: dict[str, Belief] = {}
         self._bindings: dict[str, Object] = {}
+        self._overridden: dict[str, tuple[str, str, int]] = {}
+        """The workload, namespace and replicas of each Work that an override has changed, by the Work's key."""
         self._pods: dict[tuple[str, str], _Pod] = {}
         self._cron_jobs: dict[tuple[str, str], str] = {}
         self._running: dict[str, set[str]] = {}
@@ -84,6 +89,13 @@ class Beliefs:
             self._bindings.pop(meta.key_of(obj), None)
             if not gone and obj["spec"]["resource"]["kind"] in _WORKLOADS:
                 self._bindings[meta.key_of(obj)] = obj
+        elif kind == names.WORK:
+            self._overridden.pop(meta.key_of(obj), None)
+            for each in obj["spec"]["workload"]["manifests"] if not gone and is_overridden(obj) else ():
+                if each["kind"] in _COUNTED:
+                    workload = label(each["kind"], meta.namespace_of(each), meta.name_of(each))
+                    replicas = each["spec"].get("replicas", 1)
+                    self._overridden[meta.key_of(obj)] = workload, meta.namespace_of(obj), replicas
         elif kind == names.CLUSTER and gone:
             self.clusters.pop(name, None)
         elif kind == names.CLUSTER:
@@ -148,6 +160,10 @@ class Beliefs:
     def spreads(self) -> dict[str, Spread]:
         """Returns each workload that the hub has bound or that runs in a member, by its label."""
         found = dict(map(_spread, self._bindings.values()))
+        for workload, space, replicas in self._overridden.values():
+            spread = found.get(workload, Spread())
+            for shares in (spread.placed, spread.evicting):
+                shares.update({member: replicas for member in shares if names.execution_space(member) == space})
         running = self.pods()
         for key in self._deleted - running.keys():
             self._deleted.remove(key)

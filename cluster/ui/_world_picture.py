@@ -127,9 +127,9 @@ class WorldPicture(Picture):
             self.beliefs.of_hub(now if before else _last_transition(obj, now), kind, obj, gone=gone)
             if before and not gone and (ready := names.readiness(obj)) != before.ready:
                 self.event(now, "belief", f"For the hub, {name} is {readiness_word(ready)}", f"cluster/{name}")
-        elif kind == names.BINDING:
+        elif kind in (names.BINDING, names.WORK):
             self.beliefs.of_hub(now, kind, obj, gone=gone)
-        self._outdated |= kind in (names.CLUSTER, names.BINDING)
+        self._outdated |= kind in (names.CLUSTER, names.BINDING, names.WORK)
 
     def member_object(self, cluster: str, now: float, kind: str, obj: Object, *, gone: bool = False) -> None:
         if cluster in self.parts:

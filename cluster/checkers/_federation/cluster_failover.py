@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterator, Mapping
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
 
 from cluster._cluster_names import HUB
@@ -13,7 +14,15 @@ from cluster.api._pod_selectors import PodSelector, split_namespace
 from cluster.api.selectors import from_workload_selector
 from cluster.checkers._federation.losses import separates, settings_of, stops, undisturbed_until, unrest
 from cluster.checkers._federation.running import pod_runs
-from cluster.checkers._federation.state import State, bound_to, is_divided, state_at, targets_of
+from cluster.checkers._federation.state import (
+    State,
+    bound_to,
+    is_divided,
+    is_overridden,
+    state_at,
+    targets_of,
+    why_false,
+)
 from cluster.checkers.checker import Check, Finding, nothing_to_check
 from cluster.checkers.fault_windows import fault_end
 from cluster.checkers.object_checks import Object
@@ -46,7 +55,8 @@ class _Loss:
 
 @dataclass(frozen=True, slots=True)
 class _Step:
-    """One step, with times in seconds since the fault. `seconds` is None if it was not seen."""
+    """One step, with times in seconds since the fault. `seconds` is None if it was not seen, and `doubt` says why
+    one that was seen is not enough."""
 
     name: str
     what: str
@@ -54,6 +64,7 @@ class _Step:
     earliest: float
     latest: float
     why_not: str = ""
+    doubt: str = ""
 
 
 def predict_detection(settings: _FederationSettings, timeout: float, pull: bool) -> tuple[float, float]:
@@ -85,6 +96,7 @@ def _check(run: Run, options: Options) -> Finding:
                 figures[step.name] = max(step.seconds, figures.get(step.name, 0.0))
                 sentences.append(f"{head}: {step.what} after {step.seconds:.2f} s ({expected})")
                 late += [] if step.earliest - _EARLY <= step.seconds <= step.latest else sentences[-1:]
+                unjudged = unjudged or (step.doubt and f"{head}: {step.what}, but {step.doubt}")
             elif loss.seconds > step.latest:
                 late.append(f"{head}: it was not seen in {loss.seconds:.1f} s that {step.what}{step.why_not}")
                 sentences.append(late[-1])
@@ -146,14 +158,57 @@ def _steps(run: Run, loss: _Loss, binding: Object) -> Iterator[_Step]:
     why_not = off or (", because its policy tolerates the taint for ever" if tolerated == math.inf else "")
     evicted, _ = first(names.BINDING, meta.key_of(binding), lambda each: member not in targets_of(each))
     yield _Step("evicted", f"{what} was evicted", evicted, earliest, latest, why_not)
-    placement = binding["spec"].get("placement") or {}
-    moved, _ = first(names.BINDING, meta.key_of(binding), lambda each: targets_of(each).keys() - targets_of(binding))
-    if evicted is not None and (is_divided(binding) or placement.get("spreadConstraints") or moved is not None):
-        if ((binding["spec"].get("failover") or {}).get("cluster") or {}).get("purgeMode") == "Directly":
-            # The new copy waits until the old one is gone, which a lost member cannot confirm.
-            earliest, latest = earliest + settings.graceful_eviction, latest + settings.graceful_eviction
-        running = _running_elsewhere(run, loss, binding)
-        yield _Step("running", f"all replicas of {what} ran in other members", running, earliest, latest + _START)
+    if evicted is not None:
+        yield _last_step(run, loss, binding, evicted, earliest, latest)
+
+
+def _last_step(run: Run, loss: _Loss, before: Object, evicted: float, earliest: float, latest: float) -> _Step:
+    """Returns the step in which the pods run in others. The other arguments are those of the eviction."""
+    what = f"all replicas of {' '.join(bound_to(before))} ran in other members"
+    state = state_at(run, loss.fault.since + loss.seconds)
+    after = state.hub.by_kind(names.BINDING).get(meta.key_of(before), before)
+    if why := why_false(after, "Scheduled"):
+        return _Step("running", what, None, earliest, latest, f", because no other member fits ({why})")
+    wanted = _asked_for(state, after)
+    is_short = is_divided(before) and sum(targets_of(after).values()) < sum(targets_of(before).values())
+    is_placed = any(wanted.values()) and loss.member not in wanted and not is_short
+    running = _running_since(run, loss, before, wanted, evicted) if is_placed else None
+    purge_mode = ((before["spec"].get("failover") or {}).get("cluster") or {}).get("purgeMode")
+    if purge_mode == "Directly" and running != evicted:
+        # The new copy waits until the old one is gone, which a lost member cannot confirm.
+        wait = settings_of(run).graceful_eviction
+        earliest, latest = earliest + wait, latest + wait
+    why = why_false(after, "FullyApplied") or ("" if is_placed else "the other members were not asked to run them")
+    doubt = _not_ready(state, _selector(loss, before), wanted) if loss.seconds > latest + _START else ""
+    return _Step("running", what, running, earliest, latest + _START, why and f" ({why})", doubt)
+
+
+def _not_ready(state: State, selector: PodSelector, members: Collection[str]) -> str:
+    """Returns a sentence if a pod in these members is not Ready. No setting predicts how long that may take."""
+    for member in (name for name in members if name in state.members):
+        for key, pod in state.members[member].by_kind("Pod").items():
+            is_unready = (meta.condition(pod, "Ready") or {}).get("status") == "False"
+            if is_unready and selector.matches(pod) and not meta.deleting(pod):
+                return f"pod {key} in {member} was not Ready when the fault ended or something else happened"
+    return ""
+
+
+def _selector(loss: _Loss, binding: Object) -> PodSelector:
+    kind, key = bound_to(binding)
+    labels = from_workload_selector(loss.state.hub.by_kind(kind)[key]["spec"].get("selector"))
+    return PodSelector(meta.split_key(key)[0], labels)
+
+
+def _asked_for(state: State, binding: Object) -> dict[str, int]:
+    """Returns the replicas that each target has to run. An override may change a share, in a Work that is current."""
+    items = (binding.get("status") or {}).get("aggregatedStatus") or ()
+    applied = {each["clusterName"] for each in items if each.get("applied")}
+    wanted = targets_of(binding)
+    for member in applied.intersection(wanted):
+        work, manifest = state.works(member).get(bound_to(binding), ({}, {}))
+        if work and is_overridden(work):
+            wanted[member] = manifest["spec"].get("replicas", 1)
+    return wanted
 
 
 def _evicting_taints(cluster: Object) -> list[views.Taint]:
@@ -167,15 +222,17 @@ def _tolerated(binding: Object, taint: views.Taint) -> float:
     return float(max(first.get("tolerationSeconds", math.inf), 0))
 
 
-def _running_elsewhere(run: Run, loss: _Loss, binding: Object) -> float | None:
-    kind, key = bound_to(binding)
-    labels = from_workload_selector(loss.state.hub.by_kind(kind)[key]["spec"].get("selector"))
-    selector = PodSelector(meta.split_key(key)[0], labels)
-    runs = [each for each in pod_runs(run, selector.matches) if each.cluster != loss.member]
-    for time in (each.since for each in runs if loss.covers(each.since)):
-        if sum(each.since <= time < each.until for each in runs) >= sum(targets_of(binding).values()):
-            return time - loss.fault.since
-    return None
+def _running_since(run: Run, loss: _Loss, binding: Object, wanted: Mapping[str, int], evicted: float) -> float | None:
+    """Returns the seconds from the fault until each member ran the wanted pods, if it still did so in the end."""
+    runs, begin = pod_runs(run, _selector(loss, binding).matches), loss.fault.since
+
+    def all_run(seconds: float) -> bool:
+        counts = Counter(each.cluster for each in runs if each.since - begin <= seconds < each.until - begin)
+        return all(counts[member] >= replicas for member, replicas in wanted.items())
+
+    starts = (each.since - begin for each in runs if evicted < each.since - begin <= loss.seconds)
+    first = next(filter(all_run, (evicted, *starts)), None)
+    return first if first is not None and all_run(max(first, loss.seconds - _EARLY)) else None
 
 
 CHECKS: Mapping[str, Check] = {

@@ -2,10 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from cluster.api._federation import names
-from cluster.checkers._federation.state import bound_to, disagreements, exported_services, state_at, targets_of
+from cluster.checkers._federation.state import (
+    State,
+    bound_to,
+    disagreements,
+    exported_services,
+    failures,
+    left_out,
+    state_at,
+    targets_of,
+)
 from cluster.checkers.checker import MAX_SENTENCES, Check, Finding, nothing_to_check
 from cluster.checkers.fault_windows import fault_end
 from cluster.checkers.numbers import counted
@@ -24,9 +33,9 @@ def _check(run: Run, options: Options) -> Finding:
     looked_at = len(placed) + len(exported)
     if not looked_at or not state.joined:
         return nothing_to_check(NAME, "objects that a hub has placed or a member has exported")
-    if now := disagreements(state, kinds):
+    if now := _wrong(state, kinds):
         healed = max((fault_end(fault, run) for fault in run.strikes), default=0.0)
-        earlier = disagreements(state_at(run, end - within), kinds) if healed <= end - within else ()
+        earlier = _wrong(state_at(run, end - within), kinds) if healed <= end - within else ()
         if lasting := [sentence for sentence in now if sentence in earlier]:
             more = f" (and {len(lasting) - 1} more)" if len(lasting) > 1 else ""
             summary = f"at the end ({end:.1f} s), as {within:g} s before it: {lasting[0]}{more}"
@@ -43,7 +52,14 @@ def _check(run: Run, options: Options) -> Finding:
         return Finding(NAME, "unknown", f"the run has not observed the member {strangers[0]}", looked_at)
     services = f" and {counted(len(exported), 'exported Service')}" if exported else ""
     summary = f"at the end, the hub and {', '.join(state.joined)} agree on {counted(len(placed), 'object')}{services}"
-    return Finding(NAME, "ok", summary, looked_at)
+    if omitted := list(left_out(state, kinds)):
+        summary += f"; {omitted[0]}" + (f" (and {len(omitted) - 1} more)" if len(omitted) > 1 else "")
+    return Finding(NAME, "ok", summary, looked_at, omitted[:MAX_SENTENCES])
+
+
+def _wrong(state: State, kinds: Sequence[str]) -> list[str]:
+    """Returns the hub's own reasons first, since they explain the differences."""
+    return [*failures(state, kinds), *disagreements(state, kinds)]
 
 
 CHECKS: Mapping[str, Check] = {

@@ -19,6 +19,7 @@ MANAGED = "karmada.io/managed"
 """A copy in a member has this label."""
 _OVERRIDDEN = ("policy.karmada.io/applied-overrides", "policy.karmada.io/applied-cluster-overrides")
 _OWN_REPLICAS = "resourcetemplate.karmada.io/retain-replicas"
+_GENERATION = "resourcetemplate.karmada.io/generation"
 _SHARES = ("replicas", "parallelism", "completions")
 """In these fields of a spec, a Work has its member's share and not the template's value."""
 _SCALED = ("Deployment", "StatefulSet", "ReplicaSet")
@@ -105,6 +106,51 @@ def disagreements(state: State, kinds: Sequence[str] = ()) -> list[str]:
         found += _of_member(state, cluster, bindings, kinds)
         found += _of_imports(state, cluster) if not kinds or "Service" in kinds else ()
     return found
+
+
+def failures(state: State, kinds: Sequence[str] = ()) -> list[str]:
+    """Returns a sentence for each object that the hub cannot place or apply. Such a federation may well be at rest."""
+    bindings = (each for each in state.bindings if not kinds or bound_to(each)[0] in kinds)
+    return [f"{' '.join(bound_to(each))} {why}" for each in bindings if (why := _failure(state, each))]
+
+
+def _failure(state: State, binding: Object) -> str:
+    kind, key = bound_to(binding)
+    if _has_finished(state.hub.by_kind(kind).get(key)):
+        return ""
+    if why := why_false(binding, "Scheduled"):
+        return f"cannot be placed ({why})"
+    why = why_false(binding, "FullyApplied") if _wanted_in(binding) else ""
+    return why and f"is not fully applied ({why})"
+
+
+def why_false(binding: Object, type: str) -> str:
+    """Returns the hub's reason if this condition of a binding is False, and "" otherwise."""
+    found = meta.condition(binding, type) or {}
+    return f"{found.get('reason')}: {found.get('message')}" if found.get("status") == "False" else ""
+
+
+def is_overridden(work: Object) -> bool:
+    return any(name in meta.annotations_of(work) for name in _OVERRIDDEN)
+
+
+def left_out(state: State, kinds: Sequence[str] = ()) -> Iterator[str]:
+    """Yields a sentence for each comparison that `disagreements` does not make."""
+    for cluster in state.joined:
+        for (kind, key), (work, manifest) in state.works(cluster).items():
+            if kinds and kind not in kinds:
+                continue
+            if is_overridden(work):
+                yield f"the Work of {kind} {key} for {cluster} is overridden, and so not compared with its template"
+            if work["spec"].get("suspendDispatching"):
+                yield f"{kind} {key} in {cluster} is not compared with its Work, since dispatching is suspended"
+            elif _OWN_REPLICAS in meta.labels_of(manifest):
+                yield f"the replicas of {kind} {key} in {cluster} are not compared, since the member retains its own"
+    bound = set(map(bound_to, state.bindings))
+    for kind in (each for each in _SUMMED if not kinds or each in kinds):
+        for key in state.hub.by_kind(kind):
+            if (kind, key) not in bound and meta.split_key(key)[0] != "kube-system":
+                yield f"{kind} {key} is not compared, since it has no binding"
 
 
 def _of_cluster(state: State, name: str) -> Iterator[str]:
@@ -196,8 +242,10 @@ def _of_member(state: State, cluster: str, bindings: Mapping[Identity, Object], 
 
 
 def _stale_field(work: Object, manifest: Object, template: Object, replicas: int | None) -> str:
-    if any(name in meta.annotations_of(work) for name in _OVERRIDDEN):
-        return ""
+    if is_overridden(work):
+        made_from = meta.annotations_of(manifest).get(_GENERATION)
+        is_current = made_from in (None, str(meta.generation_of(template))) or _has_finished(template)
+        return "" if is_current else "its generation"
     spec, own = manifest.get("spec") or {}, template.get("spec") or {}
     if manifest["kind"] in _SCALED and replicas not in (None, spec.get("replicas")):
         return "spec.replicas"

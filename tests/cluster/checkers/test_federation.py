@@ -11,6 +11,7 @@ from cluster.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster.config import PROFILES, _Federation
 from cluster.errors import UsageError
 from cluster.history.run import ObjectEvent, TimelineEvent, _Gap, _MemberRecord
+from cluster.report._beliefs import Beliefs
 from cluster.scenario.reader import read
 from tests.cluster.checkers.runs import node, note, obj, pod, run, run_check, strike
 
@@ -152,9 +153,15 @@ def binding(kind="Deployment", tasks=(), tolerations=(), **targets):
     return obj("ResourceBinding", f"web-{kind}", 1, spec=spec, status=status)
 
 
-def work(member, manifest):
+def failing(each, type, reason):
+    return {**each, "status": {"conditions": [{"type": type, "status": "False", "reason": reason, "message": "why"}]}}
+
+
+def work(member, manifest, overridden=False):
     spec = {"workload": {"manifests": [manifest]}}
-    return obj("Work", manifest["kind"], 1, meta={"namespace": names.execution_space(member)}, spec=spec)
+    notes = {"policy.karmada.io/applied-overrides": "o"} if overridden else {}
+    meta = {"namespace": names.execution_space(member), "annotations": notes}
+    return obj("Work", manifest["kind"], 1, meta=meta, spec=spec)
 
 
 def endpoints(name, labels, *addresses):
@@ -188,7 +195,12 @@ def gone(each, time=1):
 
 
 MOVED = [binding(west=2), work("west", web(2))]
+NO_FIT = failing(binding(), "Scheduled", "NoClusterFit")
+OLD = web(1, annotations={"resourcetemplate.karmada.io/generation": "1"})
 DISAGREEMENTS = {
+    "web cannot be placed (NoClusterFit: why)": {"hub": [NO_FIT]},
+    "web is not fully applied (Bad: why)": {"hub": [failing(binding(east=1, west=1), "FullyApplied", "Bad")]},
+    "for east differs in its generation from": {"hub": [web(2, generation=2), work("east", OLD, overridden=True)]},
     "the Cluster east is not Ready (Unknown)": {"hub": [cluster("east", "Unknown")]},
     "web asks for 3 replicas, and its binding gives 1 to east, 1 to west": {"hub": [web(3, ready=2)]},
     "web is gone from the hub, but its binding is not": {"hub": [gone(web(2))]},
@@ -238,6 +250,14 @@ def test_convergence_is_unknown_for_what_was_not_seen(parts, words):
     assert run_check("clusters-converge", settled(**parts), kinds="Service").outcome == "ok"
 
 
+def test_convergence_names_what_it_leaves_out():
+    hub = [web(4), binding(east=2, west=2), work("east", web(1), True), work("west", web(3), True), obj("Job", "j", 1)]
+    finding = run_check("clusters-converge", settled(hub, west=[web(3, **COPY)]))
+    assert finding.outcome == "ok"
+    assert finding.summary.endswith("for east is overridden, and so not compared with its template (and 2 more)")
+    assert "Job default/j is not compared, since it has no binding" in finding.because
+
+
 def test_a_misspelt_kind_is_not_passed_over():
     finding = run_check("clusters-converge", settled(), kinds="Deployment,configmaps")
     assert (finding.outcome, finding.summary) == (
@@ -278,16 +298,24 @@ def test_the_loss_of_a_hub(parts, outcome, words):
 # ── failover ──
 
 
-def failover(detected=7, evicted=7.2, started=8, mode="Push", tolerations=(), until=None, on=True):
+def failover(
+    detected=7, evicted=7.2, started=8, mode="Push", tolerations=(), until=None, on=True, later=(), stopped=None
+):
     """Returns a run in which east is cut off at 5 s."""
     hub = [*HUB, cluster("east", mode=mode), binding(tolerations=tolerations, east=1, west=1)]
     hub += [at(detected, cluster("east", "False", mode, tainted=on))] if detected else []
     hub += [at(evicted, binding(west=2))] if evicted and on else []
-    rows = (*FAILED_OVER[:2], *([("west", "c", started, None)] if started else []))
+    hub += [at(7.3, each) for each in later]
+    rows = (*FAILED_OVER[:2], *([("west", "c", started, stopped)] if started else []))
     case = with_pods(*rows, hub=hub, strikes=[cut(5, until)], failover=on)
     for name, member in case.members.items():
         case = in_member(case, name, events=(at(0, web(1, **COPY)), *member.events))
     return case
+
+
+def overridden(replicas, applied=True):
+    status = {"aggregatedStatus": [{"clusterName": "west", "applied": applied}]}
+    return [{**binding(west=2), "status": status}, work("west", web(replicas), overridden=True)]
 
 
 PATIENT = [{"key": "lost", "operator": "Exists", "tolerationSeconds": 5}]
@@ -303,6 +331,13 @@ PATIENT = [{"key": "lost", "operator": "Exists", "tolerationSeconds": 5}]
         (failover(tolerations=PATIENT), "violated", "was evicted after 2.20 s (expected: 6.5 to "),
         (failover(evicted=12.2, started=13, tolerations=PATIENT), "ok", "after 8.00 s"),
         (failover(started=None), "violated", "that all replicas of Deployment default/web ran in other members"),
+        (failover(later=[NO_FIT]), "violated", "in other members, because no other member fits (NoClusterFit: why)"),
+        (failover(later=[binding(west=1)]), "violated", "the other members were not asked to run them"),
+        (failover(later=overridden(1), started=None), "ok", "ran in other members after 2.20 s"),
+        (failover(later=overridden(1, applied=False), started=None), "violated", "ran in other members"),
+        (failover(later=overridden(3)), "violated", "ran in other members"),
+        (failover(later=overridden(0)), "violated", "the other members were not asked to run them"),
+        (failover(stopped=9), "violated", "ran in other members"),
         (failover(on=False), "violated", "had a NoExecute taint, because failover is not switched on"),
         (failover(detected=None, until=6), "unknown", "after 1.0 s, before it was not Ready"),
     ],
@@ -311,6 +346,64 @@ def test_a_failover_is_timed_against_its_prediction(case, outcome, words):
     finding = run_check("cluster-failover", case)
     assert finding.outcome == outcome
     assert words in finding.summary
+
+
+def test_a_failover_to_pods_that_are_not_ready_is_unknown():
+    case = failover()
+    *others, last = case.members["west"].events
+    unready = {**last.object, "status": {"conditions": [{"type": "Ready", "status": "False"}]}}
+    finding = run_check("cluster-failover", in_member(case, "west", events=(*others, last, at(9, unready))))
+    assert finding.outcome == "unknown"
+    assert "but pod default/c in west was not Ready" in finding.summary
+
+
+@pytest.mark.parametrize(("since", "outcome"), [(14, "unknown"), (15.5, "ok")])
+def test_a_gap_after_the_last_fault_does_not_matter_to_a_failover(since, outcome):
+    case = in_member(failover(until=15), "east", gaps=(_Gap("Deployment", since, math.inf, "why"),))
+    assert run_check("cluster-failover", case).outcome == outcome
+
+
+def divided_job(*rows, completions=2, share=1, index=None):
+    """Returns a run of a Job that is divided between east and west. `index` has each pod's completion index."""
+    bound = binding("Job", east=1, west=1)
+    bound["spec"]["resource"]["name"] = "report"
+    case = with_pods(*rows, hub=[bound, obj("Job", "report", 1, spec={"completions": completions})])
+    for name, member in case.members.items():
+        for each in (event.object["metadata"] for event in member.events if index):
+            each["annotations"] = {"batch.kubernetes.io/job-completion-index": index[each["name"]]}
+        copy = obj("Job", "report", 1, spec={"completions": share}, meta={"uid": f"job-in-{name}"})
+        case = in_member(case, name, events=(at(0, copy), *member.events))
+    return case
+
+
+SHARES = (("east", "a", 1, 5, 0), ("west", "b", 2, 6, 0))
+
+
+@pytest.mark.parametrize(
+    ("case", "outcome", "words"),
+    [
+        (divided_job(*SHARES), "ok", "repeated no work: 2 of 2 completions (1 in east, 1 in west)"),
+        (divided_job(("east", "z", 0, 1.5), *SHARES), "ok", "2 of 2 completions"),
+        (divided_job(*SHARES, ("west", "c", 7, None), share=2), "violated", "3 pods ran or had succeeded"),
+        (divided_job(*SHARES, ("west", "c", 7, 9, 0)), "violated", "reached 3 of 2 completions"),
+        (divided_job(*SHARES, completions=3, share=2), "unknown", "was started again"),
+        (divided_job(*SHARES, completions=None), "unknown", "has no `completions`"),
+        (divided_job(*SHARES, index={"a": "0", "b": "1"}), "ok", "never ran twice"),
+        (divided_job(*SHARES, index={"a": "0", "b": "0"}), "violated", "index 0 of Job report ran twice"),
+    ],
+)
+def test_the_shares_of_a_job_repeat_work_only_beyond_its_completions(case, outcome, words):
+    finding = run_check("runs-once", case, job="report")
+    assert finding.outcome == outcome
+    assert words in finding.summary
+
+
+def test_a_report_counts_the_replicas_of_an_override_as_placed():
+    beliefs, changed = Beliefs(), work("west", web(3), overridden=True)
+    beliefs.of_hub(0, names.BINDING, binding(east=1, west=1), gone=False)
+    for is_gone, replicas in ((False, 3), (True, 1)):
+        beliefs.of_hub(1, names.WORK, changed, gone=is_gone)
+        assert beliefs.spreads()["Deployment web"].placed == {"east": 1, "west": replicas}
 
 
 OPTIONS = {"replicas-over-clusters": {"pods": "app=web", "atMost": 2}, "runs-once": {"pods": "app=web"}}
