@@ -142,6 +142,15 @@ def test_a_divided_job_shares_its_completions_and_leaves_its_selector_behind():
     assert writes(job, binding({"east": 3}, job), *old) == ["Delete west"]
 
 
+def test_an_indexed_job_is_placed_whole_or_not_at_all():
+    job = made("Job", spec={"parallelism": 2, "completions": 4, "completionMode": "Indexed", "template": {}})
+    refused = actions(job, binding({"east": 1, "west": 1}, job))
+    assert not [action for action in refused if isinstance(action, Create)]
+    assert "an Indexed Job cannot be divided" in meta.condition(refused[0].obj, "FullyApplied")["message"]
+    [created] = actions(job, binding({"east": 2}, job))
+    assert works.manifest_of(created.obj)["spec"]["completions"] == 4
+
+
 @pytest.mark.parametrize(
     ("name", "labels", "count"),
     [("shop", {}, 2), ("default", {}, 0), ("kube-x", {}, 0), ("shop", {namespaces.SKIP: "true"}, 0)],

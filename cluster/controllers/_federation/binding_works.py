@@ -44,7 +44,8 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     template = _template(view, binding)
     if template is None:  # the cache lags, or the binding is about to follow its template
         return DONE
-    if why := claims.never_placed(template) or _why_stray(template, binding):
+    why = claims.never_placed(template) or _why_stray(template, binding) or manifests.why_indivisible(template, binding)
+    if why:
         return Plan(tuple(_report(binding, template, [], ("SyncWorkFailed", why), ctx.now)))
     wanted = _wanted(view, template, binding, existing)
     writes, waits_for = _writes(view, binding, wanted, existing)

@@ -75,6 +75,14 @@ def is_divided(binding: Object) -> bool:
     return scheduling is not None and scheduling.get("replicaSchedulingType", "Divided") == "Divided"
 
 
+def why_indivisible(template: Object, binding: Object) -> str:
+    """Returns why the template cannot be divided over its binding's clusters, or ""."""
+    indexed = kind_key(template) == "Job" and template["spec"].get("completionMode") == "Indexed"
+    if not indexed or not is_divided(binding) or len(binding["spec"].get("clusters") or ()) < 2:
+        return ""
+    return "an Indexed Job cannot be divided, since each share would begin with the index 0; place it in one cluster"
+
+
 def shares(template: Object, binding: Object) -> dict[str, Object]:
     """Returns for each scheduled cluster the fields of the spec that hold its share of the work."""
     field = REPLICAS.get(kind_key(template))
