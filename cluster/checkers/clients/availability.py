@@ -89,7 +89,12 @@ def _check_availability(run: Run, options: Options) -> Finding:
         f"{percent(refused)} {'failed' if http else 'were refused'}, {percent(unanswered)} got no answer"
     )
     summary += f" ({format_answers(requests, 3)})" if http else ""
-    low, high = least is not None and answered < least, most is not None and answered > most
+    # An answer that came when the fault was over does not show that the system answers during the fault.
+    late = sum(r.outcome == "ok" and not in_any_window(r.operation.end, chosen) for r in requests)
+    in_time = (sum(r.outcome == "ok" for r in requests) - late) / len(requests)
+    low, high = least is not None and answered < least, most is not None and in_time > most
+    if most is not None and answered > most and not high:
+        summary += f"; {counted(late, 'answer')} came only when the fault was over"
     long = within is not None and silence.seconds > within
     summary += f"; at least {percent(least, answered)} must be answered" if low else ""
     summary += f"; at most {percent(most, answered)} may be answered" if high else ""

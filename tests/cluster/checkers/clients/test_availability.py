@@ -39,3 +39,13 @@ def test_availability_is_counted_per_side() -> None:
     assert "write (minority): 0 of 2 answered, 1 refused, 1 unanswered" in low.because
     assert "2 times NoQuorum: a majority cannot be reached; a read was refused" in low.because
     assert run_check("availability", case, kind="read", atLeast=1).outcome == "unknown"
+
+
+def test_an_answer_that_came_after_the_fault_does_not_count_against_an_upper_limit() -> None:
+    def judged(start):
+        case = run(operations=[asked("master-0", "unknown", 6), asked("master-0", "ok", start)], strikes=[cut(5, 10)])
+        return run_check("availability", case, during="partition", atMost=0)
+
+    assert judged(9.8).outcome == "violated"
+    assert judged(9.95).outcome == "ok"
+    assert "1 answer came only when the fault was over" in judged(9.95).summary
