@@ -13,6 +13,8 @@ from cluster.config import _Member
 
 WorldName = Literal["sim", "proc"]
 WORLDS: tuple[WorldName, ...] = ("sim", "proc")
+_HUB_MASTERS = 1
+"""The hub of a federation has this many masters unless a scenario says otherwise, as with `federation up`."""
 Expected = Literal["ok", "violated", "unknown"]
 """What a check is expected to say: a lesson may be that something breaks."""
 

@@ -17,7 +17,7 @@ from cluster.errors import UsageError
 from cluster.scenario import _federation, _limits, fields, semantics, timeline, yaml_source
 from cluster.scenario._upstream import check_options, check_replace
 from cluster.scenario.actions import FieldSpec
-from cluster.scenario.model import WORLDS, CheckSpec, ClusterShape, Scenario, SteadyState, Workload
+from cluster.scenario.model import _HUB_MASTERS, WORLDS, CheckSpec, ClusterShape, Scenario, SteadyState, Workload
 from cluster.scenario.parse_context import CheckSchemas, ParseContext
 from cluster.scenario.sections import CHECK, CLUSTER, FORMAT, STEADY, STORE_OPTIONS, TOP, WORKLOAD, WORKLOADS
 from cluster.scenario.yaml_source import FileError, YamlPart, suggest
@@ -135,7 +135,7 @@ def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
         engine = found.get("engine", ClusterShape().engine)
         found["options"] = _store_options(found["options"], given["options"], engine, reading)
     if "members" in found:
-        found.setdefault("workers", 0)
+        found = {"masters": _HUB_MASTERS, "workers": 0} | found
     for name, text, remedy in _federation.refusals(ClusterShape(**found)):
         if "members" in found or "members" not in given:
             reading.problems.add(given[name], text, remedy)

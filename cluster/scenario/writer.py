@@ -13,7 +13,7 @@ import yaml
 
 from cluster._cluster_names import HUB
 from cluster.scenario.actions import ACTIONS, FieldSpec
-from cluster.scenario.model import WORLDS, CheckSpec, Scenario, Step, Target, Workload, _MemberShape
+from cluster.scenario.model import _HUB_MASTERS, WORLDS, CheckSpec, Scenario, Step, Target, Workload, _MemberShape
 from cluster.scenario.sections import _CLIENT, _MEMBER, CLUSTER, FORMAT, STEADY, STEP, TOP, WORKLOAD, WORKLOADS
 from cluster.units import format_duration, format_number, format_share, format_size
 
@@ -49,6 +49,8 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
         result["seed"] = scenario.seed
     shape = {name: getattr(scenario.shape, name) for name in CLUSTER}
     stated = {name: value for name, value in shape.items() if name in (scenario.shape.stated or ())}
+    if scenario.shape.members and scenario.shape.masters != _HUB_MASTERS:
+        stated["masters"] = scenario.shape.masters
     if written := stated | _fields(CLUSTER, shape):
         result["cluster"] = written
     if scenario.workloads:
