@@ -33,6 +33,7 @@ from cluster.topology import (
     workers,
 )
 from cluster.world._member_host import as_member
+from cluster.world._member_world import MemberWorld
 from cluster.world.host import Address, Host
 from cluster.world.interface import HostStatus, Spec, World
 
@@ -144,7 +145,7 @@ class RunContext:
     @property
     def _cluster(self) -> str:
         """The member of a federation whose names this context has. It is `hub` in a single cluster too."""
-        return str(getattr(self.world, "cluster", HUB))
+        return self.world.cluster if isinstance(self.world, MemberWorld) else HUB
 
     @property
     def _hub(self) -> RunContext:
