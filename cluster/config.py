@@ -152,6 +152,15 @@ class Timing:
         values = {f.name: max(getattr(self, f.name) / factor, floor.get(f.name, 0.0)) for f in dataclasses.fields(self)}
         return Timing(**values)
 
+    def _federated(self, masters: int) -> Timing:
+        """Returns the timing of a cluster in a federation. Renewals of leaders' Leases are most of an idle cluster's
+        work, and with one master no standby waits for them. So they are five times rarer, down to Kubernetes' rate."""
+        if masters > 1:
+            return self
+        names = ("leader_lease", "leader_renew_deadline", "leader_retry")
+        slower = {name: min(5 * getattr(self, name), getattr(Timing(), name)) for name in names}
+        return dataclasses.replace(self, **slower)
+
 
 _FAST = 20
 PROFILES: Mapping[str, Timing] = {"kubernetes": Timing(), "fast": Timing().scaled(_FAST)}
@@ -340,7 +349,7 @@ class ClusterSpec:
     scheduler_config: Mapping[str, Any] = field(default_factory=dict)
     """The schedulers' KubeSchedulerConfiguration as plain data. It is empty for the default profile."""
     federation: _Federation | None = None
-    """With it the cluster is the hub of a federation. A member's spec is that of any other cluster."""
+    """The members of a federation whose hub this cluster is. A member's spec is that of any other cluster."""
 
     def __post_init__(self) -> None:
         checks = (

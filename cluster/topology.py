@@ -6,7 +6,7 @@ Components are named by strings and not imported: each world loads them from a `
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, fields, replace
+from dataclasses import asdict, dataclass, fields
 from pathlib import PurePath
 from typing import Any
 
@@ -31,7 +31,6 @@ from cluster.config import (
     _UPSTREAM_COMPONENTS,
     ClusterSpec,
     Etcd,
-    Timing,
     _labs_in,
     _Member,
     default_pack,
@@ -243,7 +242,7 @@ API_PORT = _API_PORT
 
 def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None) -> list[Placement]:
     """The hosts of a master, except its member of the store."""
-    timing = asdict(spec.timing if spec.federation is None else _federated(spec.timing, spec.masters))
+    timing = asdict(spec.timing if spec.federation is None else spec.timing._federated(spec.masters))
     machine = f"master-{i}"
     prefer, etcd = nearest(spec, i), _etcd_of(spec, folders.pki if folders else "")
     server: dict[str, Any] = {
@@ -308,17 +307,8 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
 def _member_spec(hub: ClusterSpec, member: _Member, subnet: int) -> ClusterSpec:
     """Returns the spec of a new member. It takes from its hub what a federation's clusters have in common."""
     names = ("profile", "runtime", "bus_curve", "strict_images", "dns", "dns_upstream", "pull")
-    shared, timing = {name: getattr(hub, name) for name in names}, _federated(hub.timing, member.masters)
+    shared, timing = {name: getattr(hub, name) for name in names}, hub.timing._federated(member.masters)
     return ClusterSpec(member.masters, member.workers, subnet=subnet, timing=timing, **shared)
-
-
-def _federated(timing: Timing, masters: int) -> Timing:
-    """Returns the timing of a cluster in a federation. Renewals of leaders' Leases are most of an idle cluster's work,
-    and with one master no standby waits for them to stop. So they are five times rarer, down to Kubernetes' rate."""
-    if masters > 1:
-        return timing
-    names = ("leader_lease", "leader_renew_deadline", "leader_retry")
-    return replace(timing, **{name: min(5 * getattr(timing, name), getattr(Timing(), name)) for name in names})
 
 
 def _agent_hosts(hub: ClusterSpec, member: ClusterSpec) -> list[Placement]:

@@ -8,9 +8,12 @@ import pytest
 from cluster.api import views
 from cluster.api._federation import names
 from cluster.api.meta import condition, deleting, name_of
+from cluster.checkers.registry import CHECKS, evaluate
 from cluster.config import _Federation, _Member
 from cluster.errors import StatusError
+from cluster.experiments import runner
 from cluster.experiments._federation import cluster_object
+from cluster.scenario import reader
 from cluster.world.interface import eventually
 from tests.federation.harness import simulate
 
@@ -122,6 +125,28 @@ def test_a_member_that_is_cut_off_is_evicted_at_the_predicted_time_and_loses_its
             assert (await events(federation, reason)).keys() == {"ResourceBinding", "Deployment"}
 
     simulate(main, failover=True)
+
+
+@pytest.mark.parametrize(
+    "fault", ['partition: "cluster:hub | cluster:west", oneWay: true', "pause: west.store-0", "kill: west.apiserver-0"]
+)
+def test_a_member_fails_over_as_predicted_if_its_agent_can_still_send_to_the_hub(fault):
+    text = f"""
+    capstan: 1
+    cluster:
+      members: {{east: {{workers: 1}}, west: {{workers: 1, mode: pull}}}}
+      failover: true
+      journal: events
+      objects: [federation-web.yaml]
+    steadyState: [deployment web is rolled out]
+    timeline: [{{{fault}, after: 1s, for: 6s}}]
+    duration: 7s
+    settle: 0s
+    checks: [cluster-failover]
+    """
+    scenario = reader.read(text, "test.yaml", None, CHECKS)
+    finding = evaluate(runner.simulate(scenario, 0), scenario.checks).results[0].finding
+    assert finding.outcome == "ok", finding.summary
 
 
 def test_an_eviction_without_a_replacement_does_not_time_out_and_is_taken_back(monkeypatch):

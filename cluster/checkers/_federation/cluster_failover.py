@@ -12,7 +12,15 @@ from cluster.api import meta, views
 from cluster.api._federation import names
 from cluster.api._pod_selectors import PodSelector, split_namespace
 from cluster.api.selectors import from_workload_selector
-from cluster.checkers._federation.losses import separates, settings_of, stops, undisturbed_until, unrest
+from cluster.checkers._federation.losses import (
+    separates,
+    settings_of,
+    stops,
+    stops_all,
+    timing_of,
+    undisturbed_until,
+    unrest,
+)
 from cluster.checkers._federation.running import pod_runs
 from cluster.checkers._federation.state import (
     State,
@@ -27,7 +35,6 @@ from cluster.checkers.checker import Check, Finding, nothing_to_check
 from cluster.checkers.fault_windows import fault_end
 from cluster.checkers.object_checks import Object
 from cluster.checkers.options import Option, Options
-from cluster.config import _FederationSettings
 from cluster.history.run import InjectedFault, Run
 
 NAME = "cluster-failover"
@@ -67,15 +74,21 @@ class _Step:
     doubt: str = ""
 
 
-def predict_detection(settings: _FederationSettings, timeout: float, pull: bool) -> tuple[float, float]:
-    """Returns the earliest and latest time from a member's loss until it is not Ready. `timeout` is a request's.
-
-    An agent's last renewal is up to one period old. A member that is pushed to has to fail its probes for the
-    threshold: the first begins within one period, and the last begins up to one round late and runs into a timeout."""
-    if pull:
-        return settings.monitor_grace - settings.lease_renew, settings.monitor_grace
-    period, threshold = settings.status_update, settings.failure_threshold
-    return threshold, period + threshold + max(period, timeout) + timeout
+def _predict_detection(run: Run, loss: _Loss) -> tuple[float, float]:
+    """Returns the earliest and latest time from a member's loss until it is not Ready."""
+    settings, timing = settings_of(run), timing_of(run, loss.member)
+    if loss.state.hub.by_kind(names.CLUSTER)[loss.member]["spec"].get("syncMode") != "Pull":
+        # The first probe that fails begins within one period. The last begins up to one round late, and times out.
+        period, threshold, timeout = settings.status_update, settings.failure_threshold, timing.request_timeout
+        return threshold, period + threshold + max(period, timeout) + timeout
+    earliest, latest = settings.monitor_grace - settings.lease_renew, settings.monitor_grace
+    if separates(run, loss.fault, loss.member):
+        # After a cut in one direction, one more renewal may reach the hub.
+        return earliest, latest + (settings.lease_renew if loss.fault.args.get("oneWay") else 0.0)
+    if stops_all(run, loss.fault, loss.member, "federation-agent"):
+        return earliest, latest
+    # The agent has outlived its cluster's API. It reports its probes and renews for as long as it still leads there.
+    return min(earliest, settings.failure_threshold), timing.leader_renew_deadline + latest
 
 
 def _check(run: Run, options: Options) -> Finding:
@@ -135,8 +148,7 @@ def _victims(loss: _Loss, workload: str) -> Iterator[Object]:
 def _steps(run: Run, loss: _Loss, binding: Object) -> Iterator[_Step]:
     """Yields the steps of one binding's failover, up to the first that was not seen."""
     settings, member, what = settings_of(run), loss.member, " ".join(bound_to(binding))
-    pull = loss.state.hub.by_kind(names.CLUSTER)[member]["spec"].get("syncMode") == "Pull"
-    earliest, latest = predict_detection(settings, run.meta.timing["request_timeout"], pull)
+    earliest, latest = _predict_detection(run, loss)
 
     def first(kind: str, key: str, holds: Callable[[Object], object]) -> tuple[float | None, Object]:
         own = (e for e in run.events if e.kind == kind and loss.covers(e.time) and meta.key_of(e.object) == key)

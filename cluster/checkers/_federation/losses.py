@@ -9,7 +9,7 @@ from cluster.api import views
 from cluster.api._federation import names
 from cluster.checkers._federation.state import State, disagreements
 from cluster.checkers.fault_windows import fault_end
-from cluster.config import _FederationSettings
+from cluster.config import Timing, _FederationSettings
 from cluster.history.run import InjectedFault, Run
 
 _STOPS = ("poweroff", "kill", "pause")
@@ -19,6 +19,10 @@ _WRITING = 1.0
 
 def settings_of(run: Run) -> _FederationSettings:
     return _FederationSettings(**run.meta.federation["settings"])
+
+
+def timing_of(run: Run, cluster: str) -> Timing:
+    return Timing(**run.meta.timing)._federated(len(_hosts(run, cluster, "apiserver")))
 
 
 def _hosts(run: Run, cluster: str, component: str) -> list[str]:
@@ -34,10 +38,14 @@ def stops(run: Run, fault: InjectedFault, cluster: str) -> bool:
     """Returns whether the fault stops a cluster's API, or all hosts that run the federation's controllers there."""
     if fault.error or fault.action not in _STOPS:
         return False
-    stores = _hosts(run, cluster, "store")
-    needed = (_hosts(run, cluster, each) for each in ("apiserver", "federation-manager", "federation-agent"))
+    stores, needed = _hosts(run, cluster, "store"), ("apiserver", "federation-manager", "federation-agent")
     has_no_quorum = bool(stores) and 2 * _among(run, stores, fault.targets) >= len(stores)
-    return has_no_quorum or any(hosts and _among(run, hosts, fault.targets) == len(hosts) for hosts in needed)
+    return has_no_quorum or any(stops_all(run, fault, cluster, component) for component in needed)
+
+
+def stops_all(run: Run, fault: InjectedFault, cluster: str, component: str) -> bool:
+    hosts = _hosts(run, cluster, component)
+    return fault.action in _STOPS and bool(hosts) and _among(run, hosts, fault.targets) == len(hosts)
 
 
 def separates(run: Run, fault: InjectedFault, member: str) -> bool:

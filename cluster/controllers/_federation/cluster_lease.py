@@ -27,6 +27,8 @@ _STOPPED = "ClusterStatusUnknown", "the member's agent has stopped renewing its 
 @dataclass(slots=True)
 class _Renewal:
     due: float = -math.inf
+    lease: Object | None = None
+    """The hub's answer to the last renewal, or None if that one failed."""
 
 
 def renewer(settings: _FederationSettings, cluster: str) -> Reconciler:
@@ -46,18 +48,24 @@ def _renew(settings: _FederationSettings, view: View, key: str, ctx: Context) ->
         "leaseDurationSeconds": math.ceil(settings.lease_duration),
         "renewTime": meta.micro_timestamp(ctx.now),
     }
-    return Plan((Ask((partial(_write_lease, key, spec),), lambda _: ()),), requeue_after=0.0)
+    return Plan((Ask((partial(_write_lease, ctx.memory, key, spec),), lambda _: ()),), requeue_after=0.0)
 
 
-async def _write_lease(cluster: str, spec: Object, client: Client) -> Object:
+async def _write_lease(renewal: _Renewal, cluster: str, spec: Object, client: Client) -> Object:
+    """Renews the Lease that the hub has last answered with. So an agent that can send to the hub but receives nothing,
+    and therefore gets no Works, stops renewing."""
     metadata = {"name": cluster, "namespace": names.execution_space(cluster)}
+    lease, renewal.lease = renewal.lease, None
     try:
-        return await client.patch("Lease", cluster, {"spec": spec}, namespace=metadata["namespace"])
+        lease = lease or await client.get("Lease", cluster, metadata["namespace"])
+        written = await client.update({**lease, "spec": spec})
     except StatusError as error:
         if error.reason != "NotFound":
             raise
-    head = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease"}
-    return await client.create({**head, "metadata": metadata, "spec": spec})
+        head = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease"}
+        written = await client.create({**head, "metadata": metadata, "spec": spec})
+    renewal.lease = written
+    return written
 
 
 def monitor(settings: _FederationSettings) -> Reconciler:
