@@ -102,6 +102,8 @@ def loss_of_a_cluster(rng, members, pulling):
             {"poweroff": f"cluster:{member}"},
             {"partition": f"cluster:hub | cluster:{member}"},
             {"isolate": f"cluster:{member}"},
+            {"partition": " | ".join(rng.sample(["cluster:hub", f"cluster:{member}"], 2)), "oneWay": True},
+            {rng.choice(["kill", "pause"]): f"{member}.{rng.choice(['store', 'apiserver'])}-0"},
             *agent,
             {"poweroff": "cluster:hub"},
             {"isolate": "cluster:hub"},
@@ -190,6 +192,7 @@ def scenario_text(seed):
             *once,
             {"replicas-over-clusters": {"pods": "app=db", "atMost": len(members)}},
             *IN_EVERY_CLUSTER,
+            mixed.MISSES_ALLOWED,
         ],
     }
     return yaml.safe_dump(data, sort_keys=False, default_flow_style=None, width=160)

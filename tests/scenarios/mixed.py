@@ -25,6 +25,8 @@ stale, so these get the time of the faults."""
 BY_CACHE = ("statefulset-in-order", "statefulset-partition")
 """Checks of what a controller decides from its cache. Behind a stale apiserver it breaks these rules, as in seed 1830
 and as that of Kubernetes would, so they allow for the time of that fault."""
+MISSES_ALLOWED = {"faults-hit": None, "expect": "unknown"}
+"""Random faults often hit nothing, as when one kills a host that is off. That must not hide what the others show."""
 
 
 def resource(kind, name, spec, group="apps/v1"):
@@ -181,6 +183,7 @@ def scenario_text(seed):
             *AFTER_HEALING,
             *({name: {"within": round(patience)}} for name in IN_TIME),
             *({name: {"slack": round(stale, 1)}} for name in BY_CACHE),
+            MISSES_ALLOWED,
         ],
     }
     return yaml.safe_dump(data, sort_keys=False, default_flow_style=None, width=160)
