@@ -145,17 +145,9 @@ class AsyncCluster:
     @classmethod
     def simulate(cls, main: Callable[[Self], Awaitable[T]], *, seed: int = 0, **given: Any) -> T:
         """Runs `main` with a simulated cluster on virtual time, and returns its result."""
-        from cluster._admin.loops import VirtualLoop
+        from cluster._admin import loops
 
-        async def run(world: SimWorld) -> T:
-            async with await cls._simulated(world, given) as cluster:
-                return await main(cluster)
-
-        loop = VirtualLoop(seed)
-        try:
-            return loop.run(run(loop.world))
-        finally:
-            loop.close()
+        return loops.simulate(seed, lambda world: cls._simulated(world, given), main)
 
     @classmethod
     async def _simulated(cls, world: SimWorld, given: Mapping[str, Any]) -> Self:

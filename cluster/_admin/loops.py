@@ -7,7 +7,8 @@ import atexit
 import concurrent.futures
 import threading
 import weakref
-from collections.abc import Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine
+from contextlib import AbstractAsyncContextManager
 from contextvars import Context
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
@@ -15,6 +16,7 @@ if TYPE_CHECKING:
     from cluster.world.sim import SimWorld
 
 T = TypeVar("T")
+H = TypeVar("H", bound=AbstractAsyncContextManager[Any, None])
 
 
 class _Call(Generic[T]):
@@ -99,6 +101,25 @@ class VirtualLoop:
     def close(self) -> None:
         self._thread.shutdown()
         _close(weakref.ref(self))
+
+
+def simulate(
+    seed: int,
+    start: Callable[[SimWorld], Awaitable[H]],
+    main: Callable[[H], Awaitable[T]],
+) -> T:
+    """Runs `main` in a new simulated world, with the cluster or federation that `start` brings up there."""
+
+    async def run() -> T:
+        started = await start(loop.world)
+        async with started:
+            return await main(started)
+
+    loop = VirtualLoop(seed)
+    try:
+        return loop.run(run())
+    finally:
+        loop.close()
 
 
 _WORLDS: dict[weakref.ref[VirtualLoop], SimWorld] = {}

@@ -1,4 +1,4 @@
-"""federation up, status, join, leave, down: several clusters under one hub."""
+"""The commands `federation up`, `status`, `join`, `leave` and `down`, which manage several clusters under one hub."""
 
 from __future__ import annotations
 

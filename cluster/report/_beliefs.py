@@ -21,7 +21,7 @@ HUB_KINDS = (names.CLUSTER, names.BINDING, names.WORK)
 MEMBER_KINDS = ("Pod", "Job")
 JOURNAL_EVENTS = ("container", "containers", "orphan-removed", "poweroff")
 _COUNTED = ("Deployment", "StatefulSet", "ReplicaSet", "Pod")
-"""For these kinds the replicas of a binding are the pods that should run."""
+"""These are the kinds whose binding's replicas are the pods that should run."""
 _WORKLOADS = (*_COUNTED, "DaemonSet", "Job", "CronJob")
 
 

@@ -154,7 +154,7 @@ class ClusterShape:
     scheduler: Mapping[str, Any] | None = None
     """The schedulers' KubeSchedulerConfiguration as plain data, or None if the scenario states none."""
     members: Mapping[str, _MemberShape] | None = None
-    """With members, by name, the cluster is the hub of a federation."""
+    """Maps names to the members of a federation whose hub this cluster is."""
     failover: bool = False
 
 

@@ -42,7 +42,7 @@ class _InShellQuotes(yaml.SafeDumper):
 
 
 def read_click(entry: Mapping[str, Any], shape: ClusterShape) -> Step:
-    """`entry`: {ACTION: its fields, "for": DURATION, "cluster": MEMBER}. UsageError with all that is wrong."""
+    """Reads an entry {ACTION: its fields, "for": DURATION, "cluster": MEMBER}. Raises UsageError with every mistake."""
     actions = [key for key in entry if key not in ("for", "cluster")]
     if len(actions) != 1 or actions[0] not in OFFERED:
         raise UsageError("not an action of the page", place="entry", remedy=f"one of {', '.join(OFFERED)}")

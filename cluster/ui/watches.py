@@ -21,7 +21,7 @@ SILENT = "No news from any apiserver: pods and nodes are shown as they were last
 
 
 class Watches:
-    """`_more` are further kinds to watch, and `_take` gets each change in the place of the picture."""
+    """Watches a cluster for the page. It also watches the kinds in `_more`, and `_take` may get the changes instead."""
 
     def __init__(
         self,

@@ -1,4 +1,4 @@
-"""From a binding to running copies and back, in a member that is pushed to (east) and in one that pulls (west)."""
+"""Follows a binding to its running copies and back, in a member that is pushed to (east) and one that pulls (west)."""
 
 import asyncio
 

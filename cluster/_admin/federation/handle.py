@@ -78,17 +78,9 @@ class AsyncFederation:
         cls, main: Callable[[Self], Awaitable[T]], *, members: request.Members, seed: int = 0, **options: Any
     ) -> T:
         """Runs `main` with a simulated federation on virtual time, and returns its result."""
-        from cluster._admin.loops import VirtualLoop
+        from cluster._admin import loops
 
-        async def run(world: SimWorld) -> T:
-            async with await cls._simulated(world, members, options) as federation:
-                return await main(federation)
-
-        loop = VirtualLoop(seed)
-        try:
-            return loop.run(run(loop.world))
-        finally:
-            loop.close()
+        return loops.simulate(seed, lambda world: cls._simulated(world, members, options), main)
 
     @classmethod
     async def _simulated(cls, world: SimWorld, members: request.Members, options: Mapping[str, Any]) -> Self:

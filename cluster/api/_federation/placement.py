@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from cluster.api._federation import names
-from cluster.api._federation._definition import condition_column, definition, not_acted_on
+from cluster.api._federation._definition import definition, not_acted_on
+from cluster.api.apiextensions._built_in import condition_column
 from cluster.api.apiextensions._schema_parts import (
     _CONDITIONS,
     _STRING,

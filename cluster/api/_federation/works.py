@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from cluster.api._federation import names
-from cluster.api._federation._definition import condition_column, definition
+from cluster.api._federation._definition import definition
 from cluster.api._federation.placement import CLUSTER_AFFINITY, RESOURCE_SELECTOR
+from cluster.api.apiextensions._built_in import condition_column
 from cluster.api.apiextensions._schema_parts import (
     _CONDITIONS,
     _STRING,

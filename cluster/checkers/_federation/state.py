@@ -21,7 +21,7 @@ _OVERRIDDEN = ("policy.karmada.io/applied-overrides", "policy.karmada.io/applied
 _OWN_REPLICAS = "resourcetemplate.karmada.io/retain-replicas"
 _GENERATION = "resourcetemplate.karmada.io/generation"
 _SHARES = ("replicas", "parallelism", "completions")
-"""In these fields of a spec, a Work has its member's share and not the template's value."""
+"""These fields of a Work's spec hold its member's share, and not the template's value."""
 _SCALED = ("Deployment", "StatefulSet", "ReplicaSet")
 _SUMMED = {
     "Deployment": ("replicas", "readyReplicas", "updatedReplicas", "availableReplicas"),

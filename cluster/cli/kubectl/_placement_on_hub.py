@@ -1,4 +1,4 @@
-"""placement on a federation's hub: in which members an object is, and why."""
+"""The command `placement` on a federation's hub, which explains in which members an object is, and why."""
 
 from __future__ import annotations
 

@@ -46,7 +46,7 @@ class Probes:
 
 
 def reconciler(settings: _FederationSettings, cluster: str, on_pass: Callable[[float], None] | None) -> Reconciler:
-    """`on_pass` is called with the time at which each probe that passes has begun."""
+    """Returns the controller. It calls `on_pass` with the time at which each probe that passes has begun."""
     keys, work, memory = partial(_keys, cluster), partial(reconcile, settings), partial(Probes, on_pass=on_pass)
     controller = Controller("cluster-status-controller", (names.CLUSTER,), keys, work, memory=memory)
     return Reconciler(controller, lambda kind, obj: _SUMMED_UP)

@@ -27,7 +27,7 @@ async def run(host: Host, timing: Timing, reconciler: Reconciler, hub: Watches, 
 
 class _View(BothSides):
     objects_read = 0
-    """`Runner` measures the work of paced controllers by this. A federation has none."""
+    """This count paces some controllers in `Runner`, but none of a federation."""
 
 
 class _Runner(Runner):

@@ -8,7 +8,7 @@ from cluster.api.meta import Object
 from cluster.controllers._federation.division import Candidate, Unplaceable
 
 _HAS_COPY, _PER_REPLICA = 100, 1000
-"""In the score of a region, room for a replica counts for more than copies that are there already."""
+"""These weights make a region's room for a replica count for more than the copies that it has already."""
 
 
 def ranked(candidates: Iterable[Candidate]) -> list[Candidate]:
