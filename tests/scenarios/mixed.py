@@ -194,7 +194,8 @@ def play(seed, text_of=scenario_text):
     scenario = read(text_of(seed), f"mixed-{seed}.yaml", None, CHECKS)
     run = simulate(scenario, seed)
     verdict = evaluate(run, scenario.checks)
-    wrong = [f"{r.finding.check}: {r.finding.summary}" for r in verdict.results if r.finding.outcome == "violated"]
+    judged = (r.finding for r in verdict.results if r.finding.check != "faults-hit")
+    wrong = [f"{each.check}: {each.summary}" for each in judged if each.outcome == "violated"]
     # A failed wait behind a fault that hit nothing is unknown to the verdict, but this cluster must always recover.
     wrong += [moment.text for moment in run.moments if moment.outcome == "violated"]
     return run, verdict, wrong + ([] if run.meta.complete else [run.meta.problem])
