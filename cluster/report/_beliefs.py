@@ -14,7 +14,7 @@ from typing import Any
 from cluster._cluster_names import cluster_of, in_world
 from cluster.api import meta, views
 from cluster.api._federation import names
-from cluster.checkers._federation.state import is_overridden
+from cluster.checkers._federation.state import is_overridden, why_false
 
 Object = Mapping[str, Any]
 HUB_KINDS = (names.CLUSTER, names.BINDING, names.WORK)
@@ -46,11 +46,12 @@ class Spread:
     `reported` has the ready replicas in the binding's status, and `running` the pods that run.
 
     `counted` says that the placed replicas are a number of pods, which is not so for a DaemonSet or a Job. `problem`
-    says why the hub cannot place it."""
+    says why the hub cannot place it, and `unapplied` that a member does not have the copy that it should have."""
 
     bound: bool = False
     counted: bool = False
     problem: str = ""
+    unapplied: bool = False
     placed: dict[str, int] = field(default_factory=dict)
     evicting: dict[str, int] = field(default_factory=dict)
     reported: dict[str, int] = field(default_factory=dict)
@@ -92,9 +93,10 @@ class Beliefs:
         elif kind == names.WORK:
             self._overridden.pop(meta.key_of(obj), None)
             for each in obj["spec"]["workload"]["manifests"] if not gone and is_overridden(obj) else ():
-                if each["kind"] in _COUNTED:
+                # An override can put any value anywhere. The member refuses such a manifest.
+                replicas = each["spec"].get("replicas", 1) if isinstance(each.get("spec"), Mapping) else None
+                if each["kind"] in _COUNTED and type(replicas) is int:
                     workload = label(each["kind"], meta.namespace_of(each), meta.name_of(each))
-                    replicas = each["spec"].get("replicas", 1)
                     self._overridden[meta.key_of(obj)] = workload, meta.namespace_of(obj), replicas
         elif kind == names.CLUSTER and gone:
             self.clusters.pop(name, None)
@@ -202,6 +204,7 @@ def _spread(binding: Object) -> tuple[str, Spread]:
         bound=True,
         counted=resource["kind"] in _COUNTED,
         problem=scheduled.get("message", "") if scheduled.get("status") == "False" else "",
+        unapplied=bool(spec.get("clusters") and why_false(binding, "FullyApplied")),
         placed={each["name"]: each.get("replicas") or 0 for each in spec.get("clusters") or ()},
         evicting={each["fromCluster"]: each.get("replicas") or 0 for each in spec.get("gracefulEvictionTasks") or ()},
         reported={each["clusterName"]: (each.get("status") or {}).get("readyReplicas") or 0 for each in items},

@@ -254,7 +254,7 @@ def _difference(name: str, spread: Spread) -> str:
         return f"{name} runs {pods}, and the hub has placed {sum(placed.values()) or 'none'}: {where}."
     if spread.bound and (strays := sorted(spread.running.keys() - spread.placed)):
         return f"{name} also runs in {', '.join(strays)}, where the hub no longer places it."
-    return ""
+    return f"{name} is not applied in all of its members." if spread.unapplied else ""
 
 
 def _last_transition(cluster: Object, now: float) -> float:

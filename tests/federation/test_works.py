@@ -322,6 +322,31 @@ def test_the_status_of_a_deployment_looks_finished_only_when_it_is(wanted, west,
     assert (status["observedGeneration"], status["replicas"], status["readyReplicas"]) == expected
 
 
+ROLLED_OUT, ROLLING = ("True", "NewReplicaSetAvailable"), ("True", "ReplicaSetUpdated")
+STUCK = ("False", "ProgressDeadlineExceeded")
+
+
+@pytest.mark.parametrize(
+    ("east", "west", "expected"),
+    [
+        (ROLLED_OUT, ROLLED_OUT, ROLLED_OUT),
+        (ROLLED_OUT, ROLLING, ROLLING),
+        (ROLLING, STUCK, STUCK),
+        (ROLLED_OUT, None, None),
+    ],
+)
+def test_a_deployment_has_the_progress_that_helm_waits_for(east, west, expected):
+    def reporting(name, said):
+        conditions = [{"type": "Progressing", "status": said[0], "reason": said[1]}] if said else []
+        return item(name, 2, 2) | {"status": {"conditions": conditions}}
+
+    items = [reporting("east", east), reporting("west", west)]
+    status = template_status.gather(web(4), items, [], True, NOW)
+    found = meta.condition({"status": status}, "Progressing")
+    assert (found and (found["status"], found["reason"])) == expected
+    assert template_status.gather(web(4) | {"status": status}, items, [], True, NOW + 9) is None
+
+
 @pytest.mark.parametrize(
     ("ends", "expected"),
     [

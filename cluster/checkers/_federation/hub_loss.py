@@ -33,11 +33,13 @@ def _check(run: Run, _: Options) -> Finding:
         state, until = state_at(run, fault.since), undisturbed_until(run, fault, losses)
         copies = sum(is_copy(kind, obj) for kind, obj in _objects(state) if kind != "Namespace")
         head = f"{fault.name} at {fault.since:.1f} s"
-        if why := unrest(run, state, fault, losses):
+        is_empty = until <= fault.since
+        if why := unrest(run, state, fault, losses) or ("an object was changed right after it" if is_empty else ""):
             why_not = why_not or f"{head} cannot be judged, because {why}"
         elif copies:
             looked_at += copies
-            judged.append(f"none of {counted(copies, 'object')} in the members changed from {head} to {until:.1f} s")
+            calm = f"none of {counted(copies, 'object')} in the members changed from {head} to {until:.1f} s"
+            judged.append(calm + ("" if fault_end(fault, run) < until else "; the hub's return is not judged"))
             changes = sorted(change for name in run.members for change in _changes(run, name, fault, until))
             wrong += (sentence for _, sentence in changes)
     if wrong := list(dict.fromkeys(wrong)):

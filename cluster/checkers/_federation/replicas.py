@@ -51,6 +51,9 @@ def _check(run: Run, options: Options) -> Finding:
     summary = f"{number} of {what} ran in all members together"
     if least is None and most is None:
         return Finding(NAME, "unknown", f"{summary}; give atLeast or atMost to judge that", len(runs), (), {}, figures)
+    if (last := len(periods[-1].pods)) < (least or 0) or (most is not None and last > most):
+        summary = f"the run ended within the slack, while {counted(last, 'pod')} of {what} ran, so raise `settle`"
+        return Finding(NAME, "unknown", summary, len(runs), (), {}, figures)
     if fewest < (least or 0) or (most is not None and peak > most):
         summary += f", and outside the bounds for at most {options['slack']:g} s at a time"
     return Finding(NAME, "ok", summary, len(runs), (), {}, figures)

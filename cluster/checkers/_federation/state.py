@@ -233,12 +233,19 @@ def _of_member(state: State, cluster: str, bindings: Mapping[Identity, Object], 
             continue
         if (copy := objects.by_kind(kind).get(key)) is None:
             yield f"{cluster} lacks {what}, which its Work asks for"
-        elif field := _first_difference(_content(manifest, _OWN_REPLICAS in meta.labels_of(manifest)), copy):
+        elif field := _changed_field(manifest, copy):
             yield f"{what} in {cluster} differs from its Work in {field}"
     for kind, found in objects.kinds.items():
         for key, obj in found.items() if not kinds or kind in kinds else ():
             if is_copy(kind, obj) and (kind, key) not in works:
                 yield f"{cluster} still has {kind} {key}, which no Work asks for"
+
+
+def _changed_field(manifest: Object, copy: Object) -> str:
+    """Returns a field in which a copy differs. A member adds defaults to a copy, but no keys to a ConfigMap."""
+    data = {"data": copy.get("data")} if manifest["kind"] == "ConfigMap" else {}
+    wanted = _content(manifest, _OWN_REPLICAS in meta.labels_of(manifest))
+    return _first_difference(wanted, copy) or _first_difference(data, manifest)
 
 
 def _stale_field(work: Object, manifest: Object, template: Object, replicas: int | None) -> str:
@@ -256,7 +263,7 @@ def _stale_field(work: Object, manifest: Object, template: Object, replicas: int
 
 def _content(manifest: Object, without_shares: bool) -> Object:
     content = {field: value for field, value in manifest.items() if field not in ("metadata", "status")}
-    if without_shares and "spec" in content:
+    if without_shares and isinstance(content.get("spec"), Mapping):
         content["spec"] = {field: value for field, value in content["spec"].items() if field not in _SHARES}
     return content
 

@@ -16,11 +16,12 @@ from cluster.controllers.plan import Object
 _COUNTS = {
     "Deployment": "replicas updatedReplicas readyReplicas availableReplicas unavailableReplicas",
     "StatefulSet": "replicas updatedReplicas readyReplicas availableReplicas currentReplicas",
-    "ReplicaSet": "replicas readyReplicas availableReplicas",
+    "ReplicaSet": "replicas fullyLabeledReplicas readyReplicas availableReplicas",
     "DaemonSet": "currentNumberScheduled desiredNumberScheduled updatedNumberScheduled numberReady numberAvailable"
     " numberUnavailable numberMisscheduled",
     "PodDisruptionBudget": "currentHealthy desiredHealthy expectedPods disruptionsAllowed",
 }
+_ROLLED_OUT = "NewReplicaSetAvailable"
 _WORST_FIRST = ("Failed", "Lost", "Pending", "Unknown", "Running", "Succeeded", "Bound")
 
 
@@ -100,10 +101,23 @@ def _deployment(reports: _Reports) -> Object:
         available = "True", "MinimumReplicasAvailable", "enough replicas are available in every cluster"
     old = [each for each in reports.old.get("conditions") or () if each["type"] == "Available"]
     conditions = meta.set_condition(old, "Available", *available, reports.now)
-    for name in reports.having("Progressing", "False")[:1]:
-        stuck = meta.condition({"status": reports.targets[name]}, "Progressing") or {}
-        conditions.append(stuck | {"message": f"{name}: {stuck.get('message', '')}"})
+    if progress := _progress(reports):
+        old = [each for each in reports.old.get("conditions") or () if each["type"] == "Progressing"]
+        conditions += meta.set_condition(old, "Progressing", *progress, reports.now)
     return _counted(reports) | {"conditions": conditions}
+
+
+def _progress(reports: _Reports) -> tuple[str, str, str] | None:
+    """Returns the condition Progressing of the copy that is furthest from its goal. Helm 4 waits for its reason."""
+    found = {name: meta.condition({"status": status}, "Progressing") for name, status in reports.targets.items()}
+    unfinished = [(name, each) for name, each in found.items() if each and each.get("reason") != _ROLLED_OUT]
+    if unfinished:
+        name, worst = min(unfinished, key=lambda pair: (pair[1]["status"] != "False", pair[0]))
+        return worst["status"], worst.get("reason", ""), f"{name}: {worst.get('message', '')}"
+    is_idle = not found and reports.template["spec"].get("replicas") == 0
+    if is_idle or (reports.is_current and all(found.values())):
+        return "True", _ROLLED_OUT, "the rollout has ended in every cluster"
+    return None
 
 
 def _stateful_set(reports: _Reports) -> Object:

@@ -13,6 +13,7 @@ from cluster.errors import UsageError
 from cluster.history.run import ObjectEvent, TimelineEvent, _Gap, _MemberRecord
 from cluster.report._beliefs import Beliefs
 from cluster.scenario.reader import read
+from cluster.ui._world_picture import WorldPicture
 from tests.cluster.checkers.runs import node, note, obj, pod, run, run_check, strike
 
 HOSTS = {"store-0": "master-0", "apiserver-0": "master-0", "federation-manager-0": "master-0"}
@@ -94,6 +95,8 @@ def test_the_pods_of_a_member_count_while_it_is_cut_off_and_not_while_it_is_off(
         ({"atLeast": 2, "slack": 4}, "ok"),
         ({"atLeast": 2, "slack": 3.9}, "violated"),
         ({"atLeast": 3, "slack": 14}, "violated"),
+        ({"atLeast": 3, "slack": 20}, "unknown"),
+        ({"atMost": 1, "slack": 11}, "unknown"),
         ({}, "unknown"),
         ({"pods": "app=typo", "atMost": 2}, "unknown"),
         ({"pods": "=,(", "atMost": 2}, "unknown"),
@@ -211,6 +214,10 @@ DISAGREEMENTS = {
     "west lacks Deployment default/web, which its Work asks for": {"west": [gone(web(1))]},
     "web in west differs from its Work in spec.template.spec.image": {"west": [web(1, image="v0", **COPY)]},
     "west still has ConfigMap default/old, which no Work asks for": {"west": [obj("ConfigMap", "old", 1, meta=COPY)]},
+    "web in west differs from its Work in data.old": {
+        "hub": [obj("ConfigMap", "web", 1), binding("ConfigMap", west=0), work("west", obj("ConfigMap", "web", 1))],
+        "west": [obj("ConfigMap", "web", 1, meta=COPY, data={"old": "1"})],
+    },
     "has status.readyReplicas 2, and its copies add up to 1": {"west": [web(1, ready=0, **COPY)]},
     "web runs in west, but its eviction from east has not ended": {
         "hub": [*MOVED, binding(tasks=["east"], west=2)],
@@ -284,6 +291,8 @@ HUB_OFF = strike("poweroff", 5, 10, "master-0")
             "to 11.1 s",
         ),
         ({"west": [at(14, web(2, **COPY))], "strikes": [HUB_OFF, cut(11, 18)]}, "ok", "to 11.0 s"),
+        ({"strikes": [HUB_OFF, cut(8, 18)]}, "ok", "to 8.0 s; the hub's return is not judged"),
+        ({"moments": [TimelineEvent(5.1, "scale", "f:2", "", 9)]}, "unknown", "an object was changed right after it"),
         ({"strikes": [cut(2, 6), HUB_OFF]}, "unknown", "partition it was in force then or in the 4.5 s before"),
         ({"hub": [web(3, ready=2)]}, "unknown", "was not at rest: Deployment default/web asks for 3 replicas"),
         ({"strikes": [cut(5, 10)]}, "unknown", "no faults that took a hub away"),
@@ -404,6 +413,22 @@ def test_a_report_counts_the_replicas_of_an_override_as_placed():
     for is_gone, replicas in ((False, 3), (True, 1)):
         beliefs.of_hub(1, names.WORK, changed, gone=is_gone)
         assert beliefs.spreads()["Deployment web"].placed == {"east": 1, "west": replicas}
+
+
+@pytest.mark.parametrize("spec", [{"replicas": "3"}, {"replicas": None}, [], None])
+def test_a_report_passes_over_an_override_that_leaves_no_number_of_replicas(spec):
+    beliefs = Beliefs()
+    beliefs.of_hub(0, names.BINDING, binding(east=1, west=1), gone=False)
+    beliefs.of_hub(1, names.WORK, work("west", {**web(1), "spec": spec}, overridden=True), gone=False)
+    assert beliefs.spreads()["Deployment web"].placed == {"east": 1, "west": 1}
+
+
+def test_the_live_page_is_not_green_for_a_daemon_set_that_a_member_has_refused():
+    picture = WorldPicture()
+    picture.set_members([])
+    picture.api_object(0, names.BINDING, failing(binding("DaemonSet", east=0), "FullyApplied", "Bad"))
+    headline = picture.take_changes()["federation"]["headline"]
+    assert headline == {"tone": "unknown", "text": "DaemonSet web is not applied in all of its members."}
 
 
 OPTIONS = {"replicas-over-clusters": {"pods": "app=web", "atMost": 2}, "runs-once": {"pods": "app=web"}}
