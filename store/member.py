@@ -63,6 +63,7 @@ async def run(host: Host, config: Config, subclass: type[Member] | None = None) 
             "segments": recovered.segments,
         },
     )
+    _mark_recovery(host, recovered)
     rpc = Rpc(host, keepalive=config.keepalive)
     for kind in codec.RAFT_KINDS:
         rpc.serve_cast(kind, member.receive)
@@ -71,6 +72,17 @@ async def run(host: Host, config: Config, subclass: type[Member] | None = None) 
     AdminService(host, config, member, member.node, storage).register(rpc)
     with halt_on_disk_error(host, "disk-failed"):
         await member.work()
+
+
+def _mark_recovery(host: Host, recovered: RecoveredState) -> None:
+    if recovered.torn:
+        host.mark("restart-torn-log")
+    if recovered.snapshot is not None:
+        host.mark("restart-from-snapshot")
+    if recovered.partial is not None:
+        host.mark("restart-in-snapshot-transfer")
+    if recovered.hard.vote and recovered.entries and recovered.entries[-1].term < recovered.hard.term:
+        host.mark("restart-after-vote")
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)
@@ -104,6 +116,8 @@ class Member:
         self._duties = Duties(recovered.hard, meta, recovered.entries, self._on_broken_duty)
         self._leads = 0
         """The term in which it leads, or 0."""
+        self._role = Role.FOLLOWER
+        self._last_appended = recovered.entries[-1].index if recovered.entries else 0
         self.term_guard = TermGuard(host.name, self.node, recovered.hard.term)
         self.role_changed_at = 0.0
         self.lessor = Lessor()
@@ -163,6 +177,8 @@ class Member:
         if index is not None and index <= self.applied:
             read.serve()
         else:
+            if index is None and self.config.lease_clock_error:
+                self.host.mark("read-without-lease")
             self.read(read)
 
     def schedule_turn(self) -> None:
@@ -237,7 +253,10 @@ class Member:
                 node.step(message, now)
         if now >= self._timer_at:  # the node's deadline is not earlier
             if node.deadline() <= now:
-                node.tick(now, was_stalled=now > self._timer_at + self.config.heartbeat)
+                was_stalled = now > self._timer_at + self.config.heartbeat
+                if was_stalled and self._leads:
+                    self.host.mark("leader-stalled")
+                node.tick(now, was_stalled=was_stalled)
         if self._proposals:
             proposals, self._proposals = self._proposals, []
             self._append_to_log(proposals, now)
@@ -264,6 +283,7 @@ class Member:
         try:
             first = self.node.propose([pack(batch.operations) for batch in batches], now)
         except NotLeaderError as error:
+            self.host.mark("write-at-leaving-leader")
             refusal = self.term_guard.to_status_error(error)
             for batch in batches:
                 waiting.reject(batch.owners, refusal)
@@ -299,6 +319,10 @@ class Member:
             self._send(ready.immediate)
             if ready.entries:
                 self.host.bus.flush()  # the followers write their records while this member writes its own
+        if ready.entries:
+            if ready.entries[0].index <= self._last_appended:
+                self.host.mark("entries-overwritten")
+            self._last_appended = ready.entries[-1].index
         if ready.hard is not None or ready.entries:
             self._storage.append(ready.hard, ready.entries)
         if ready.must_sync or ready.install is not None or self._awaiting_sync:
@@ -310,6 +334,8 @@ class Member:
         if ready.committed:
             self._apply(ready.committed)
         for context, index in ready.read_states:
+            if index is None:
+                self.host.mark("read-lost-leader")
             self._waiting.confirm_reads(context, index)
         self._waiting.serve(self.applied, self._loop.time())
         if ready.committed:
@@ -329,12 +355,28 @@ class Member:
 
     def _on_role_change(self, change: RoleChange) -> None:
         leads = change.role is Role.LEADER
+        self._mark_role_change(change.role)
         self._leads = change.term if leads else 0
         if leads:
             self.term_guard.start_term(change.term)
         self.host.note("role", {"term": change.term, "role": str(change.role), "leader": change.leader})
         self.role_changed_at = self._now()
         self._maintenance.on_role_change(leads, self.role_changed_at)
+
+    def _mark_role_change(self, role: Role) -> None:
+        before, self._role = self._role, role
+        status, mark = self.node.status(), self.host.mark
+        if before is Role.LEADER:
+            mark("leader-deposed-uncommitted" if self._waiting.pending else "leader-deposed")
+        elif before is Role.CANDIDATE and role is not Role.LEADER:
+            mark("candidate-lost" if status.leader else "election-undecided")
+        if role is Role.LEADER:
+            if status.last - 1 > status.commit:  # the last entry is the one with which it begins its term
+                mark("leader-inherits-entries")
+            if len(self.machine.leases):
+                mark("leader-inherits-leases")
+            if status.configuration.outgoing:
+                mark("leader-inherits-joint-configuration")
 
     def _apply(self, committed: Sequence[Entry]) -> None:
         """Apply each entry, and answer the requests that it came from if they were made here."""
@@ -353,6 +395,7 @@ class Member:
             if batch.term == entry.term:
                 batch.resolve(results)
             else:
+                self.host.mark("write-replaced")
                 batch.refuse(self.term_guard.not_leader())
         self.applied = committed[-1].index
         self.node.applied_to(self.applied)
@@ -414,6 +457,7 @@ class Member:
                 await self._storage.install_snapshot(meta)
             except SnapshotError as error:
                 self.host.note("snapshot-refused", {"index": meta.index, "error": str(error)})
+                self.host.mark("snapshot-damaged")
                 self._awaiting_sync = [pair for pair in self._awaiting_sync if pair[0] is not ready]
                 self.node.snapshot_failed(meta)
             else:
@@ -429,9 +473,13 @@ class Member:
 
     def _installed(self, meta: SnapshotMeta) -> None:
         self.host.note("installed", {"index": meta.index, "term": meta.term})
+        self.host.mark("snapshot-installed")
+        self._last_appended = meta.index
         self.applied = meta.index
         self._duties.installed(meta)
         self._snapshotter.on_install(meta, self._applied_bytes)
+        if self._waiting.pending:
+            self.host.mark("snapshot-over-writes")
         self._waiting.drop_up_to(meta.index)
 
 

@@ -83,7 +83,7 @@ def lines(statistics: CampaignStatistics, replay: Replay) -> list[str]:
     total = len(statistics.seeds)
     stopped = ", interrupted" if statistics.interrupted else ""
     counts = ", ".join(f"{statistics.outcomes[name]} {name}" for name in ("holds", "violated", "unknown"))
-    found = [f"{statistics.done} of {total} seeds{stopped}: {counts}"]
+    found = [*statistics.coverage.lines(), f"{statistics.done} of {total} seeds{stopped}: {counts}"]
     found += [f"    {count} x {check}" for check, count in statistics.checks.most_common()]
     firsts: dict[str, Result] = {}
     for result in sorted(statistics.failures, key=lambda r: r.seed):

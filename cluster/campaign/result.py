@@ -8,6 +8,7 @@ from typing import Any, Literal
 
 Outcome = Literal["holds", "violated", "unknown"]
 OUTCOMES: tuple[Outcome, ...] = ("holds", "violated", "unknown")
+_TUPLES = ("failed", "marks", "parts", "states")
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,6 +26,12 @@ class Result:
     operations: int = 0
     strikes: Mapping[str, Mapping[str, int]] = field(default_factory=dict)
     worker: str = ""
+    marks: tuple[str, ...] = ()
+    """The names of the rare states that the run reached."""
+    parts: tuple[str, ...] = ()
+    """The groups of marks that apply to its cluster."""
+    states: tuple[int, ...] = ()
+    """Its abstract states, as `_coverage.states_of` numbers them."""
 
     @property
     def kind(self) -> str:
@@ -32,11 +39,11 @@ class Result:
         return ", ".join(self.failed) or self.outcome
 
     def data(self) -> dict[str, Any]:
-        return asdict(self) | {"failed": list(self.failed)}
+        return asdict(self) | {name: list(getattr(self, name)) for name in _TUPLES}
 
 
 def result_from_data(data: Mapping[str, Any]) -> Result:
-    return Result(**{**data, "failed": tuple(data["failed"])})
+    return Result(**{**data, **{name: tuple(data.get(name, ())) for name in _TUPLES}})
 
 
 def unknown(seed: int, reason: str, worker: str = "") -> Result:

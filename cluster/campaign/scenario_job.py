@@ -8,6 +8,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from cluster.campaign._coverage import states_of
+from cluster.campaign._marks import parts_of
 from cluster.campaign.job import Job, SeedFunction
 from cluster.campaign.result import Result
 from cluster.checkers.checker import Verdict
@@ -62,4 +64,7 @@ def summarize_run(run: Run, verdict: Verdict) -> Result:
         run.meta.seconds,
         operations=len(run.operations),
         strikes={action: dict(counts) for action, counts in sorted(strikes.items())},
+        marks=tuple(sorted(run.marks.counts)),
+        parts=parts_of(run.meta),
+        states=states_of(run),
     )

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from cluster.campaign._coverage import Coverage
 from cluster.campaign.determinism import Divergence
 from cluster.campaign.result import Outcome, Result
 
@@ -38,6 +39,7 @@ class CampaignStatistics:
     lost: list[str] = field(default_factory=list)
     """Workers that died: name, seed, exit."""
     interrupted: bool = False
+    coverage: Coverage = field(default_factory=Coverage)
 
     @property
     def done(self) -> int:
@@ -53,6 +55,7 @@ class CampaignStatistics:
         self.virtual += result.virtual
         self.cpu += result.real
         self.operations += result.operations
+        self.coverage.add(result)
         for action, proofs in result.strikes.items():
             self.strikes.setdefault(action, Counter()).update(proofs)
         if result.outcome != "holds":
@@ -80,8 +83,9 @@ class CampaignStatistics:
             "outcome": self.outcome,
             "outcomes": dict(self.outcomes),
             "checks": dict(self.checks),
-            "failures": [result.data() for result in sorted(self.failures, key=lambda r: r.seed)],
+            "failures": [_failure_data(result) for result in sorted(self.failures, key=lambda r: r.seed)],
             "strikes": {action: dict(proofs) for action, proofs in sorted(self.strikes.items())},
+            "coverage": self.coverage.data(),
             "seconds": {"real": self.seconds, "cpu": self.cpu, "virtual": self.virtual},
             "rate": self.rate,
             "operations": self.operations,
@@ -91,3 +95,8 @@ class CampaignStatistics:
             "lost": list(self.lost),
             "interrupted": self.interrupted,
         }
+
+
+def _failure_data(result: Result) -> dict[str, Any]:
+    """Returns a result without the fields that only the campaign itself can interpret."""
+    return {name: value for name, value in result.data().items() if name not in ("parts", "states")}

@@ -313,6 +313,7 @@ class Client:
         delays, tries = BACKOFF.delays(), 0
         while True:
             if not read and self.fence is not None and (why := self.fence()):
+                self.rpc.host.mark("write-fenced")
                 raise StatusError("ServiceUnavailable", why)
             server = self.servers.current
             sent = loop.time()
@@ -327,6 +328,7 @@ class Client:
                 # An apiserver that names the store's new leader knows it already; the others may not.
                 if error.reason in FAILOVER_REASONS and not error.details.get("leader"):
                     self.servers.fail_over(server)
+                    self.rpc.host.mark("apiserver-unavailable")
                 if not (error.definite and error.retry) and not (read and error.reason in FAILOVER_REASONS):
                     raise
                 if error.details.get("retryAfterSeconds") == 0:

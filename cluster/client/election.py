@@ -159,6 +159,7 @@ class Elector:
             if await self._while_leading(work):
                 await self._release()
                 return
+            self._host.mark("leadership-lost")
             self._note("standby")
 
     async def _acquire(self) -> None:
@@ -225,7 +226,10 @@ class Elector:
             sent = loop.time()
             lease = candidate.next_lease(self._name, self._host.clock.now(), stretch)
             write = self._client.update if candidate.observed else self._client.create
+            takes_over = candidate.holder not in ("", self._host.name)
             candidate.record_renewal(await write(lease), sent, loop.time())
+            if takes_over:
+                self._host.mark("leadership-taken-over")
             return True
         except StatusError as error:
             if candidate.leading_since is not None and error.reason in ("Conflict", "NotFound", "Timeout"):

@@ -49,6 +49,7 @@ class Reflector:
                 await self._watch_until_left_behind()
             except StatusError as error:
                 if error.reason in ("Expired", "Compacted"):
+                    self.client.rpc.host.mark("watch-relisted")
                     self._relist = True
                 elif not error.retry and error.reason not in ("Timeout", "InternalError"):
                     raise  # an invalid selector or unknown kind stays one
@@ -70,6 +71,7 @@ class Reflector:
             if revision != self.revision:
                 revision, since = self.revision, loop.time()
             elif loop.time() - since > self.client.timeout and limit.when() is None:
+                self.client.rpc.host.mark("watch-left-behind")
                 limit.reschedule(loop.time())
 
         watchers.append(served_elsewhere)

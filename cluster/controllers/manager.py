@@ -23,6 +23,7 @@ from cluster.client.queue import WorkQueue
 from cluster.client.workload import TimeSlice, rest_after
 from cluster.config import Timing
 from cluster.controllers import (
+    _marks,
     attachdetach,
     cronjob,
     daemonset,
@@ -214,7 +215,8 @@ class Runner:
     async def take_over(self, revision: int) -> None:
         """`lead`, once the cache has all that earlier leaders wrote of this controller's kinds (KEP-5647)."""
         delays = CATCH_UP.delays()
-        while any(self._cache.last_sync_revision(kind) < revision for kind in self.controller.kinds):  # noqa: ASYNC110
+        while any(self._cache.last_sync_revision(kind) < revision for kind in self.controller.kinds):
+            self._host.mark("takeover-with-old-cache")
             await asyncio.sleep(next(delays))
         await self.lead(revision)
 
@@ -306,8 +308,10 @@ class Runner:
         try:
             await self._executor.execute(plan)
         except PlanFailed as failed:
+            _marks.mark_failure(self._host, failed)
             self._failed(key, failed.failure, failed.error)
         else:
+            _marks.mark_plan(self._host, self.controller.name, plan)
             self._succeeded(key, plan)
         finally:
             free.release()

@@ -20,7 +20,7 @@ from cluster.experiments.observer import Observer
 from cluster.experiments.run_log import ProgressCallback, RunLog, ignore_progress
 from cluster.experiments.timeline import Timeline
 from cluster.experiments.workloads.runner import WorkloadRunner
-from cluster.history.run import Meta, Run, _ContainerLog, _MemberRecord
+from cluster.history.run import Meta, Run, _ContainerLog, _Marks, _MemberRecord
 from cluster.scenario.model import Condition, Scenario, Step
 from cluster.topology import _programs
 from cluster.world.host import Address
@@ -201,7 +201,15 @@ class Runner:
             gaps=tuple(log.gaps),
             logs=(*self.workloads._logs(), *self._container_logs.get(self.context._cluster, ())),
             members={name: self._member_record(name) for name in self.context._member_names},
+            marks=self._marks(),
         )
+
+    def _marks(self) -> _Marks:
+        if not isinstance(self.world, SimWorld):
+            return _Marks()
+        marks = self.world.marks
+        times = {name: [time - self._began for time in each] for name, each in marks.times.items()}
+        return _Marks(dict(marks.counts), times, tuple(marks.successions))
 
     def _member_record(self, name: str) -> _MemberRecord:
         log, logs = self.context._in(name).log, self._container_logs.get(name, ())

@@ -6,7 +6,7 @@ read and written by `cluster.experiments.run_directory`.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
@@ -185,6 +185,17 @@ class _MemberRecord:
 
 
 @dataclass(frozen=True, slots=True)
+class _Marks:
+    """The rare states that the components of a simulated run have reached (`Host.mark`)."""
+
+    counts: Mapping[str, int] = field(default_factory=dict)
+    times: Mapping[str, Sequence[float]] = field(default_factory=dict)
+    """The times of each mark in ascending order, without those that follow another closely."""
+    successions: tuple[tuple[str, str], ...] = ()
+    """The pairs of marks that followed each other on one host."""
+
+
+@dataclass(frozen=True, slots=True)
 class Run:
     """`records`: the journals of all hosts merged by Lamport time (`cluster.world.journal` has their shapes). Events
     that checkers use:
@@ -215,6 +226,8 @@ class Run:
     members: Mapping[str, _MemberRecord] = field(default_factory=dict)
     """The members of a federation, by name. The fields above are then the hub's, but the journal, the faults and the
     operations are those of all clusters."""
+    marks: _Marks = field(default_factory=_Marks, compare=False)
+    """Only campaigns use the marks, so a run's folder does not keep them."""
 
     def __repr__(self) -> str:
         """Returns a short text, because `asyncio.run` of Python 3.11 formats its result twice and discards that."""

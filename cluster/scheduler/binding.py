@@ -25,6 +25,7 @@ class Binder:
         try:
             return await self._client.bind(namespace, name, node, pod.uid)
         except StatusError as error:
+            self._client.rpc.host.mark("binding-refused" if error.definite else "binding-in-doubt")
             if error.definite:
                 return None
         found = await self._look(namespace, name)

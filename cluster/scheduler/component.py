@@ -329,6 +329,7 @@ class LeaderSession:
         self._queue.add_unschedulable(key, self._loop.time())
         if _depends_on_other_pods(pod):
             self._waiting_for_pods[key] = None
+        self._host.mark("pod-unschedulable")
         self._client.event(pod, "Warning", "FailedScheduling", decision.message, source=scheduler_name(pod))
         preemption = decision.preemption
         if preemption is not None and preemption.candidate is not None:

@@ -60,6 +60,7 @@ class PodWrites:
             self._host.note("preemption-failed", {"pod": victim.key, "error": str(error)})
             return False
         self._host.note("preempted", {"pod": victim.key, "by": meta.key_of(preemptor), "node": node})
+        self._host.mark("pod-preempted")
         about = f"Preempted by pod {meta.uid_of(preemptor)} on node {node}"
         self._client.event(pod, "Normal", "Preempted", about, source=profile)
         return True

@@ -180,6 +180,10 @@ async def _always_on(machine: str) -> str:
     return "on"
 
 
+def _ignore_mark(name: str) -> None:
+    return None
+
+
 @dataclass(frozen=True, slots=True)
 class Host:
     name: Address
@@ -197,6 +201,9 @@ class Host:
     faults: ApiFaults = NoApiFaults()
     power: Callable[[str], Awaitable[str]] = _always_on
     """For the cloud alone: whether a machine is "on", "off" or "gone", whatever the network does."""
+    mark: Callable[[str], None] = _ignore_mark
+    """Counts a rare state that the component has reached, by its name in cluster/campaign/_marks.py. Only the
+    simulator keeps marks, and they are no part of the journal."""
 
 
 Component = Callable[[Host], Awaitable[None]]

@@ -84,6 +84,8 @@ async def _open(host: Host, runtime: Runtime, pods: PodManager) -> list[Containe
         try:
             found = await runtime.open(exited)
             host.note("containers", {"running": {c.key.id: c.ip for c in found if c.state == "running"}})
+            if found:
+                host.mark("containers-adopted")
             return found
         except RuntimeFailure as failure:
             host.note("runtime-unreachable", {"error": failure.message})

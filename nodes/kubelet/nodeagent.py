@@ -133,6 +133,7 @@ class NodeAgent:
             try:
                 await self._renew()
                 if lost:
+                    self._context.host.mark("node-lease-regained")
                     await self._refresh_node()
                     lost = False
                 delays = backoff.delays(rng)

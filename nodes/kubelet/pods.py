@@ -65,6 +65,7 @@ class PodManager:
                 await asyncio.sleep(KILL_RETRY)
             else:
                 self._context.host.note("orphan-removed", {"pod": uid})
+                self._context.host.mark("orphan-removed")
 
     def find(self, namespace: str, name: str) -> PodWorker | None:
         """The newest pod of that name."""

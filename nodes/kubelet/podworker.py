@@ -136,6 +136,7 @@ class PodWorker:
         verdict = self._context.admit(self.pod, known=found or bool(status.get("startTime")))
         if verdict is not None:
             self.facts = replace(self.facts, rejected=verdict)
+            self._context.host.mark("pod-rejected")
             self._context.emit(self.pod, "Warning", verdict.reason, verdict.message)
         elif self.facts.ip and not self._host_network() and not self._context.pool.restore(self.uid, self.facts.ip):
             self.facts = replace(self.facts, ip="")
@@ -225,6 +226,7 @@ class PodWorker:
             attempt = self.facts.of(action.container).attempt
             if self._backed_off.get(action.container) != attempt:
                 self._backed_off[action.container] = attempt
+                self._context.host.mark("container-backoff")
                 self._context.emit(self.pod, "Warning", "BackOff", action.message)
         else:
             self._finishing = True

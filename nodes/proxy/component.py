@@ -179,7 +179,10 @@ class Proxy:
         self._on_changes(self.table.service(old, new))
 
     def slice_changed(self, old: Object | None, new: Object | None) -> None:
-        self._on_changes(self.table.slice(old, new))
+        changes = self.table.slice(old, new)
+        if not all(changes.ready.values()):
+            self._host.mark("service-without-endpoints")
+        self._on_changes(changes)
 
     def _on_changes(self, changes: Changes) -> None:
         for service, ready in changes.ready.items():

@@ -335,6 +335,8 @@ class Watch:
         try:
             return self._client.watch_batch(await self._stream.__anext__())
         except StatusError as error:
-            if self._roams and error.reason != "Compacted":
+            compacted = error.reason == "Compacted"
+            self._client._rpc.host.mark("store-watch-compacted" if compacted else "store-watch-broken")
+            if self._roams and not compacted:
                 self._client.router.rotate_watch_member(self.member)
             raise

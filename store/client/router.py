@@ -228,7 +228,9 @@ class Router:
         except StatusError:
             raise error from None
         if happened is not False:
+            self._rpc.host.mark("dropped-write-in-doubt")
             raise error
+        self._rpc.host.mark("dropped-write-retried")
         state.record(StatusError("NotLeader", f"{error.message}; it has not", error.details))
 
     async def _write(self, target: Address, kind: str, body: Any, within: float) -> Any:
@@ -277,6 +279,7 @@ class Router:
             for waiter, target in suspects.items():
                 if leader not in ("", target) and not waiter.done():
                     text = f"{target} has not answered a write, and {leader} leads now; it may have happened"
+                    self._rpc.host.mark("write-abandoned")
                     waiter.set_exception(StatusError("Timeout", text, {"leader": leader}))
             await asyncio.sleep(PROBE / 2)
         if self._writes and not self._timer_set:

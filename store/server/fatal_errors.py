@@ -39,9 +39,11 @@ def halt_on_disk_error(host: Host, event: str) -> Iterator[None]:
         yield
     except HaltError as error:
         host.note(event, {"error": str(error)})
+        host.mark("disk-distrusted")
         raise
     except OSError as error:
         host.note("disk-failed", {"error": str(error)})
+        host.mark("disk-failed")
         raise DiskFailedError(host.name, error) from error
 
 
@@ -62,3 +64,4 @@ def report_refusal(host: Host, message: Refused) -> None:
     else:
         text = f"{name} was removed from the cluster; to have it back, add it again with an empty disk"
     host.note("refused", {"by": message.src, "error": text})
+    host.mark("member-refused")

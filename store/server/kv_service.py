@@ -38,7 +38,7 @@ class KVService:
 
     def register(self, rpc: Rpc) -> None:
         for kind, (code, check) in commands.WRITE_OPERATIONS.items():
-            rpc.serve_batch(kind, self._write_handler(code, check))
+            rpc.serve_batch(kind, self._write_handler(code, check, rpc.host.mark))
         rpc.serve_batch("store.range", self.range)
         rpc.serve_batch("store.happened", self._read_handler(commands.check_happened, self._happened))
         rpc.serve_batch("store.lease.keepalive", self._read_handler(commands.check_keepalive, self._keepalive))
@@ -48,13 +48,16 @@ class KVService:
 
     # ── writes ───────────────────────────────────────────────────────────────────────────────────────────────
 
-    def _write_handler(self, code: int, check: Callable[[Any], None]) -> Callable[[RequestBatch], None]:
+    def _write_handler(
+        self, code: int, check: Callable[[Any], None], mark: Callable[[str], None]
+    ) -> Callable[[RequestBatch], None]:
         if code == commands.GRANT:
             check = self._check_grant
 
         def write(batch: RequestBatch) -> None:
             guard, src = self._member.term_guard, batch.src
             if guard.is_duplicate(src, batch.boot, batch.id):
+                mark("write-repeated")
                 return
             term = guard.leading_term()
             limit = self._config.max_request_bytes

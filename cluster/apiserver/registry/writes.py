@@ -360,6 +360,7 @@ class WriteVerbs:
                 await self._admission.quotas.refresh(namespace_of(current.obj), call.time_left())
             if written.taken:
                 self._allocator.exclude_lost_claims(change(current.obj).obj or {}, outcome.obj, written.taken, taken)
+            self._host.mark("update-raced")
             current, live = written.current, True
 
     async def _admit(

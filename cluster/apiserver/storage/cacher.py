@@ -70,6 +70,7 @@ class Cacher:
             await self._fill()
             member = await self._follow(member)
             self._host.note("watch-cache", {"event": "compacted", "revision": self._cache.revision})
+            self._host.mark("watch-cache-refilled")
             self._filled.clear()
 
     async def ready(self) -> None:
@@ -123,6 +124,7 @@ class Cacher:
                 break
             except StatusError as error:
                 self._host.note("watch-cache", {"event": "not-filled", "error": str(error)})
+                self._host.mark("apiserver-without-store")
             await asyncio.sleep(next(delays))
         self._withheld_batches.clear()
         self._cache.reset(revision, objects)
@@ -147,6 +149,7 @@ class Cacher:
                 self._host.note("watch-cache", {"event": "broken", "member": member, "error": str(error)})
             except TimeoutError:
                 self._host.note("watch-cache", {"event": "lags", "member": member})
+                self._host.mark("watch-cache-lags")
             members = self._storage.store.members
             at = members.index(member) if member in members else -1
             member = members[(at + 1) % len(members)]

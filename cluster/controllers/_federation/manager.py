@@ -119,6 +119,7 @@ async def _while_same_store(client: Client, config: Config, work: Callable[[], _
             task = group.create_task(work())
             await until_store_is_replaced(client, config.settings.monitor_grace)
             client.rpc.host.note("store-replaced", {"apiserver": client.server})
+            client.rpc.host.mark("member-lost-data")
             task.cancel()
 
 

@@ -25,6 +25,7 @@ from cluster.world.host import VOLATILE, Address, Component, Host
 from cluster.world.interface import HostStatus, Spec, resolve
 from cluster.world.journal import Record, latest_peer
 from cluster.world.ruleset import Count
+from cluster.world.sim._mark_log import MarkLog
 from cluster.world.sim.disk import DiskState
 from cluster.world.sim.host import Boot, Machine, SimHost, SimNetwork, make_host
 from cluster.world.sim.loop import SimLoop, set_rate
@@ -52,6 +53,7 @@ class SimWorld:
         self.network.schedule = parse_schedule(schedule, seed)
         self.tolerate_exits = tolerate_exits
         self.exits: dict[Address, BaseException] = {}
+        self.marks = MarkLog()
         self._machines: dict[str, Machine] = {}
         self._components: dict[Address, Component] = {}
         self._killed_tasks: list[SimTask] = []
@@ -249,7 +251,7 @@ class SimWorld:
         host = self._add_host(name, machine, client=True)
         host.boots += 1
         boot = host.boot = Boot(name, host.boots)
-        return make_host(self.network, host, boot, Random(f"{self.seed}/{name}/1"))
+        return self._interface(host, boot, Random(f"{self.seed}/{name}/1"))
 
     async def leave(self, name: Address) -> None:
         host = self._host(name)
@@ -277,6 +279,13 @@ class SimWorld:
         host.boots = self._boots.get(name, 0)
         return host
 
+    def _interface(self, host: SimHost, boot: Boot, rng: Random) -> Host:
+        def mark(name: str) -> None:
+            if not boot.dead:
+                self.marks.add(self.time(), host.name, name)
+
+        return replace(make_host(self.network, host, boot, rng), mark=mark)
+
     def _boot(self, name: Address) -> None:
         if len(self._releasable) >= RELEASE_BOOTS and self.time() >= self._released_at + RELEASE_INTERVAL:
             self._released_at = self.time()
@@ -287,7 +296,7 @@ class SimWorld:
         context = copy_context()
         context.run(OWNER.set, boot)
         boot.run_as = context.copy().run
-        interface = make_host(self.network, host, boot, Random(f"{self.seed}/{name}/{host.boots}"))
+        interface = self._interface(host, boot, Random(f"{self.seed}/{name}/{host.boots}"))
         self.network.note(host, boot, "boot", {})
         work = self._run(host, boot, interface)
         self.loop.create_task(work, name=f"{name}.{boot.number}", context=context)
