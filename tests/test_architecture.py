@@ -44,6 +44,7 @@ API = ("cluster.api",)
 REACH = ("cluster.client", *API, *TALK)
 LIBRARY = (
     "store",
+    "cluster._hunt",
     "cluster.addons",
     "cluster.checkers",
     "cluster.compiled",
@@ -170,7 +171,9 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster.units",
         *REACH,
     ),
+    "cluster._hunt": ("cluster.api", "cluster.checkers", "cluster.errors", "cluster.scenario", "cluster.units"),
     "cluster.campaign": (
+        "cluster._hunt",
         "cluster.compiled",
         "cluster.experiments",
         "cluster.scenario",

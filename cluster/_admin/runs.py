@@ -217,12 +217,29 @@ async def _prepare_members(world: ProcWorld, hub: ClusterSpec, images: Path) -> 
 def world_for(scenario: Scenario, wanted: str, option: str) -> str:
     """Returns the world that is wanted, or else the first in which the scenario can run.
 
-    HTTP clients get real processes if they can, because only there do the pods' own programs answer."""
+    HTTP clients get real processes if they can, because only there do the pods' own programs answer. A nemesis gets
+    the simulator, because only there does a seed repeat its run."""
     if wanted and wanted not in WORLDS:
         raise UsageError(f"unknown world {wanted!r}", place=option, remedy=f"one of {', '.join(WORLDS)}")
     worlds = possible_worlds(scenario) or scenario.worlds
     http = any(workload.type == "http" for workload in scenario.workloads)
+    if scenario._nemesis is not None and "sim" in worlds:
+        return wanted or "sim"
     return wanted or ("proc" if http and "proc" in worlds else worlds[0])
+
+
+def drawn(scenario: Scenario, seed: int | None, world: str, *, running: bool = False) -> Scenario:
+    """Returns the scenario with the faults and settings that its `nemesis`, if it has one, draws for the seed."""
+    if scenario._nemesis is None:
+        return scenario
+    from cluster._hunt.realizing import for_seed, validate
+
+    if running:
+        text = "a nemesis draws the cluster's settings too, so it needs a cluster of the run's own"
+        remedy = "run it in a new cluster, or adapt the plan that `scenario show FILE --seed N --world proc` prints"
+        raise UsageError(text, place=scenario._nemesis.places[""], remedy=remedy)
+    validate(scenario, world)
+    return for_seed(scenario, scenario.seed if seed is None else seed, world)
 
 
 def run(
@@ -248,6 +265,7 @@ def run(
     loaded, file = _load(scenario)
     loaded = with_components(loaded, store, replace or {})
     chosen, place = world_for(loaded, world, "world"), None if out is None else Path(out)
+    loaded = drawn(loaded, seed, chosen)
     check_supported(loaded, chosen)
     more = component_options(store, replace or {})
     seed, environment = _prepare(loaded, file, chosen, seed, place, None, repeatable=True, more=more)
@@ -271,6 +289,7 @@ async def in_cluster(
     if context._cluster != HUB:
         raise _not_in_member(context._cluster, "in the hub")
     loaded, file = _load(scenario)
+    loaded = drawn(loaded, seed, context.environment.name, running=True)
     await context._shape()
     standing = _with_members(replace(context.environment, spec=context.spec), context.environment._members)
     check_supported(loaded, context.environment.name, standing.spec)

@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Protocol
 
+from cluster._hunt.realizing import for_seed
 from cluster.campaign.result import Result
 from cluster.campaign.shrink import ShrinkResult
 from cluster.checkers.checker import Verdict
@@ -103,7 +104,8 @@ def _strikes(step: Step) -> int:
 
 def _write(scenario: Scenario, seed: int, schedule: str, replay: str, path: Path) -> Verdict:
     began = datetime.now(UTC).isoformat(timespec="seconds")
-    run = simulate(scenario, seed, environment=RunEnvironment(replay=replay, started_at=began, schedule=schedule))
+    scenario, environment = for_seed(scenario, seed), RunEnvironment(replay=replay, started_at=began, schedule=schedule)
+    run = simulate(scenario, scenario.seed, environment=environment)
     verdict = evaluate(run, scenario.checks)
     if not (path / run_directory.SUMMARY).exists():
         run_directory.create(path, replace(run.meta, complete=False), scenario.text, scenario.place)

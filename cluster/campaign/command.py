@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from cluster._hunt.realizing import for_seed, validate
 from cluster.campaign import artifacts, scenario_job
 from cluster.campaign.campaign import Campaign
 from cluster.campaign.job import Job
@@ -76,7 +77,8 @@ def command(scenario: Scenario, *, file: str, world: str, output: str, **flags: 
         output == "json",
         more=flags.get("more", ()),
     )
-    check_supported(scenario, "sim")
+    validate(scenario)
+    check_supported(for_seed(scenario, order.seeds[0]), "sim")
     parse_schedule(order.schedule, 0)  # UsageError for one that there is not
     return run(scenario, order)
 
@@ -156,7 +158,8 @@ def _shrink(
     folder = str(files.find(options.file).absolute().parent)
     shrinker = Shrinker(executor, chosen, options.file, folder)
     shrinker.on_progress = lambda runs, best: printer.shrinking(runs, artifacts.size(best.scenario))
-    shrunk = shrinker.shrink(FailingCase(scenario, chosen.seed, options.schedule), first)
+    scenario = for_seed(scenario, chosen.seed)
+    shrunk = shrinker.shrink(FailingCase(scenario, scenario.seed, options.schedule), first)
     printer.clear()
     place = Path(options.out or Path(options.keep or ".capstan/runs") / f"{scenario.name}-minimal-{chosen.seed}")
     for line in artifacts.write_minimal(scenario, shrunk, place):

@@ -8,6 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from cluster._hunt.realizing import for_seed
 from cluster.campaign._coverage import states_of
 from cluster.campaign._marks import parts_of
 from cluster.campaign.job import Job, SeedFunction
@@ -38,14 +39,15 @@ def prepare(arguments: Mapping[str, Any]) -> SeedFunction:
 
     def runs(seed: int, records: bool) -> tuple[Result, Sequence[Record]]:
         run, verdict = simulate_and_judge(scenario, seed, schedule)
-        return summarize_run(run, verdict), run.records if records else ()
+        return replace(summarize_run(run, verdict), seed=seed), run.records if records else ()
 
     return runs
 
 
 def simulate_and_judge(scenario: Scenario, seed: int, schedule: str = "") -> tuple[Run, Verdict]:
     """Without a clock for the checks: how fast a machine is decides no verdict, only the checks' own bounds do."""
-    run = simulate(scenario, seed, environment=RunEnvironment(schedule=schedule))
+    scenario = for_seed(scenario, seed)
+    run = simulate(scenario, scenario.seed, environment=RunEnvironment(schedule=schedule))
     return run, evaluate(run, scenario.checks)
 
 

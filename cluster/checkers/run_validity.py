@@ -20,9 +20,10 @@ def _check_faults_hit(run: Run, options: Options) -> Finding:
     if not run.strikes:
         return nothing_to_check("faults-hit", "faults")
     sentences = [_describe_fault(fault) for fault in run.strikes]
-    failed = [f for f in run.strikes if f.error]
-    passed = [f for f in run.strikes if not f.error and f.proof == "not confirmed"]
-    idle = [f for f in run.strikes if not f.error and f.proof in ("nothing to hit", "out of reach")]
+    demanded = _demanded(run)
+    failed = [f for f in demanded if f.error]
+    passed = [f for f in demanded if not f.error and f.proof == "not confirmed" and not f.may_miss]
+    idle = [f for f in demanded if not f.error and f.proof != "confirmed" and f not in passed]
     figures = {"strikes": float(len(run.strikes)), "confirmed": float(sum(f.proof == "confirmed" for f in run.strikes))}
     evidence = {"strikes": [f.id for f in (*passed, *failed, *idle)]}
     count = len(run.strikes)
@@ -36,6 +37,8 @@ def _check_faults_hit(run: Run, options: Options) -> Finding:
         text = f"the faults were too short or too weak: {counted(hits, 'hit')} of at least {options['atLeast']}"
         return Finding("faults-hit", "unknown", text, count, sentences, evidence, figures)
     summary = "the only fault took effect" if count == 1 else f"all {count} faults took effect"
+    if figures["confirmed"] < count:
+        summary = f"{figures['confirmed']:g} of {count} faults took effect, and the others may miss"
     return Finding("faults-hit", "ok", summary, count, sentences, figures=figures)
 
 
@@ -47,7 +50,13 @@ def missed_entry(run: Run) -> str:
 
 def _first_missed(run: Run) -> InjectedFault | None:
     hit = {(fault.place, fault.action) for fault in run.strikes if fault.proof == "confirmed"}
-    return next((fault for fault in run.strikes if (fault.place, fault.action) not in hit), None)
+    return next((fault for fault in _demanded(run) if (fault.place, fault.action) not in hit), None)
+
+
+def _demanded(run: Run) -> list[InjectedFault]:
+    """Returns the faults that have to hit. If none has hit, the run has tested nothing, and no miss is excused."""
+    any_hit = any(fault.proof == "confirmed" for fault in run.strikes)
+    return [fault for fault in run.strikes if not (fault.may_miss and any_hit)]
 
 
 def _describe_fault(fault: InjectedFault) -> str:

@@ -102,6 +102,7 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     seed = scenario.seed if flags["seed"] is None else flags["seed"]
     if flags["on"] and chosen == "sim":
         raise UsageError("a simulated run cannot use a running cluster", place="--on", remedy="--world proc")
+    scenario = runs.drawn(scenario, seed, chosen, running=bool(flags["on"]))
     if flags["on"]:
         runs.spec_to_run_on(cluster_folder(flags["on"]))  # UsageError before anything is written
     for name in ("keep", "jobs"):

@@ -61,14 +61,30 @@ def _row(scenario: Scenario) -> dict[str, Any]:
     show_default=True,
     help="The file as it is, or as data.",
 )
-def show_command(name: str, output: str) -> int:
+@click.option(
+    "--seed", type=int, default=None, help="Print the ordinary scenario that its nemesis draws for this seed."
+)
+@click.option("--world", default="", help="With --seed: draw for sim or for proc.")
+def show_command(name: str, output: str, seed: int | None, world: str) -> int:
     """Print the file of a scenario: a shipped one by its name, or any other."""
+    if world and seed is None:
+        raise UsageError("is for the plan of a seed", place="--world", remedy="add --seed N")
+    if output == "yaml" and seed is None:
+        print(read_text(files.find(name)), end="")
+        return 0
+    scenario = files.load(name, CHECKS)
+    if seed is not None:
+        from cluster._admin import runs
+
+        if scenario._nemesis is None:
+            raise UsageError(f"{name} has no `nemesis`, so it draws nothing", place="--seed", remedy="leave it out")
+        scenario = runs.drawn(scenario, seed, runs.world_for(scenario, world, "--world"))
     if output == "json":
         from cluster.scenario import writer as scenario_writer
 
-        print(json.dumps(scenario_writer.scenario_to_dict(files.load(name, CHECKS)), indent=2, ensure_ascii=False))
+        print(json.dumps(scenario_writer.scenario_to_dict(scenario), indent=2, ensure_ascii=False))
     else:
-        print(read_text(files.find(name)), end="")
+        print(scenario.text, end="")
     return 0
 
 
@@ -82,6 +98,10 @@ def check_command(paths: tuple[str, ...]) -> int:
     for path in paths:
         try:
             scenario = with_own_images(files.load(path, CHECKS))
+            if scenario._nemesis is not None:
+                from cluster._hunt.realizing import validate
+
+                validate(scenario, "sim" if "sim" in scenario.worlds else "proc")
         except FileError as error:
             wrong += 1
             for problem in error.problems:
@@ -91,7 +111,7 @@ def check_command(paths: tuple[str, ...]) -> int:
             print(error, file=sys.stderr)
         else:
             entries, checks = _count(len(scenario.timeline), "entry", "entries"), _count(len(scenario.checks), "check")
-            print(f"{path}: {scenario.title}: {entries}, {checks}")
+            print(f"{path}: {scenario.title}: {entries}, {checks}{' and a nemesis' if scenario._nemesis else ''}")
             for place, note in (*((path, note) for note in files._conversion_notes(scenario)), *notes(scenario)):
                 print(printable(f"{place}: note: {note}"))
     return 2 if wrong else 0

@@ -44,6 +44,9 @@ class Runner:
         on_progress: ProgressCallback = ignore_progress,
     ) -> None:
         """UsageError if this world or cluster cannot run the scenario. Nothing has been started then."""
+        if scenario._nemesis is not None:
+            remedy = "use `capstan.run`, which draws them, or print one plan with `scenario show FILE --seed N`"
+            raise UsageError("the faults of its `nemesis` have not been drawn", place=scenario.place, remedy=remedy)
         spec = environment.spec or cluster_spec(scenario, environment)
         self.world = world
         self.scenario = scenario

@@ -9,7 +9,7 @@ import asyncio
 import math
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Literal
 
 from cluster.errors import StatusError, UsageError
 from cluster.experiments import _injector
@@ -58,6 +58,8 @@ class Timeline:
         """Ends the timeline of a run that could not start. It is None from the first fault on."""
         self._drawn: dict[str, _Drawn] = {}
         """The targets that each entry drew when it last acted, by the entry's path."""
+        outer = (step for step in walk_steps(context.scenario.timeline) if step._may_miss)
+        self._may_miss = {id(step) for step in walk_steps(outer)}
         self._changes = [
             c for c in _conditions(context.scenario.timeline) if c.predicate in ("changed", "changed hands")
         ]
@@ -88,7 +90,7 @@ class Timeline:
         """Begin one entry. Returns when the next one may begin."""
         if step.when is not None and not await self.conditions._wait_for_known(step.when, step.within):
             text = f"{step.action} was left out: not within {step.within:g} s: {step.when.text}"
-            self.conditions.record(step.when, text, step.place, "unknown")
+            self.conditions.record(step.when, text, step.place, self._outcome_of_miss(step))
             return
         if step.blocking:
             await self._run_to_end(step, path)
@@ -171,7 +173,11 @@ class Timeline:
                 await self._run_action(step, act, path)
 
     async def _run_parallel(self, steps: Sequence[Step], path: str) -> None:
-        tasks = [asyncio.ensure_future(self._run_sequence((s,), f"{path}/{i}")) for i, s in enumerate(steps)]
+        # A drawn fault is known by its time, so that it keeps its random targets when another one is taken away.
+        keys = (f"{s.action}@{s.at}" if s.at and id(s) in self._may_miss else i for i, s in enumerate(steps))
+        tasks = [
+            asyncio.ensure_future(self._run_sequence((s,), f"{path}/{k}")) for k, s in zip(keys, steps, strict=True)
+        ]
         try:
             await asyncio.gather(*tasks)
         except asyncio.CancelledError:
@@ -215,7 +221,8 @@ class Timeline:
             self._log_write(step, result, error)
             return
         if error:
-            self._log.add_timeline_event(f"{step.action} could not be carried out: {error}", step.place, "unknown")
+            text = f"{step.action} could not be carried out: {error}"
+            self._log.add_timeline_event(text, step.place, self._outcome_of_miss(step))
         lasts = result.undo is not None
         number = self._log.add_fault(
             InjectedFault(
@@ -232,6 +239,7 @@ class Timeline:
                 installing=self._log.now() - max(since, act.since) if result.rules else 0.0,
                 links=tuple(LinkCount(*row) for row in result.hits),
                 error=error,
+                may_miss=id(step) in self._may_miss,
             )
         )
         self.results[number] = result
@@ -248,7 +256,10 @@ class Timeline:
         if not error and (proof := proof_of(links)) != "confirmed":
             error = f"{proof}: {describe_changes(links)}"
         text = f"{result.name}: {error}" if error else result.name
-        self._log.add_timeline_event(text, step.place, "unknown" if error else "", result.revision)
+        self._log.add_timeline_event(text, step.place, self._outcome_of_miss(step) if error else "", result.revision)
+
+    def _outcome_of_miss(self, step: Step) -> Literal["", "unknown"]:
+        return "" if id(step) in self._may_miss else "unknown"
 
     async def _undo_at(self, fault: ActiveFault, time: float) -> None:
         await asyncio.sleep(max(0.0, time - self._log.now()))

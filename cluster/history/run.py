@@ -98,6 +98,8 @@ class InjectedFault:
     installing: float = 0.0
     healing: float = 0.0
     """Seconds after `since` and before `until` in which its rules were in force in some processes only."""
+    may_miss: bool = False
+    """Its entry has `mayMiss`, so that a miss leaves the run unknown only if no fault has hit."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -58,6 +58,8 @@ def with_objects(
     ready = [condition(text) for text in (*_ready(awaited), *steady)]
     state = replace(scenario.steady, conditions=tuple(dict.fromkeys([*ready, *scenario.steady.conditions])))
     checks = scenario.checks
+    if (nemesis := scenario._nemesis) is not None and not checks:  # those that are added here replace none of its own
+        scenario = replace(scenario, _nemesis=replace(nemesis, fields={"addChecks": True, **nemesis.fields}))
     if ready and all(check.check != "steady-state" for check in checks):
         checks = (*checks, CheckSpec(scenario.place, "steady-state"))
     worlds = tuple(sorted(scenario.worlds, key=lambda w: w != "proc")) if objects and real_first else scenario.worlds
@@ -85,6 +87,7 @@ def with_clients(scenario: Scenario, url: str, at_least: float, *, complete: boo
         raise UsageError("a hub has no pods that could answer", place="--url", remedy=remedy)
     workload = Workload("--url", "http", URL_WORKLOAD, options=options)
     check = CheckSpec("--url", "availability", {"workload": URL_WORKLOAD, "atLeast": at_least})
+    scenario = with_objects(scenario, ())
     added = replace(scenario, workloads=(*scenario.workloads, workload), checks=(*scenario.checks, check))
     return with_objects(added, (), steady=has_endpoints(options))
 

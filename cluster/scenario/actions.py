@@ -40,12 +40,13 @@ FieldType = Literal[
     "workloads",
     "steps",
     "checks",
+    "nemesis",
 ]
 """target: one Target; targets: a tuple of them (a union); groups: a tuple of tuples of Targets, with "rest" for
 all machines that no other group names; duration: seconds; share: 0 to 1 ("30%"); words: fnmatch patterns or names;
 object: an API object, the path of a manifest, or a list of them: a tuple of objects; bytes: a size or a rate
 ("1Mbit", "64KB"); cores: a number, or thousandths ("200m"); command: a tuple of a program and its arguments;
-variables: texts by name. The last six are parts of a scenario, never of an action."""
+variables: texts by name. The last seven are parts of a scenario, never of an action."""
 
 _LONGEST = 30 * 24 * 3600.0
 """Seconds of a duration, and of a timeline: room for a weekly schedule. More is taken for a typing error."""

@@ -116,6 +116,7 @@ def find(path: str | Path) -> Path:
         return file
     names = _listed()
     names |= {f"scale/{file.stem}": file for file in SHIPPED.glob("scale/*.yaml")}  # minutes each: by name only
+    names |= {f"hunt/{file.stem}": file for file in SHIPPED.glob("hunt/*.yaml")}
     if str(path) in names:
         return names[str(path)]
     if file.is_dir():

@@ -115,6 +115,8 @@ class Step:
     """A target that the previous entry has too means what it meant there, and is not drawn again."""
     cluster: str = ""
     """The member of a federation in which it is carried out. It is empty for the hub."""
+    _may_miss: bool = False
+    """It and the entries inside it may hit nothing, as long as some fault of the run hits."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -219,6 +221,18 @@ class CheckSpec:
 
 
 @dataclass(frozen=True, slots=True)
+class _Nemesis:
+    """The section that lets each seed draw its own faults. `cluster._hunt` turns it into a timeline."""
+
+    fields: Mapping[str, Any] = field(default_factory=dict)
+    """The fields that the section states, by their names in the file."""
+    stated: frozenset[str] = frozenset()
+    """The paths that the file states, such as "cluster.masters". They are not drawn, even if they have the default."""
+    places: Mapping[str, str] = field(default_factory=dict, compare=False)
+    """Maps each field to its place in the file, and "" to that of the section."""
+
+
+@dataclass(frozen=True, slots=True)
 class Scenario:
     """`teaches`: what one learns, in a few sentences. `worlds`: where it makes sense. `seconds`: how long the timeline
     lasts at the least (its last entry may end later); `settle`: how long after healing the workload goes on."""
@@ -244,3 +258,4 @@ class Scenario:
     """Whether it refuses to run unless every other image that it names has been loaded or pulled."""
     _own_images: tuple[str, ...] = ()
     """Names of built-in images, such as nginx, under which the user has an image of their own. No file states them."""
+    _nemesis: _Nemesis | None = None

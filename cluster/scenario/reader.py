@@ -14,7 +14,7 @@ from typing import Any
 from cluster import units
 from cluster.api.formats import label_value
 from cluster.errors import UsageError
-from cluster.scenario import _federation, _limits, fields, semantics, timeline, yaml_source
+from cluster.scenario import _federation, _limits, _nemesis, fields, semantics, timeline, yaml_source
 from cluster.scenario._upstream import check_options, check_replace
 from cluster.scenario.actions import FieldSpec
 from cluster.scenario.model import _HUB_MASTERS, WORLDS, CheckSpec, ClusterShape, Scenario, SteadyState, Workload
@@ -83,7 +83,7 @@ def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseConte
     steps = timeline.steps(given["timeline"], reading) if "timeline" in given else ()
     name = plain.get("name", stem)
     seconds = plain.get("duration", max(TOP["duration"].default, semantics.minimum_duration(steps)))
-    return Scenario(
+    scenario = Scenario(
         place=part.place,
         name=name,
         title=plain.get("title", name.replace("-", " ")),
@@ -102,6 +102,7 @@ def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseConte
         stand_ins=tuple(plain.get("standIns", ())),
         real_images=plain.get("realImages", False),
     )
+    return replace(scenario, _nemesis=_nemesis.read(part, reading)) if "nemesis" in given else scenario
 
 
 # ── cluster ──

@@ -33,6 +33,7 @@ TOP: Mapping[str, FieldSpec] = {
         "conditions", "conditions that hold before the timeline begins, and again after healing", ()
     ),
     "timeline": FieldSpec("steps", "actions, in order", ()),
+    "nemesis": FieldSpec("nemesis", "faults that each seed draws anew, beside the timeline: `all`, or a mapping"),
     "duration": FieldSpec("duration", "shortest length of the timeline; no entry may be scheduled after it", 10.0),
     "settle": FieldSpec("duration", "time for which the workload continues after healing", 2.0),
     "checks": FieldSpec("checks", "properties that the run must have", ()),
@@ -106,6 +107,16 @@ _CLIENT: Mapping[str, FieldSpec] = {
     ),
 }
 
+_NEMESIS: Mapping[str, FieldSpec] = {
+    "themes": FieldSpec("words", "themes from which a seed draws one; default: all that fit the cluster", ()),
+    "without": FieldSpec("words", "faults of the themes, or actions, that are never drawn", ()),
+    "for": FieldSpec("duration", "time in which faults begin; default: `duration`, or drawn", least=0.5, most=3600),
+    "lanes": FieldSpec("integer", "faults that may be in force at a time; default: drawn", least=1, most=8),
+    "calm": FieldSpec("duration", "longest pause between two faults of a lane; default: drawn", most=3600),
+    "federation": FieldSpec("flag", "the cluster is a hub, and each seed draws two or three members", False),
+    "addChecks": FieldSpec("flag", "add the checks that fit the plan; default: only if the file has no checks"),
+}
+
 STEADY: Mapping[str, FieldSpec] = {
     "conditions": FieldSpec("conditions", "conditions that must hold", required=True),
     "within": FieldSpec("duration", "time limit before the timeline", SteadyState().within),
@@ -126,6 +137,7 @@ STEP: Mapping[str, FieldSpec] = {
     "until": FieldSpec("condition", "condition that ends the repetition (with `every`)"),
     "chance": FieldSpec("share", "probability that the action happens at all", 1.0),
     "blocking": FieldSpec("flag", "the next entry begins after the last repetition and its `for`", False),
+    "mayMiss": FieldSpec("flag", "it and the entries inside may hit nothing, if some fault of the run hits", False),
     "sameTargets": FieldSpec("flag", "a target that the previous entry has too is not drawn again", False),
     "cluster": FieldSpec("word", "member of a federation in which the entry is carried out; default: the hub", ""),
 }

@@ -71,7 +71,8 @@ def validate_timeline(scenario: Scenario, reading: ParseContext) -> None:
     _names(scenario, reading)
     _times(scenario, reading)
     _limits.check_totals(scenario, reading)
-    for kind, cluster, part in reading._federation_objects:
+    drawn_members = scenario._nemesis is not None and scenario._nemesis.fields.get("federation")
+    for kind, cluster, part in () if drawn_members else reading._federation_objects:
         if scenario.shape.members is None and not scenario.shape.hosts:  # a running cluster may have its definition
             reading.problems.add(part, f"a {kind} needs a federation", "cluster.members: [east, west]")
         elif cluster and not kind.startswith("Service"):
@@ -285,7 +286,9 @@ def _shared_key_problems(workload: Workload, scenario: Scenario) -> Iterator[tup
 
 def _checks(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
     """`part`: of the checks, or of the whole if there are none."""
-    if not part.path or (part.is_list and not part.items()):
+    if scenario._nemesis is not None and not reading.workloads:
+        return  # the workloads are drawn, and the checks are held against those
+    if scenario._nemesis is None and (not part.path or (part.is_list and not part.items())):
         reading.problems.add(part, "nothing to check", f"checks: [linearizable], see `{program()} check --list`")
     if any(str(error.args[0]).startswith("workload") for _, error in reading.problems.found):
         return  # what there is to look at is not known

@@ -87,6 +87,7 @@ def _entry(name: str, given: Mapping[str, YamlPart], part: YamlPart, reading: Pa
         blocking=read.get("blocking", False),
         same_targets=read.get("sameTargets", False),
         cluster=reading._cluster,
+        _may_miss=read.get("mayMiss", False),
     )
     _agree(step, common, action, reading)
     reading.steps.append((step, part))

@@ -13,11 +13,32 @@ import yaml
 
 from cluster._cluster_names import HUB
 from cluster.scenario.actions import ACTIONS, FieldSpec
-from cluster.scenario.model import _HUB_MASTERS, WORLDS, CheckSpec, Scenario, Step, Target, Workload, _MemberShape
-from cluster.scenario.sections import _CLIENT, _MEMBER, CLUSTER, FORMAT, STEADY, STEP, TOP, WORKLOAD, WORKLOADS
+from cluster.scenario.model import (
+    _HUB_MASTERS,
+    WORLDS,
+    CheckSpec,
+    Scenario,
+    Step,
+    Target,
+    Workload,
+    _MemberShape,
+    _Nemesis,
+)
+from cluster.scenario.sections import (
+    _CLIENT,
+    _MEMBER,
+    _NEMESIS,
+    CLUSTER,
+    FORMAT,
+    STEADY,
+    STEP,
+    TOP,
+    WORKLOAD,
+    WORKLOADS,
+)
 from cluster.units import format_duration, format_number, format_share, format_size
 
-STEP_NAMES = {"for": "lasting", "sameTargets": "same_targets"}
+STEP_NAMES = {"for": "lasting", "sameTargets": "same_targets", "mayMiss": "_may_miss"}
 """Keys of an entry that `Step` names otherwise."""
 
 
@@ -67,7 +88,28 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
         result["standIns"] = list(scenario.stand_ins)
     if scenario.real_images:
         result["realImages"] = True
+    if scenario._nemesis is not None:
+        _add_nemesis(result, scenario, scenario._nemesis)
     return result
+
+
+def _add_nemesis(result: dict[str, Any], scenario: Scenario, nemesis: _Nemesis) -> None:
+    """Adds the section. What is absent beside it is drawn, so a default is written just if the file stated it."""
+    result["nemesis"] = _fields(_NEMESIS, nemesis.fields) or "all"
+    if "duration" not in nemesis.stated:
+        del result["duration"]
+    if not scenario.checks:
+        del result["checks"]
+    for path in sorted(nemesis.stated):
+        match path.split("."):
+            case ["settle"]:
+                result["settle"] = format_duration(scenario.settle)
+            case ["steadyState", ("within" | "after") as name] if "steadyState" in result:
+                result["steadyState"][name] = format_duration(getattr(scenario.steady, name))
+            case ["cluster", name] if name in CLUSTER and (value := getattr(scenario.shape, name)) is not None:
+                result.setdefault("cluster", {}).setdefault(name, _bare(value))
+            case ["cluster", "members", member, name] if name in _MEMBER:
+                result["cluster"]["members"][member].setdefault(name, _bare(_MEMBER[name].default))
 
 
 def step_to_dict(entry: Step) -> dict[str, Any]:

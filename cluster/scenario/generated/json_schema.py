@@ -15,6 +15,7 @@ from cluster.scenario.parse_context import CheckSchemas
 from cluster.scenario.sections import (
     _CLIENT,
     _MEMBER,
+    _NEMESIS,
     CHECK,
     CLUSTER,
     FORMAT,
@@ -173,6 +174,7 @@ _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "mapping": lambda _: {"type": "object"},
     "scheduler": lambda _: {"type": ["string", "object"]},
     "members": _members,
+    "nemesis": lambda spec: {"anyOf": [{"const": "all"}, _object(_NEMESIS, spec.doc)]},
     "command": lambda _: {"type": "array", "items": _SCALAR, "minItems": 1},
     "variables": lambda _: {"type": "object", "additionalProperties": _SCALAR},
     "client": lambda spec: {**_object(_CLIENT, spec.doc), "oneOf": [{"required": ["command"]}, {"required": ["use"]}]},

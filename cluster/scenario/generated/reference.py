@@ -16,7 +16,7 @@ from cluster.scenario.condition_subjects import SUBJECTS
 from cluster.scenario.fields import _format_bound
 from cluster.scenario.model import WORLDS
 from cluster.scenario.parse_context import CheckSchemas
-from cluster.scenario.sections import _CLIENT, _MEMBER, CHECK, CLUSTER, STEADY, STEP, TOP, WORKLOAD, WORKLOADS
+from cluster.scenario.sections import _CLIENT, _MEMBER, _NEMESIS, CHECK, CLUSTER, STEADY, STEP, TOP, WORKLOAD, WORKLOADS
 from cluster.scenario.target import AMOUNTS, ROLES
 from cluster.units import format_duration, format_number, format_share, format_size
 
@@ -166,6 +166,7 @@ TABLES: Mapping[str, Callable[[], str]] = {
     "workload": lambda: _fields(WORKLOAD),
     "workloads": workloads,
     "client": lambda: _fields(_CLIENT),
+    "nemesis": lambda: _fields(_NEMESIS),
     "steady": lambda: _fields(STEADY),
     "step": lambda: _fields(STEP),
     "check": lambda: _fields(CHECK),

@@ -1,0 +1,9 @@
+"""Draws the faults of a scenario's `nemesis` from a seed, and searches the seeds for runs that break a promise.
+
+plan = draw(scenario, seed)        plain data: a theme, its faults with their rates, settings, and lanes of moves
+fixed = realize(scenario, plan)    an ordinary scenario, which the runner, the checks and the shrinker know
+
+plan, catalogue                    the values, and how themes, faults and settings are declared
+drawing, realizing                 the two functions above
+store, clusters, federations       one catalogue each
+"""
