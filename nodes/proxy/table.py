@@ -178,8 +178,8 @@ class ServiceTable:
         return changes
 
     def _note_ready(self, name: str, changes: Changes) -> None:
-        states = self._endpoints(name, None) if name in self._services else []
-        ready = sorted({s.endpoint.ip for s in states if s.ready})
+        slices = self._slices.get(name, {}).values() if name in self._services else ()
+        ready = sorted({ip for obj in slices for ip in _ready_addresses(obj)})
         if ready != self._ready.get(name, []):
             changes.ready[name] = ready
         self._ready[name] = ready
@@ -255,6 +255,16 @@ def service_of(slice: Object) -> str:
     return f"{meta.namespace_of(slice)}/{name}" if name else ""
 
 
+def _ready_addresses(slice: Object) -> list[str]:
+    if slice.get("addressType", "IPv4") != "IPv4" or not _port_numbers(slice, None):
+        return []
+    return [ip for entry in slice.get("endpoints") or () if _is_ready(entry) for ip in entry.get("addresses") or ()]
+
+
+def _is_ready(entry: Object) -> bool:
+    return (entry.get("conditions") or {}).get("ready") is not False
+
+
 def _port_numbers(slice: Object, port: tuple[str, str] | None) -> list[int]:
     ports = views._slice_ports(slice)
     if port is None:
@@ -266,7 +276,7 @@ def _port_numbers(slice: Object, port: tuple[str, str] | None) -> list[int]:
 
 def _states(entry: Object, port: int) -> list[_State]:
     conditions = entry.get("conditions") or {}
-    ready = conditions.get("ready") is not False
+    ready = _is_ready(entry)
     serving = ready if conditions.get("serving") is None else bool(conditions["serving"])
     terminating = bool(conditions.get("terminating"))
     node = entry.get("nodeName") or ""

@@ -13,7 +13,7 @@ from cluster._admin.session import Session
 from cluster.cli.main import main
 from cluster.errors import StatusError
 from cluster.rpc import Rpc
-from cluster.world.faults import KillAfter, Partition
+from cluster.world.faults import Bandwidth, Corrupt, Delay, DropNth, Duplicate, KillAfter, Loss, Partition, Reorder
 from cluster.world.interface import Spec, eventually
 from cluster.world.proc.journal import read_one
 from cluster.world.proc.launch import down, launch
@@ -151,24 +151,53 @@ async def test_new_kubelets_wait_until_earlier_ones_have_registered(world, rpc):
     assert "registered" in (await world.call("hosts"))[names[0]]["reached"]
 
 
-def test_proxies_share_a_watch_and_are_cut_off_alone(tmp_path, monkeypatch, capsys):
+def test_proxies_share_a_watch_and_meet_faults_alone(tmp_path, monkeypatch, capsys):
     async def scenario():
         async with Session("packed") as session:
             world, client = session.world, (await session.client()).with_timeout(LONG)
 
-            def knows(proxy):
+            def knows(proxy, service="web"):
                 notes = [r[5] for r in read_one(world.layout.journal(proxy, 1)) if r[4] == "endpoints"]
-                return any(note["service"] == "default/web" and note["ready"] for note in notes)
+                return any(note["service"] == f"default/{service}" and note["ready"] for note in notes)
+
+            async def expose(name):
+                spec = {"selector": {"app": "web"}, "ports": [{"port": 80}]}
+                metadata = {"name": name, "namespace": "default"}
+                await client.create({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec})
+
+            async def have_hit(rules):
+                counts = await world.fault_counts()
+                return all(any(row[2] for row in counts.get(rule, ())) for rule in rules)
 
             await world.fault(Partition(src=("proxy-0",), dst=("master-0",)))
             await client.create(deployment("web", 1))
-            spec = {"selector": {"app": "web"}, "ports": [{"port": 80}]}
-            metadata = {"name": "web", "namespace": "default"}
-            await client.create({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec})
+            await expose("web")
             await eventually(lambda: knows("proxy-1") and knows("proxy-2"), within=LONG)
             assert not knows("proxy-0")
             await world.heal()
             await eventually(lambda: knows("proxy-0"), within=LONG)
+
+            slices = {"src": ("master-0",), "kinds": ("endpointslice.*",)}
+            late = await world.fault(Delay(dst=("proxy-0",), seconds=10 * LONG, **slices))
+            lost = await world.fault(Loss(dst=("proxy-1",), **slices))
+            on_third = {"dst": ("proxy-2",), **slices}
+            harmless = [Duplicate(**on_third), Reorder(probability=1, **on_third), Bandwidth(**on_third)]
+            rules = [late, lost, *[await world.fault(rule) for rule in harmless]]
+            await expose("second")
+            await eventually(lambda: knows("proxy-2", "second"), within=LONG)
+            await eventually(lambda: have_hit(rules), within=LONG)
+            assert not knows("proxy-0", "second")
+            assert not knows("proxy-1", "second")
+            await world.heal()
+            await eventually(lambda: knows("proxy-0", "second") and knows("proxy-1", "second"), within=LONG)
+
+            rules = [
+                await world.fault(kind(dst=(f"proxy-{i}",), **slices)) for i, kind in enumerate((Corrupt, DropNth))
+            ]
+            await expose("third")
+            await eventually(lambda: knows("proxy-2", "third"), within=LONG)
+            await eventually(lambda: have_hit(rules), within=LONG)
+            assert not knows("proxy-0", "third")
 
     monkeypatch.chdir(tmp_path)
     with free_subnet() as subnet:

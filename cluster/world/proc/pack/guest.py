@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import os
 import signal
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from logging.handlers import RotatingFileHandler
 from pathlib import Path
 from random import Random
@@ -60,6 +60,18 @@ class GuestLinks:
         """Whether no partition stops such messages, in either direction. `count`: as evidence of the fault."""
         found = self.pack.network.peers.get(peer)
         return found is not None and not self._is_cut(Link(peer, found.machine, self._name, self._machine), kind, count)
+
+    def _has_fault(self, peer: Address, kinds: Sequence[str]) -> bool:
+        """Returns whether a rule in force acts on one of these kinds of messages to or from the peer."""
+        network = self.pack.network
+        found = network.peers.get(peer)
+        if found is None or not network.rules.rules:
+            return False
+        links = (
+            Link(peer, found.machine, self._name, self._machine),
+            Link(self._name, self._machine, peer, found.machine),
+        )
+        return any(any(map(rule.matches_kind, kinds)) for link in links for rule, _ in network.rules._on(link))
 
     def _is_cut(self, link: Link, kind: str, count: bool = False) -> bool:
         rules, now = self.pack.network.rules, self.pack.network.time()
