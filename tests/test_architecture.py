@@ -20,6 +20,7 @@ MAX_FILE, MAX_FUNCTION = 800, 100
 
 GROUND = (
     "cluster._cluster_names",
+    "cluster._name_ranges",
     "cluster.world._member_host",
     "cluster.backoff",
     "cluster.errors",
@@ -80,6 +81,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster.units": ("cluster.errors",),
     "cluster.config": ("cluster._cluster_names", "cluster.errors"),
     "cluster._cluster_names": ("cluster.errors",),
+    "cluster._name_ranges": ("cluster.errors",),
     "cluster.wire": ("cluster.world.host",),
     "cluster.world": GROUND,
     "cluster.world.sim": GROUND,

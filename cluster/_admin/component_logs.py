@@ -9,6 +9,7 @@ from datetime import datetime
 from pathlib import Path
 
 from cluster._cluster_names import in_world, seen_from
+from cluster._name_ranges import listed
 from cluster.errors import UsageError
 from cluster.world.journal import Reader
 from cluster.world.journal_text import format_record
@@ -69,7 +70,7 @@ class ComponentLog:
             names = {
                 seen_from(layout._member, name) if layout._member and journal else name for name, _ in self._files()
             }
-            known = ", ".join(sorted(names))
+            known = listed(sorted(names))
             remedy = f"one of: {known}" if known else "start the cluster with `up`"
             raise UsageError(f"there is no {what} of {component!r}", place=str(self._folder), remedy=remedy, status=1)
 

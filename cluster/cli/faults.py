@@ -6,6 +6,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import time
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, replace
@@ -18,6 +19,8 @@ import click
 from cluster._admin.handle import AsyncCluster, opened
 from cluster._admin.session import Session, hides_faults
 from cluster._admin.startup import wait_started
+from cluster._name_ranges import FEW, expanded, listed, summary
+from cluster.checkers.numbers import counted
 from cluster.cli import output as out
 from cluster.cli.session import command
 from cluster.cli.traffic import warn_of_unreached
@@ -45,6 +48,7 @@ A TARGET is one of these, as in scenario files (docs/scenarios.md has all roles)
 
 \b
 store-1, worker-2              a host, which is one process; a machine with all its hosts
+worker-10..worker-99           a range of hosts or machines (not in scenario files or `strike`)
 leader:store                   a role: also leader:scheduler, follower:store, node-of:POD, kind:proxy
 pod:web-0, pods:app=web        pods: their containers, or in network faults their connections
 cluster:east, east.worker-0    in a federation: all machines of a member, or of the hub; one of a member's
@@ -56,7 +60,8 @@ cluster:east, east.worker-0    in a federation: all machines of a member, or of 
 
 
 def _tidy(text: str) -> str:
-    """Without the commas too many, and the repetitions, that a script may leave in a list: "a,,a," is "a"."""
+    """Writes out ranges, and removes the extra commas and repetitions that a script may leave: "a,,a," is "a"."""
+    text = text if " where " in text else expanded(text)  # a query is the user's own text
     groups = ([word.strip() for word in split(group, ",")] for group in split(text, r"\|"))
     return " | ".join(", ".join(dict.fromkeys(filter(None, group))) for group in groups)
 
@@ -95,26 +100,54 @@ class HostCommand:
         if containers and not of_pods:
             raise UsageError("it is for pods", place="--container", remedy="a target such as pod:web-0")
         async with _opened(cluster) as live:
-            session = live._session
-            hosts = await session.world.call("hosts")
+            hosts = await live._session.world.call("hosts")
             found = [await self._resolve(live._injector.resolver, t, hosts) for t in targets if t not in of_pods]
-            failures, shape = [], await live._context._shape()
+            failures, shape = list[str](), await live._context._shape()
             if of_pods:
                 await self._act_on_pods(live, of_pods, containers)
+            many = [name for names, _ in found for name in names]
+            if len(many) > FEW:
+                failures, found = await self._act_on_many(live, many, hosts, shape), []
             for names, text in found:
                 for name in names:
-                    await self._act(live, name, hosts, shape)
-                    try:
-                        if self.action in ("restart", "poweron"):
-                            await wait_started(session, _hosts_of(name, hosts))
-                    except UsageError as error:
-                        failures.append(str(error))
+                    if failure := await self._act_and_wait(live, name, hosts, shape):
+                        failures.append(failure)
                         continue
                     on = [] if name in hosts else _hosts_of(name, hosts)
                     note = ": ".join(filter(None, (text, ", ".join(on))))
                     print(f"{name} {self.done}{f' ({note})' if note else ''}", flush=True)
             if failures:
-                raise UsageError("; ".join(failures), status=1)
+                more = [f"{len(failures) - 3} more did not start either"] if len(failures) > FEW else []
+                raise UsageError("; ".join([*failures[:3], *more] if more else failures), status=1)
+
+    async def _act_on_many(
+        self, live: AsyncCluster, names: Sequence[str], hosts: Mapping[str, Any], shape: ClusterShape
+    ) -> list[str]:
+        """Prints one line for all on which it has acted, even if it is interrupted. Returns the failures."""
+        done, failures = [], []
+        try:
+            for name in names:
+                if failure := await self._act_and_wait(live, name, hosts, shape):
+                    failures.append(failure)
+                else:
+                    done.append(name)
+        finally:
+            kinds = Counter("host" if name in hosts else "machine" for name in set(done))
+            if done:
+                count = " and ".join(counted(number, noun) for noun, number in sorted(kinds.items()))
+                verb = self.done if kinds.total() == 1 else self.done.replace("is ", "are ")
+                print(f"{count} {verb}: {summary(done)}", flush=True)
+        return failures
+
+    async def _act_and_wait(self, live: AsyncCluster, name: str, hosts: Mapping[str, Any], shape: ClusterShape) -> str:
+        """Returns why a host that was to start has not, or ""."""
+        await self._act(live, name, hosts, shape)
+        try:
+            if self.action in ("restart", "poweron"):
+                await wait_started(live._session, _hosts_of(name, hosts))
+        except UsageError as error:
+            return str(error)
+        return ""
 
     async def _act_on_pods(self, live: AsyncCluster, targets: Sequence[Target], containers: Sequence[str]) -> None:
         fields = {"targets": [target.text for target in targets], **({"containers": containers} if containers else {})}
@@ -141,12 +174,13 @@ class HostCommand:
         usable = [name for name in names if not self.states or states[name] & set(self.states)]
         if not usable:
             found = ", ".join(sorted(set().union(*states.values())))
-            text = f"{', '.join(names)} {'is' if len(names) == 1 else 'are'} {found}"
+            text = f"{listed(names)} {'is' if len(names) == 1 else 'are'} {found}"
             right = " or ".join(filter(None, (", ".join(self.states[:-1]), self.states[-1])))
             remedy = f"{self.action} is for hosts that are {right}"
             raise UsageError(text, place=self.action, remedy=remedy, status=1)
         chosen = select_amount(usable, target, Random()) if choose else usable
-        return chosen, target.text if len(names) > 1 or target.amount != "all" else ""
+        says_more = (len(names) > 1 or target.amount != "all") and len(target.included) + len(target.excluded) <= FEW
+        return chosen, target.text if says_more else ""
 
     def _reject_host_names(self, target: Target, hosts: Mapping[str, Any]) -> None:
         name = next((t.arg for t in target.included if t.role == "name" and t.arg in hosts and not t.machine), "")
@@ -257,9 +291,9 @@ async def _inject(
 def _links(rule: Mapping[str, Any], arrow: str = "") -> str:
     """Describes the ends of a rule. A side that the entry left open has all machines, and is called `anyone`."""
     if rule["type"] in CONTAINER_RULES:
-        return ",".join(rule["src"])
+        return listed(rule["src"], ",")
     is_open = () if rule["type"] == Partition.TYPE else rule.get("outside", ())
-    src, dst = ("anyone" if side in is_open or not rule[side] else ",".join(rule[side]) for side in ("src", "dst"))
+    src, dst = ("anyone" if side in is_open or not rule[side] else listed(rule[side], ",") for side in ("src", "dst"))
     return f"{src} {arrow or ('<->' if rule['both'] else '->')} {dst}"
 
 

@@ -16,6 +16,7 @@ from cluster._admin.boot import (
 )
 from cluster._admin.certificates import KUBECONFIG
 from cluster._admin.doctor import running
+from cluster._admin.doctor.finding import _summed_up
 from cluster._admin.options import given_in, up_options
 from cluster._admin.replacements import check_labs
 from cluster._admin.session import (
@@ -24,8 +25,10 @@ from cluster._admin.session import (
     hides_faults,
     load_spec,
 )
+from cluster._name_ranges import FEW
 from cluster.checkers.numbers import counted
 from cluster.cli import output as out
+from cluster.cli._host_table import host_table
 from cluster.cli.session import command
 from cluster.config import _LAB
 from cluster.errors import UsageError
@@ -112,19 +115,14 @@ def _stop(cluster: str, wipe: bool) -> None:
         )
 
 
-def _memory(host: dict[str, Any]) -> str:
-    return f"{host['rss'] / 1e6:.0f} MB" if host["rss"] else f"in {host['pack']}" if "pack" in host else "-"
-
-
-def _runs(host: dict[str, Any]) -> str:
-    return str(host.get("program") or host.get("lab", {}).get("code", ""))
-
-
 @click.command("status")
+@click.option("--all", "every_row", is_flag=True, help=f"A row for each host, also beyond {FEW} workers.")
 @out.as_json
 @command
-async def status_command(cluster: str, output: str) -> int:
-    """Show machines and processes, the number of network faults in force, and the store's leader."""
+async def status_command(cluster: str, output: str, every_row: bool = False) -> int:
+    """Show machines and processes, the number of network faults in force, and the store's leader.
+
+    Of a large cluster it shows the masters, a row for each pack or kind of host, and the hosts that do not run."""
     async with Session(cluster) as session:
         status = dict(await session.world.status())
         await session.rpc()
@@ -132,23 +130,19 @@ async def status_command(cluster: str, output: str) -> int:
             running.store_leader(session, status, STATUS_TIMEOUT),
             running.check_unreadable(session, status, STATUS_TIMEOUT),
         )
-        status["problems"] = [str(found) for found in (*running.check_failures(session.folder, status), *unreadable)]
+        problems = [*running.check_failures(session.folder, status), *unreadable]
+        status["problems"] = [str(found) for found in problems]
         status["hosts"] = list(status["hosts"].values())
     if hidden := hides_faults(session.folder):
         status["rules"] = []
     if output == "json":
         print(out.to_json(status))
         return 0
-    rows = [
-        [h["machine"], h["name"], str(h["pid"] or "-"), str(h["boot"]), h["state"], _memory(h), _runs(h)]
-        for h in sorted(status["hosts"], key=lambda h: (h["machine"], h["name"]))
-    ]
-    header = ["MACHINE", "HOST", "PID", "BOOT", "STATE", "RSS", *(["PROGRAM"] if any(row[-1] for row in rows) else [])]
-    print(out.render_table(header, [row[: len(header)] for row in rows]))
+    print(host_table(status["hosts"], status.get("daemons", {}), every_row=every_row))
     print(f"\nstore leader: {status['leader'] or 'none'}; faults in force: {'?' if hidden else len(status['rules'])}")
     if session.spec.federation is not None:
         print("the store is the hub's; `federation status` shows what the hub believes of its members")
-    for problem in status["problems"]:
+    for problem in problems if every_row else _summed_up(problems):
         print(problem)
     for host in status["hosts"]:
         for row, times in host.get("unheard", {}).items():

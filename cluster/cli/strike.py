@@ -11,6 +11,7 @@ import sys
 import click
 
 from cluster._admin.handle import opened
+from cluster._name_ranges import listed
 from cluster.cli.session import command
 from cluster.cli.traffic import warn_of_unreached
 from cluster.experiments.run_log import RunLog
@@ -75,7 +76,7 @@ def _print_result(log: RunLog) -> int:
             status = max(status, 1)
             print(f"error: {fault.name}: {fault.error}", file=sys.stderr)
         else:
-            targets = ", ".join(fault.targets)
+            targets = listed(fault.targets)
             print(f"{fault.name}{f' ({targets})' if any(name not in fault.name for name in fault.targets) else ''}")
             if fault.effect and fault.proof != "confirmed":
                 status = 2

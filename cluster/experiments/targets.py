@@ -13,6 +13,7 @@ from random import Random
 from typing import Any, Literal
 
 from cluster._cluster_names import HUB, MEMBERS, cluster_of, in_world, split
+from cluster._name_ranges import listed
 from cluster.api._pod_selectors import parse_pods, split_namespace
 from cluster.api.coordination._holder import holder_of
 from cluster.api.meta import labels_of, name_of, namespace_of
@@ -253,7 +254,7 @@ class TargetResolver:
             raise UsageError(f"{word} is a cluster, and no host or machine", remedy=f"write cluster:{word}")
         known = [*self._machines(), *self._hosts]
         near = difflib.get_close_matches(word, known, n=1)
-        remedy = f"did you mean {near[0]!r}?" if near else f"one of {', '.join(known)}"
+        remedy = f"did you mean {near[0]!r}?" if near else f"one of {listed(known)}"
         raise UsageError(f"there is no machine or host {word!r}", remedy=_or_pod(remedy, word, near))
 
     async def by_kind(self, word: str) -> Sequence[str]:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import Literal
 
+from cluster._name_ranges import FEW, ranges, summary
 from cluster.errors import UsageError
 
 
@@ -20,6 +21,8 @@ class Finding:
     remedy: str
     lost: str = ""
     fix: Callable[[], object] | None = None
+    _host: str = field(default="", compare=False, repr=False)
+    """The host whose name begins `problem`, if many hosts can have the same problem."""
 
     @classmethod
     def of(cls, area: str, error: UsageError, remedy: str = "", fix: Callable[[], object] | None = None) -> Finding:
@@ -28,6 +31,25 @@ class Finding:
 
     def __str__(self) -> str:
         return ("\n" if "\n" in self.problem else "; ").join(filter(None, (self.problem, self.lost, self.remedy)))
+
+
+def _summed_up(findings: Sequence[Finding]) -> list[Finding]:
+    """Returns the findings with one in the place of all that differ only in their host, if there are many."""
+    if sum(bool(each._host) for each in findings) <= FEW:
+        return list(findings)
+    groups: dict[object, list[Finding]] = {}
+    for each in findings:
+        alike = (each.problem.removeprefix(each._host), each.remedy.replace(f" {each._host}`", "`"))
+        groups.setdefault(alike if each._host else id(each), []).append(each)
+    return [_of_all(first, [first._host, *(each._host for each in rest)]) for first, *rest in groups.values()]
+
+
+def _of_all(finding: Finding, hosts: Sequence[str]) -> Finding:
+    if len(hosts) == 1:
+        return finding
+    problem = f"each of {len(hosts)} hosts ({summary(hosts)}){finding.problem.removeprefix(finding._host)}"
+    remedy = finding.remedy.replace(f" {finding._host}`", f" {' '.join(ranges(hosts))}`")
+    return replace(finding, problem=problem, remedy=remedy)
 
 
 def some(names: Sequence[str], most: int = 3) -> str:

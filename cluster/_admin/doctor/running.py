@@ -15,6 +15,7 @@ from typing import Any
 from cluster._admin.doctor.finding import Finding, some
 from cluster._admin.session import Session, hides_faults, suggest
 from cluster._cluster_names import cluster_of
+from cluster._name_ranges import FEW, ranges
 from cluster.config import ClusterSpec
 from cluster.errors import StatusError
 from cluster.topology import apiservers, members
@@ -46,9 +47,11 @@ def check_failures(where: Path, status: Status) -> Iterator[Finding]:
     for name, host in status["hosts"].items():
         if host["state"].startswith(("exit", "signal")):
             text = f"{name} has ended by itself: {host.get('reason') or host['state']}"
-            yield Finding("error", "processes", text, f"once the cause is gone, {suggest(where, f'restart {name}')}")
+            remedy = f"once the cause is gone, {suggest(where, f'restart {name}')}"
+            yield Finding("error", "processes", text, remedy, _host=name)
         elif host["state"] == "running" and is_stopped(host["pid"]):
-            yield Finding("error", "processes", f"{name} is stopped by a signal", f"`kill -CONT {host['pid']}`")
+            remedy = f"`kill -CONT {host['pid']}`"
+            yield Finding("error", "processes", f"{name} is stopped by a signal", remedy, _host=name)
     yield from _check_data_path(where, status)
     failed = status.get("journal_error")
     if failed and status["now"] - failed["time"] < RECENT:
@@ -97,7 +100,7 @@ def stopped_hosts(where: Path, status: Status) -> Iterator[Finding]:
 def _as_targets(names: Sequence[str], among: Sequence[str]) -> str:
     """Returns the names as a command's targets, with `cluster:NAME` for a whole cluster of a federation."""
     if len(set(map(cluster_of, among))) == 1:
-        return " ".join(names)
+        return " ".join(names if len(names) <= FEW else ranges(names))
     partly = {cluster_of(name) for name in among if name not in names}
     return " ".join(dict.fromkeys(n if cluster_of(n) in partly else f"cluster:{cluster_of(n)}" for n in names))
 

@@ -7,7 +7,7 @@ import sys
 import click
 
 from cluster._admin.doctor.examine import _exists, examine
-from cluster._admin.doctor.finding import Finding
+from cluster._admin.doctor.finding import Finding, _summed_up
 from cluster._admin.session import folder
 from cluster.cli import output as out
 from cluster.cli.session import command
@@ -40,7 +40,7 @@ async def doctor_command(fix: bool, output: str, cluster: str) -> int:
     else:
         for problem in fixed:
             print(f"fixed: {problem}")
-        for f in found:
+        for f in _summed_up(found):
             print(
                 f"{f.level} ({f.area}): {f.problem}",
                 *([f"lost: {f.lost}"] if f.lost else []),

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from cluster._cluster_names import split
+from cluster._name_ranges import listed
 from cluster.addresses import machine_ip, pack_of
 from cluster.errors import UsageError
 from cluster.world.proc.boots import BootCounter
@@ -194,7 +195,7 @@ class Registry:
     def get(self, name: str, *, client: bool = False) -> HostRecord:
         record = self.records.get(name)
         if record is None or record.is_client != client:
-            known = ", ".join(r.name for r in self.sorted(client=client)) or "none is there"
+            known = listed([r.name for r in self.sorted(client=client)]) or "none is there"
             raise UsageError(f"no host {name!r}", remedy=f"one of: {known}")
         return record
 
@@ -205,7 +206,7 @@ class Registry:
         """Its hosts. UsageError for a machine that has none."""
         found = [record for record in self.sorted() if record.machine == machine]
         if not found:
-            known = ", ".join(sorted({record.machine for record in self.sorted()})) or "none is there"
+            known = listed(sorted({record.machine for record in self.sorted()})) or "none is there"
             raise UsageError(f"no machine {machine!r}", remedy=f"one of: {known}")
         return found
 
