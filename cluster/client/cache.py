@@ -125,6 +125,10 @@ class Cache:
         keys = self._index(kind, index)
         return sum(len(keys.get(value, ())) for value in values)
 
+    def _count_by_value(self, kind: str, index: IndexFunc) -> dict[Any, int]:
+        """Returns the number of objects for each value of an index."""
+        return {value: len(keys) for value, keys in self._index(kind, index).items()}
+
     def _index(self, kind: str, function: IndexFunc) -> dict[Hashable, set[str]]:
         store = self._stores.get(kind)
         if store is None:

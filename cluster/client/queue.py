@@ -9,6 +9,7 @@ until `next_time`. `now` is in seconds of any monotonic clock.
 
 from __future__ import annotations
 
+from collections import OrderedDict
 from heapq import heappop, heappush
 from random import Random
 
@@ -24,7 +25,8 @@ class WorkQueue:
     def __init__(self, rng: Random, *, backoff_start: float = 0.005, backoff_max: float = 60.0) -> None:
         self._rng = rng
         self._backoff = Backoff(backoff_start, backoff_max)
-        self._ready: dict[str, None] = {}
+        self._ready: OrderedDict[str, None] = OrderedDict()
+        """A plain dict finds its first key only by passing all that were removed before it."""
         self._working: dict[str, None] = {}
         self._dirty: dict[str, None] = {}
         self._failures: dict[str, int] = {}
@@ -75,8 +77,7 @@ class WorkQueue:
         """The next ready key, or None; call `done` after it."""
         self._promote_due(now)
         while self._ready:
-            key = next(iter(self._ready))
-            del self._ready[key]
+            key, _ = self._ready.popitem(last=False)
             if (left := self._held.get(key, now) - now) > 0:
                 self.add_after(key, now, left)
                 continue

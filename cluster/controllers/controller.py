@@ -5,6 +5,7 @@ from __future__ import annotations
 import builtins
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass, field
+from functools import cache
 from random import Random
 from typing import Any, Protocol
 
@@ -29,6 +30,10 @@ class View(Protocol):
         ...
 
     def count_by_index(self, kind: str, index: IndexFunc, *values: Hashable) -> int: ...
+
+    def _count_by_value(self, kind: str, index: IndexFunc) -> dict[Any, int]:
+        """Returns the number of objects for each value of an index."""
+        ...
 
     def owned_by(self, uid: str, kind: str) -> builtins.list[Object]:
         """Objects with `uid` in metadata.ownerReferences, sorted by key."""
@@ -115,6 +120,11 @@ def workload_keys(owner_kind: str) -> KeyFunc:
         if kind == owner_kind:
             yield meta.key_of(new or old or {})
             return
+        if new is not None and (reference := meta.controller_of(new)) is not None:
+            if old is None or meta.owners_of(old) == meta.owners_of(new):  # by far the most frequent change
+                if reference["kind"] == owner_kind:
+                    yield f"{meta.namespace_of(new)}/{reference['name']}"
+                return
         owned = False
         for obj in (old, new):
             reference = meta.controller_of(obj) if obj is not None else None
@@ -134,12 +144,16 @@ def fields_changed(old: Object | None, new: Object | None, *paths: str) -> bool:
     if old is None or new is None:
         return True
     for path in paths:
-        if _at(old, path) != _at(new, path):
+        before: Any = old
+        after: Any = new
+        for part in _parts(path):
+            before = before.get(part) if isinstance(before, dict) else None
+            after = after.get(part) if isinstance(after, dict) else None
+        if before != after:
             return True
     return False
 
 
-def _at(obj: Any, path: str) -> Any:
-    for part in path.split("."):
-        obj = obj.get(part) if isinstance(obj, dict) else None
-    return obj
+@cache
+def _parts(path: str) -> tuple[str, ...]:
+    return tuple(path.split("."))

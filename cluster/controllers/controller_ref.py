@@ -35,11 +35,18 @@ def claim_objects(view: View, owner: Object, kind: str, member: Callable[[Object
     An owner that is being deleted neither adopts nor releases. Before it adopts, a live read checks that it is not: the
     cache may lag (Kubernetes: canAdopt). `member`: for pods with names of their own, whether this is such a name; then
     also an ended pod is adopted, because it holds the name."""
+    return _claim_among(view, owner, kind, view.owned_by(meta.uid_of(owner), kind), member)
+
+
+def _claim_among(
+    view: View, owner: Object, kind: str, dependents: list[Object], member: Callable[[Object], bool] | None = None
+) -> ClaimResult:
+    """Does what `claim_objects` does, for the orphans and for only these of the owner's dependents."""
     selector = selector_of(owner)
     deleting, uid = meta.deleting(owner), meta.uid_of(owner)
     owned: list[Object] = []
     actions: list[Action] = []
-    for obj in view.owned_by(uid, kind):
+    for obj in dependents:
         reference = meta.controller_of(obj)
         if reference is None or reference["uid"] != uid:
             continue

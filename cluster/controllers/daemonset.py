@@ -4,14 +4,15 @@ by affinity; the scheduler binds them."""
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from cluster import backoff
 from cluster.api import meta, views
 from cluster.controllers import controller_revisions
+from cluster.controllers._daemonset_census import Census
 from cluster.controllers.controller import Context, Controller, View, fields_changed, workload_keys
-from cluster.controllers.controller_ref import claim_objects
+from cluster.controllers.controller_ref import _claim_among
 from cluster.controllers.daemonset_pods import NodeEligibility, node_eligibility, pod_for, survivor_order, target_node
 from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Plan, PlanBuilder, Update
 
@@ -41,15 +42,25 @@ class FailedPodBackoff:
 
 
 @dataclass(slots=True)
+class _Memory(FailedPodBackoff):
+    """`censuses` has those of the sets that this manager has reconciled, by uid. They are kept only if `observed`."""
+
+    censuses: dict[str, Census] = field(default_factory=dict)
+    observed: bool = False
+
+
+@dataclass(slots=True)
 class _SyncState:
     daemonset: Object
     nodes: dict[str, Object]
+    """The nodes that a plan may concern. The others are in the counts of `census`."""
     fits: dict[str, NodeEligibility]
     pods: dict[str, list[Object]]
     """The set's pods by node, including terminating ones; the first is the one that stays."""
     hash: str
     ctx: Context
     desired: int
+    census: Census
     create: list[str] = field(default_factory=list)
     delete: list[Object] = field(default_factory=list)
     events: list[Emit] = field(default_factory=list)
@@ -72,15 +83,33 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         return DONE
     plan = PlanBuilder()
     revisions = controller_revisions.sync_revisions(view, daemonset)
-    claimed = claim_objects(view, daemonset, "Pod")
+    census, is_new = _census(view, daemonset, revisions.hash, ctx)
+    census.settle(view, ctx.now)
+    claimed = _claim_among(view, daemonset, "Pod", census.unsettled_pods())
     plan.actions.extend([*revisions.actions, *claimed.actions])
-    state = _new_state(view, daemonset, claimed.owned, revisions.hash, ctx)
+    state = _new_state(view, daemonset, claimed.owned, census, ctx)
+    _decide(plan, state, revisions)
+    return replace(plan.build(), _counted=0 if is_new else census.size)
+
+
+def _census(view: View, daemonset: Object, revision: str, ctx: Context) -> tuple[Census, bool]:
+    """Returns the set's census, and whether all nodes and pods had to be read for it."""
+    kept = ctx.memory.censuses if isinstance(ctx.memory, _Memory) and ctx.memory.observed else {}
+    found = kept.get(meta.uid_of(daemonset))
+    if found is not None and found.holds_for(daemonset, revision, ctx.now):
+        return found, False
+    found = kept[meta.uid_of(daemonset)] = Census(view, daemonset, revision)
+    return found, True
+
+
+def _decide(plan: PlanBuilder, state: _SyncState, revisions: controller_revisions.Revisions) -> None:
+    daemonset, ctx = state.daemonset, state.ctx
     if meta.deleting(daemonset):
         _write_status(plan, state, 0)
-        return plan.build()
+        return
     if revisions.collision:
         _write_status(plan, state, 1)
-        return plan.build()
+        return
     _sync_nodes(state)
     if not state.create and not state.delete:
         _roll(state)
@@ -92,14 +121,26 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     else:
         _add_pod_actions(plan, state)
         _write_status(plan, state, 0)
-    plan.actions.extend(controller_revisions.surplus_revisions(daemonset, revisions, claimed.owned))
+    pods = (pod for found in state.pods.values() for pod in found)
+    plan.actions.extend(controller_revisions.surplus_revisions(daemonset, revisions, pods, state.census.old_hashes))
     for seconds in state.wait:
         plan.requeue_in(seconds)
-    return plan.build()
 
 
-def _new_state(view: View, daemonset: Object, owned: list[Object], revision: str, ctx: Context) -> _SyncState:
-    nodes = {meta.name_of(node): node for node in view.list("Node")}
+def _new_state(view: View, daemonset: Object, owned: list[Object], census: Census, ctx: Context) -> _SyncState:
+    """Takes from the census the unsettled nodes, and as many of the others as one plan can change."""
+    adopting = sorted({target_node(pod) for pod in owned} - census.unsettled)
+    owned = [*owned, *(pod for name in adopting for pod in census.pods_on(name))]
+    for name in adopting:
+        census.unsettle(name)
+    names = [*census.unsettled, *census.lacking[:BURST]]
+    nodes = {name: node for name in names if (node := view.get("Node", "", name)) is not None}
+    fits = {name: node_eligibility(daemonset, node) for name, node in nodes.items()}
+    desired = sum(fits[name].should_run for name in census.unsettled if name in fits) + census.settled
+    for name in census.old[: min(BURST, max(_allowed(daemonset, desired)))]:
+        nodes[name], fits[name] = view.get("Node", "", name) or {}, NodeEligibility(True, True)
+        owned += census.pods_on(name)
+    owned.sort(key=meta.key_of)
     by_node: dict[str, list[Object]] = {}
     for pod in owned:
         # A terminating pod keeps its node until it is removed: its successor has the same name.
@@ -107,9 +148,7 @@ def _new_state(view: View, daemonset: Object, owned: list[Object], revision: str
     for pods in by_node.values():
         if len(pods) > 1:
             pods.sort(key=survivor_order)
-    fits = {name: node_eligibility(daemonset, node) for name, node in nodes.items()}
-    desired = sum(fit.should_run for fit in fits.values())
-    return _SyncState(daemonset, nodes, fits, by_node, revision, ctx, desired)
+    return _SyncState(daemonset, dict(sorted(nodes.items())), fits, by_node, census.hash, ctx, desired, census)
 
 
 # ── pods on nodes ────────────────────────────────────────────────────────────────────────────────────────────
@@ -190,14 +229,18 @@ def _add_pod_actions(plan: PlanBuilder, state: _SyncState) -> None:
 
 
 def _limits(state: _SyncState) -> tuple[int, int]:
+    return _allowed(state.daemonset, state.desired)
+
+
+def _allowed(daemonset: Object, desired: int) -> tuple[int, int]:
     """(maxSurge, maxUnavailable) as numbers of nodes; never both 0."""
-    strategy = state.daemonset["spec"].get("updateStrategy") or {}
+    strategy = daemonset["spec"].get("updateStrategy") or {}
     if (strategy.get("type") or "RollingUpdate") != "RollingUpdate":
         return 0, 0
     rolling = strategy.get("rollingUpdate") or {}
-    surge = views.int_or_percent(rolling.get("maxSurge") or 0, state.desired, True)
+    surge = views.int_or_percent(rolling.get("maxSurge") or 0, desired, True)
     value = rolling.get("maxUnavailable")
-    unavailable = views.int_or_percent(1 if value is None else value, state.desired, True)
+    unavailable = views.int_or_percent(1 if value is None else value, desired, True)
     return surge, unavailable if surge or unavailable else 1
 
 
@@ -259,18 +302,20 @@ def _roll_with_surge(state: _SyncState, allowed: int) -> None:
 
 
 def _write_status(plan: PlanBuilder, state: _SyncState, collisions: int) -> None:
+    census = state.census
+    serving = len(census.current) + len(census.old)
     counts = {
-        "currentNumberScheduled": 0,
+        "currentNumberScheduled": serving,
         "numberMisscheduled": 0,
-        "desiredNumberScheduled": 0,
-        "numberReady": 0,
-        "updatedNumberScheduled": 0,
-        "numberAvailable": 0,
+        "desiredNumberScheduled": census.settled,
+        "numberReady": serving,
+        "updatedNumberScheduled": len(census.current),
+        "numberAvailable": serving,
         "numberUnavailable": 0,
         "collisionCount": int((state.daemonset.get("status") or {}).get("collisionCount") or 0) + collisions,
         "observedGeneration": meta.generation_of(state.daemonset),
     }
-    for name in state.nodes:
+    for name in filter(census.unsettled.__contains__, state.nodes):
         pods = [pod for pod in state.pods.get(name, []) if not meta.deleting(pod)]
         if not state.fits[name].should_run:
             counts["numberMisscheduled"] += bool(pods)
@@ -311,11 +356,28 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> list
     ]
 
 
+def _observe(memory: _Memory, kind: str, old: Object | None, new: Object | None, monotonic: float) -> None:
+    memory.observed = True
+    if not memory.censuses:
+        return
+    if kind == "Pod":
+        for pod, exists in ((old, False), (new, True)):
+            for owner in meta.owners_of(pod or {}):
+                if pod is not None and (census := memory.censuses.get(owner["uid"])):
+                    census.set_pod(pod, exists)
+    elif kind == "Node" and fields_changed(old, new, "metadata.labels", "spec.taints"):
+        for each in memory.censuses.values():
+            each.set_node(meta.name_of(new or old or {}), (old is None) - (new is None))
+    elif kind == "DaemonSet" and old is not None and meta.uid_of(old) != meta.uid_of(new or {}):
+        memory.censuses.pop(meta.uid_of(old), None)
+
+
 CONTROLLER = Controller(
     name="daemonset-controller",
     kinds=("DaemonSet", "Pod", "Node", "ControllerRevision"),
     keys=_keys,
     reconcile=reconcile,
-    memory=FailedPodBackoff,
+    memory=_Memory,
+    observe=_observe,
     paced=True,
 )

@@ -16,6 +16,10 @@ MAX_ADDRESSES = 1000
 OVER_CAPACITY = "endpoints.kubernetes.io/over-capacity"
 HEADLESS = "service.kubernetes.io/headless"
 MANAGED_BY = "endpoints.kubernetes.io/managed-by"
+_ENDPOINT_FIELDS = (
+    *("metadata.labels", "metadata.deletionTimestamp", "spec.nodeName"),
+    *("status.phase", "status.podIP", "status.conditions"),
+)
 
 
 def has_selector(service: Object) -> bool:
@@ -128,22 +132,9 @@ def _subsets(view: View, service: Object) -> tuple[list[dict[str, Any]], bool]:
 
 def services_of(view: View, old: Object | None, new: Object | None) -> Iterator[str]:
     """Keys of the Services that select a changed pod, or did before the change."""
-    if not fields_changed(
-        old,
-        new,
-        "metadata.labels",
-        "metadata.deletionTimestamp",
-        "spec.nodeName",
-        "status.phase",
-        "status.podIP",
-        "status.conditions",
-    ):
-        return
-    for service in indexes.may_select(view, "Service", old, new):
-        if has_selector(service):
-            selector = from_labels(service["spec"]["selector"])
-            if any(obj is not None and selector.matches(meta.labels_of(obj)) for obj in (old, new)):
-                yield meta.key_of(service)
+    services = [service for service in indexes._selecting(view, "Service", old, new) if has_selector(service)]
+    if services and fields_changed(old, new, *_ENDPOINT_FIELDS):
+        yield from map(meta.key_of, services)
 
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterator[str]:

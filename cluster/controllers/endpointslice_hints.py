@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from fractions import Fraction
 from typing import Any
 
@@ -26,7 +26,7 @@ def add_hints(view: View, service: Object, endpoints: Iterable[dict[str, Any]]) 
     ready = [endpoint for endpoint in endpoints if endpoint["conditions"]["ready"]]
     distribution = service["spec"].get("trafficDistribution")
     if is_automatic(service):
-        _share_out(sorted(ready, key=lambda endpoint: endpoint["addresses"]), view.list("Node"))
+        _share_out(sorted(ready, key=lambda endpoint: endpoint["addresses"]), _capacities(view))
     elif distribution in ("PreferClose", "PreferSameZone", "PreferSameNode"):
         for endpoint in ready:
             if "zone" in endpoint:
@@ -42,13 +42,22 @@ def capacity(node: Object | None) -> tuple[str, int] | None:
     return views.node_zone(node), views.node_allocatable(node).get("cpu", 0)
 
 
-def _share_out(endpoints: Sequence[dict[str, Any]], nodes: Iterable[Object]) -> None:
+def _capacities(view: View) -> dict[tuple[str, int] | None, int]:
+    """Returns the number of nodes with each `capacity`."""
+    return view._count_by_value("Node", _capacity)
+
+
+def _capacity(node: Object) -> tuple[tuple[str, int] | None]:
+    return (capacity(node),)
+
+
+def _share_out(endpoints: Sequence[dict[str, Any]], nodes: Mapping[tuple[str, int] | None, int]) -> None:
     """Each zone gets endpoints by its share of the CPU, its own first. No hints if that would overload one."""
     cpu: Counter[str] = Counter()
-    for zone, amount in filter(None, map(capacity, nodes)):
+    for zone, amount in filter(None, nodes):
         if not zone or not amount:
             return
-        cpu[zone] += amount
+        cpu[zone] += amount * nodes[zone, amount]
     fair = {zone: Fraction(len(endpoints) * cpu[zone], cpu.total()) for zone in sorted(cpu)}
     room = Counter({zone: math.ceil(share / MAX_LOAD) for zone, share in fair.items()})
     if len(cpu) < 2 or room.total() > len(endpoints) or not all("zone" in endpoint for endpoint in endpoints):

@@ -154,7 +154,8 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
         for obj in dependents(view, old):
             yield key_for(obj)
     # Its owner may be waiting for a dependent that is deleted or being deleted.
-    for dependent in (old, new):
+    same_owners = old is not None and new is not None and meta.owners_of(old) == meta.owners_of(new)
+    for dependent in (old,) if same_owners else (old, new):
         for reference in meta.owners_of(dependent or {}):
             key = _owner_key(view, reference, dependent or {})
             owner = view.get(*key) if key is not None else None

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable
+from collections.abc import Hashable, Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from cluster.api import meta, views
@@ -45,6 +45,34 @@ def may_select(view: View, kind: str, *objects: Object | None) -> list[Object]:
     return view.by_index(kind, _required_label, *[value for obj in objects if obj for value in _labels(obj)])
 
 
+def _selecting(view: View, kind: str, *objects: Object | None) -> list[Object]:
+    """Returns the Services or budgets whose plain labels all match one of `objects`; expressions are not tested.
+
+    Unlike `may_select` it reads none that only share a label, as all Services of one chart do."""
+    shapes = view._count_by_value(kind, _selector_keys)
+    if not shapes:
+        return []
+    wanted = [
+        (meta.namespace_of(obj), *[(key, labels.get(key)) for key in keys])
+        for obj in objects
+        if obj
+        for labels in (meta.labels_of(obj),)
+        for keys in shapes
+    ]
+    return view.by_index(kind, _selector_labels, *wanted)
+
+
+def _with_node_labels(view: View, terms: Sequence[Object]) -> list[Object]:
+    """Returns the nodes that match one of the nodeSelectorTerms, and perhaps others."""
+    wanted: list[Hashable] = []
+    for term in terms:
+        required = next((each for each in term.get("matchExpressions") or () if each["operator"] == "In"), None)
+        if required is None:
+            return view.list("Node")
+        wanted += [("", required["key"], value) for value in required.get("values") or ()]
+    return view.by_index("Node", _labels, *wanted)
+
+
 def _node(obj: Object) -> Iterable[Hashable]:
     return (views.pod_node(obj),)
 
@@ -68,6 +96,18 @@ def _labels_of_orphan(obj: Object) -> Iterable[Hashable]:
 
 def _required_label(obj: Object) -> Iterable[Hashable]:
     """One of the values of `_labels` that everything has which `obj` selects."""
-    namespace, selector = meta.namespace_of(obj), (obj.get("spec") or {}).get("selector") or {}
-    labels = selector if obj["kind"] in ("Service", "ReplicationController") else selector.get("matchLabels")
+    namespace, labels = meta.namespace_of(obj), _match_labels(obj)
     return ((namespace, *min(labels.items())) if labels else namespace,)
+
+
+def _selector_keys(obj: Object) -> Iterable[Hashable]:
+    return (tuple(sorted(_match_labels(obj))),)
+
+
+def _selector_labels(obj: Object) -> Iterable[Hashable]:
+    return ((meta.namespace_of(obj), *sorted(_match_labels(obj).items())),)
+
+
+def _match_labels(obj: Object) -> dict[str, str]:
+    selector = (obj.get("spec") or {}).get("selector") or {}
+    return selector if obj["kind"] in ("Service", "ReplicationController") else selector.get("matchLabels") or {}

@@ -270,7 +270,8 @@ class Runner:
             read = self._cache.objects_read
             with working:
                 plan = self._reconcile(key)
-            if self.controller.paced and (rest := rest_after(self._cache.objects_read - read)):
+            size = self._cache.objects_read - read + (plan._counted if plan is not None else 0)
+            if self.controller.paced and (rest := rest_after(size)):
                 self._queue.hold(key, loop.time() + rest)
             if plan is not None and plan.actions:
                 group.create_task(self._work(key, plan, free))

@@ -7,7 +7,9 @@ machines need not agree.
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass, field
+from heapq import heappop, heappush
 from typing import Any
 
 from cluster.api import meta, views
@@ -54,6 +56,11 @@ class NodeHealthMonitor:
     heartbeats: dict[str, Heartbeat] = field(default_factory=dict)
     zones: Zones = field(default_factory=Zones)
     all_zones_down: bool | None = None
+    _oldest: list[tuple[float, str]] = field(default_factory=list, init=False, repr=False)
+    """A heap of the ready nodes that are not in `_silent`, each with a time that is not after its last heartbeat."""
+    _queued: dict[str, float] = field(default_factory=dict, init=False, repr=False)
+    """The time of each node's valid entry in that heap."""
+    _silent: dict[str, None] = field(default_factory=dict, init=False, repr=False)
 
     def record(self, node: str, renewed: str | None, heartbeat: str | None, now: float) -> Heartbeat:
         """Takes the node's timestamps (None: unchanged), and the time if one of them is new."""
@@ -64,6 +71,8 @@ class NodeHealthMonitor:
             heartbeat is not None and heartbeat != last.status_heartbeat
         ):
             last.observed_at = now
+            if node in self._silent:
+                self._check_again(node)
             last.lease_renewed = last.lease_renewed if renewed is None else renewed
             last.status_heartbeat = last.status_heartbeat if heartbeat is None else heartbeat
         return last
@@ -73,15 +82,55 @@ class NodeHealthMonitor:
             name for name, last in self.heartbeats.items() if now - last.observed_at > SUSPECT_GRACE_SHARE * grace
         )
 
+    def _ready_suspects(self, grace: float, now: float) -> tuple[str, ...]:
+        """Returns those of `suspects` that are still ready, without a look at the nodes whose heartbeats arrive."""
+        limit = SUSPECT_GRACE_SHARE * grace
+        while self._oldest and now - self._oldest[0][0] > limit:
+            since, node = heappop(self._oldest)
+            if self._queued.get(node) != since:
+                continue
+            del self._queued[node]
+            last = self.heartbeats.get(node)
+            if last is None or not self.zones.nodes.get(node, ("", False))[1]:
+                continue
+            if now - last.observed_at > limit:
+                self._silent[node] = None
+            else:
+                self._queue(node, last.observed_at)
+        return tuple(self._silent)
+
+    def _set_node(self, node: Object) -> None:
+        self.zones.set_node(meta.name_of(node), views.node_zone(node), views.node_ready(node))
+        self._check_again(meta.name_of(node))
+
+    def _remove_node(self, node: str) -> None:
+        self.zones.remove_node(node)
+        self.heartbeats.pop(node, None)
+        self._silent.pop(node, None)
+
+    def _restart_grace(self, now: float) -> None:
+        for heartbeat in self.heartbeats.values():
+            heartbeat.observed_at = now
+        for node in list(self._silent):
+            self._check_again(node)
+
+    def _check_again(self, node: str) -> None:
+        self._silent.pop(node, None)
+        if self._queued.get(node) != -math.inf:
+            self._queue(node, -math.inf)
+
+    def _queue(self, node: str, since: float) -> None:
+        self._queued[node] = since
+        heappush(self._oldest, (since, node))
+
 
 def observe(memory: NodeHealthMonitor, kind: str, old: Object | None, new: Object | None, monotonic: float) -> None:
     """Records heartbeats: renewed Leases and node statuses."""
     if kind == "Node":
         if new is None:
-            memory.heartbeats.pop(meta.name_of(old or {}), None)
-            memory.zones.remove_node(meta.name_of(old or {}))
+            memory._remove_node(meta.name_of(old or {}))
         else:
-            memory.zones.set_node(meta.name_of(new), views.node_zone(new), views.node_ready(new))
+            memory._set_node(new)
             memory.record(meta.name_of(new), None, _heartbeat(new), monotonic)
     elif kind == "Lease" and new is not None and meta.namespace_of(new) == LEASE_NAMESPACE:
         memory.record(meta.name_of(new), _renew_time(new), None, monotonic)
@@ -93,15 +142,14 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     node = view.get("Node", "", key)
     plan = PlanBuilder()
     if node is None:
-        memory.zones.remove_node(key)
+        memory._remove_node(key)
         memory.zones.finish_eviction(key)
-        memory.heartbeats.pop(key, None)
         _handle_full_disruption(plan, view, key, ctx)
         return plan.build()
     lease = view.get("Lease", LEASE_NAMESPACE, key)
     left = _grace_left(node, lease, memory, ctx)
     node = _update_conditions(plan, node, lease, left, ctx)
-    memory.zones.set_node(key, views.node_zone(node), views.node_ready(node))
+    memory._set_node(node)
     _handle_full_disruption(plan, view, key, ctx)
     _update_taints(plan, node, left, ctx)
     if left > 0:
@@ -178,7 +226,7 @@ def _update_taints(plan: PlanBuilder, node: Object, left: float, ctx: Context) -
             memory.zones.finish_eviction(meta.name_of(node))
             desired.add((execute, "NoExecute"))
         elif execute == NOT_READY or left <= 0:
-            memory.zones.suspects = memory.suspects(ctx.timing.node_monitor_grace, ctx.monotonic)
+            memory.zones.suspects = memory._ready_suspects(ctx.timing.node_monitor_grace, ctx.monotonic)
             interval = ctx.timing.eviction_interval
             wait = memory.zones.try_start_eviction(meta.name_of(node), views.node_zone(node), interval, ctx.monotonic)
             if wait == 0.0:
@@ -241,8 +289,7 @@ def _handle_full_disruption(plan: PlanBuilder, view: View, key: str, ctx: Contex
         return
     if not down:
         memory.zones.reset_rates()
-        for heartbeat in memory.heartbeats.values():
-            heartbeat.observed_at = ctx.monotonic
+        memory._restart_grace(ctx.monotonic)
         return
     actions: list[Action] = []
     for node in view.list("Node"):

@@ -8,6 +8,7 @@ of the disk goes into an annotation of the Node, which outlasts a restart of eit
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import islice
 
 from cluster.api import meta, views
 from cluster.api.core.volume_views import (
@@ -27,6 +28,7 @@ from cluster.api.core.volume_views import (
     requested,
     waits_for_consumer,
 )
+from cluster.controllers import indexes
 from cluster.controllers.controller import Context, Controller, View
 from cluster.controllers.persistentvolume import claim_keys, guarded_patch, unbound_claims, verify_unchanged
 from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Patch, Plan, PlanBuilder, Verify
@@ -169,9 +171,10 @@ def _remove(view: View, volume: Object, ctx: Context) -> Plan:
         return DONE  # the deletion of the VolumeAttachment brings the volume here again
     plan = PlanBuilder([verify_unchanged(volume)])  # its policy may have become Retain
     if driver == LOCAL_DRIVER:  # a machine that is gone took its disks along
-        nodes = [node for node in view.list("Node") if reachable_from(volume, node)]
+        terms = ((volume["spec"].get("nodeAffinity") or {}).get("required") or {}).get("nodeSelectorTerms")
+        nodes = [node for node in indexes._with_node_labels(view, terms or [{}]) if reachable_from(volume, node)]
     else:
-        nodes = [node for node in view.list("Node") if views.node_ready(node)][:1]
+        nodes = list(islice(filter(views.node_ready, view.list("Node")), 1))
         if not nodes:
             return Plan((), ctx.timing.node_monitor_period)
     for node in nodes:

@@ -122,6 +122,9 @@ class Plan:
     actions: tuple[Action, ...] = ()
     requeue_after: float | None = None
     """Seconds until the key is reconciled again even without a change."""
+    _counted: int = field(default=0, compare=False, repr=False)
+    """The number of objects that the reconciler took from counts, without reading them. The pause of a paced controller
+    grows with them too, because it also limits how often the status of a large set is written."""
 
 
 DONE = Plan()

@@ -324,7 +324,8 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
     if kind != identity.CLAIM:
         yield from _WORKLOAD(view, kind, old, new)
     elif new is None and old is not None:
-        for statefulset in view.list("StatefulSet", meta.namespace_of(old)):
+        prefix = meta.key_of(old).rpartition("-")[0]
+        for statefulset in view.by_index("StatefulSet", identity._claim_prefixes, prefix):
             if identity.has_claim_name(statefulset, meta.name_of(old)):
                 yield meta.key_of(statefulset)
 

@@ -6,17 +6,36 @@ The arithmetic rounds where Kubernetes rounds, because a single point can decide
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from functools import partial
+from operator import attrgetter
 
 from cluster.api.scheduling._profiles import LEAST, MOST, RATIO, Strategy
 from cluster.scheduler.snapshot import NodeInfo, PodInfo
 
 MAX = 100
+_SCORED = attrgetter("scored_cpu", "scored_memory", "cpu", "memory")
+_USED = attrgetter("used_cpu", "used_memory", "cpu", "memory")
 
 
 def fit(pod: PodInfo, nodes: Sequence[NodeInfo], strategy: Strategy) -> list[int]:
     """Returns the weighted mean of the scores of the strategy's resources, without those that a node lacks."""
+    if all(resource in ("cpu", "memory") for resource, _ in strategy.resources):
+        return _once_each(lambda some: _fit(pod, some, strategy), nodes, _SCORED)
+    return _fit(pod, nodes, strategy)
+
+
+def _once_each(
+    score: Callable[[Sequence[NodeInfo]], list[int]], nodes: Sequence[NodeInfo], facts: Callable[[NodeInfo], Hashable]
+) -> list[int]:
+    """Scores one of all nodes with equal facts. The nodes of a large cluster have few sizes, and fill evenly."""
+    keys = list(map(facts, nodes))
+    distinct = dict(zip(keys, nodes, strict=True))
+    scores = dict(zip(distinct, score(list(distinct.values())), strict=True))
+    return [scores[key] for key in keys]
+
+
+def _fit(pod: PodInfo, nodes: Sequence[NodeInfo], strategy: Strategy) -> list[int]:
     scores: dict[str, Callable[[int, int], int]] = {LEAST: _free, MOST: _used, RATIO: partial(_shaped, strategy.shape)}
     score = scores[strategy.type]
     ratio = strategy.type == RATIO
@@ -38,6 +57,12 @@ def balance(pod: PodInfo, nodes: Sequence[NodeInfo], resources: Sequence[str]) -
     requests = {"cpu": pod.cpu, "memory": pod.memory, **pod.other}
     if not any(requests.get(resource) for resource in resources):
         return None
+    if all(resource in ("cpu", "memory") for resource in resources):
+        return _once_each(lambda some: _balance(pod, some, resources), nodes, _USED)
+    return _balance(pod, nodes, resources)
+
+
+def _balance(pod: PodInfo, nodes: Sequence[NodeInfo], resources: Sequence[str]) -> list[int]:
     shares: list[list[float]] = [[] for _ in nodes]
     for resource in resources:
         for index, (used, capacity) in enumerate(_usage(pod, nodes, resource, with_defaults=False)):

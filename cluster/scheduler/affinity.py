@@ -1,13 +1,15 @@
 """Rules between pods: pod affinity and anti-affinity, required as a filter and preferred as a score.
 
-What concerns all nodes is counted once per pod; the answer per node is then a look-up.
+The snapshot keeps the counts by domain up to date, so the answer for a node is a look-up.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
+from cluster.scheduler._domain_counts import Query, TermCounts
 from cluster.scheduler.filters import EXISTING_ANTI_AFFINITY, FITS, POD_ANTI_AFFINITY, SPREAD, Reasons
 from cluster.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
 from cluster.scheduler.spreading import SPREAD_LABEL, Spread, required_spreads
@@ -22,14 +24,14 @@ Domain = tuple[str, str]
 
 @dataclass(slots=True)
 class Constraints:
-    """What the pods on all nodes mean for one pod."""
+    """What the pods on all nodes mean for one pod, until the snapshot changes."""
 
     spreads: list[Spread]
     affinity_counts: list[tuple[str, dict[str, int]]]
     """Of each affinity term: topology key, matching pods by its value."""
     first_of_group: bool
     """No pod matches any affinity term, and the pod matches its own: it may be the first of its kind."""
-    forbidden: dict[Domain, Reasons]
+    forbidden: Mapping[Domain, Reasons]
 
     def check_spreads(self, node: NodeInfo) -> Reasons:
         for spread in self.spreads:
@@ -43,10 +45,42 @@ class Constraints:
             if value is None or not (counts.get(value) or self.first_of_group):
                 return AFFINITY
         if self.forbidden:
-            for key, value in node.labels.items():
-                if (key, value) in self.forbidden:
-                    return self.forbidden[(key, value)]
+            for domain in node.labels.items():
+                if reasons := self.forbidden.get(domain):
+                    return reasons
         return FITS
+
+
+class _Forbidden(Mapping[Domain, Reasons]):
+    """The domains from which anti-affinity keeps a pod. Of several reasons the one that was added first counts."""
+
+    def __init__(self) -> None:
+        self._by_key: dict[str, list[tuple[Mapping[str, int], Reasons]]] = {}
+
+    def add(self, key: str, values: Mapping[str, int], reasons: Reasons) -> None:
+        if values:
+            self._by_key.setdefault(key, []).append((values, reasons))
+
+    def get(self, domain: Domain, default: Any = None) -> Any:
+        for values, reasons in self._by_key.get(domain[0], ()):
+            if domain[1] in values:
+                return reasons
+        return default
+
+    def __getitem__(self, domain: Domain) -> Reasons:
+        reasons: Reasons | None = self.get(domain)
+        if reasons is None:
+            raise KeyError(domain)
+        return reasons
+
+    def __iter__(self) -> Iterator[Domain]:
+        return iter({(key, value): 0 for key, found in self._by_key.items() for values, _ in found for value in values})
+
+    def __len__(self) -> int:
+        return sum(1 for _ in self)
+
+    def __bool__(self) -> bool:
+        return bool(self._by_key)
 
 
 def constraints(pod: PodInfo, snapshot: Snapshot) -> Constraints | None:
@@ -54,13 +88,13 @@ def constraints(pod: PodInfo, snapshot: Snapshot) -> Constraints | None:
     affinity = pod.terms.affinity if pod.terms is not None else ()
     anti = pod.terms.anti_affinity if pod.terms is not None else ()
     spreads = required_spreads(pod, snapshot)
-    forbidden = _repelled(pod, snapshot)
+    forbidden = _Forbidden()
+    for term, values in _selecting(snapshot._repelling, pod, snapshot):
+        forbidden.add(term.key, values, EXISTING_ANTI_AFFINITY)
     if not (affinity or anti or spreads or forbidden):
         return None
     for term in anti:
-        for node, _ in _matching(term, snapshot):
-            if term.key in node.labels:
-                forbidden.setdefault((term.key, node.labels[term.key]), ANTI_AFFINITY)
+        forbidden.add(term.key, _domains(term, snapshot), ANTI_AFFINITY)
     wanted = [(term.key, _domains(term, snapshot)) for term in affinity]
     first = not any(counts for _, counts in wanted) and all(matches(term, pod, snapshot) for term in affinity)
     return Constraints(spreads, wanted, first, forbidden)
@@ -72,30 +106,17 @@ def matches(term: Term, pod: PodInfo, snapshot: Snapshot) -> bool:
     return term.selects(pod.namespace, pod.labels, labels)
 
 
-def _repelled(pod: PodInfo, snapshot: Snapshot) -> dict[Domain, Reasons]:
-    """Domains whose pods have anti-affinity against this one."""
-    found: dict[Domain, Reasons] = {}
-    for other in snapshot.anti_affinity_pods.values():
-        node = snapshot.nodes.get(other.node)
-        if node is None or other.terms is None:
-            continue
-        for term in other.terms.anti_affinity:
-            if term.key in node.labels and matches(term, pod, snapshot):
-                found[(term.key, node.labels[term.key])] = EXISTING_ANTI_AFFINITY
-    return found
-
-
-def _matching(term: Term, snapshot: Snapshot) -> Iterator[tuple[NodeInfo, PodInfo]]:
-    return ((node, other) for node, other in snapshot.candidates(term.selector) if matches(term, other, snapshot))
+def _selecting(terms: TermCounts, pod: PodInfo, snapshot: Snapshot) -> list[tuple[Term, dict[str, int]]]:
+    """Returns the terms of other pods that mean this one, each with the number of those pods by domain."""
+    return [(term, values) for term, values in terms.candidates(pod) if matches(term, pod, snapshot)]
 
 
 def _domains(term: Term, snapshot: Snapshot) -> dict[str, int]:
-    counts: dict[str, int] = {}
-    for node, _ in _matching(term, snapshot):
-        value = node.labels.get(term.key)
-        if value is not None:
-            counts[value] = counts.get(value, 0) + 1
-    return counts
+    """Returns the number of pods that the term means, by domain. The dict is shared: read only."""
+    namespaces, by_labels = set(term.namespaces), term.namespace_selector
+    if by_labels is not None:
+        namespaces.update(name for name in snapshot._namespaces if by_labels.matches(snapshot.namespace_labels(name)))
+    return snapshot._pods_by_domain(Query(term.selector, frozenset(namespaces), term.key)).pods
 
 
 def preferred_affinity(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int] | None:
@@ -104,29 +125,16 @@ def preferred_affinity(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapsh
     own = pod.terms.preferred if pod.terms is not None else ()
     if not own and not snapshot.attracting_pods:
         return None
-    sums: dict[Domain, int] = {}
-    for term in own:
-        for node, _ in _matching(term, snapshot):
-            _weigh(sums, term, node)
-    for other in snapshot.attracting_pods.values():
-        there = snapshot.nodes.get(other.node)
-        if there is None or other.terms is None:
-            continue
-        for term in (*other.terms.affinity, *other.terms.preferred):
-            if matches(term, pod, snapshot):
-                _weigh(sums, term, there)
-    if not sums:
+    counted = [(term, values) for term in own if (values := _domains(term, snapshot))]
+    counted += _selecting(snapshot._attracting, pod, snapshot)
+    if not counted:
         return None
-    keys = dict.fromkeys(key for key, _ in sums)
-    rated = [sum(sums.get((key, node.labels.get(key, "")), 0) for key in keys) for node in nodes]
+    rated = [0] * len(nodes)
+    for term, values in counted:
+        counts = (values.get(node.labels.get(term.key, ""), 0) for node in nodes)
+        rated = [total + term.weight * count for total, count in zip(rated, counts, strict=True)]
     least, most = min(rated), max(rated)
     return [100 * (one - least) // (most - least) if most > least else 0 for one in rated]
-
-
-def _weigh(sums: dict[Domain, int], term: Term, node: NodeInfo) -> None:
-    value = node.labels.get(term.key)
-    if value is not None:
-        sums[(term.key, value)] = sums.get((term.key, value), 0) + term.weight
 
 
 __all__ = [

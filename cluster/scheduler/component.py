@@ -29,7 +29,7 @@ from cluster.scheduler.preemption import Candidate
 from cluster.scheduler.queue import SchedulingQueue
 from cluster.scheduler.reservations import VolumePlan
 from cluster.scheduler.scores import STRATEGIES, _as_profile
-from cluster.scheduler.snapshot import PodInfo, Snapshot
+from cluster.scheduler.snapshot import PodInfo, Snapshot, _is_resized
 from cluster.scheduler.volume_binding import VolumeBinder
 from cluster.world.host import Host
 
@@ -237,7 +237,7 @@ class LeaderSession:
             return
         key = meta.key_of(new)
         newly_bound = bool(views.pod_node(new)) and self._snapshot.placed(key) is None
-        resized = old is not None and views.reserved_requests(old) != views.reserved_requests(new)
+        resized = old is not None and _is_resized(old, new)
         self._snapshot.set_pod(new)
         if views.pod_node(new):
             self._forget_waiting(key)

@@ -25,6 +25,7 @@ class PodFilters:
         self._profile = profile
         self._static = static or filters.StaticVerdicts(profile).of(pod)
         self._dynamic = filters._enabled(filters.DYNAMIC, profile)
+        self._relevant = [check for check in self._dynamic if pod.ports or check is not filters.node_ports]
         self.blocked = ""
         """Why no node at all can take it for now."""
         self._steps: list[tuple[str, Check]] = []
@@ -43,9 +44,11 @@ class PodFilters:
     def __call__(self, node: NodeInfo) -> Reasons:
         if self.blocked:
             return (self.blocked,)
-        against = self._static(node) or filters.run(self._dynamic, self._pod, node)
-        if against:
+        if against := self._static(node):
             return against
+        for dynamic in self._relevant:
+            if against := dynamic(self._pod, node):
+                return against
         if self._nominated and (against := self._beside_nominated(node, self._dynamic)):
             return against
         for _, check in self._steps:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from operator import add
 
 from cluster.api import views
 from cluster.api.scheduling._profiles import DEFAULT, DEFAULT_WEIGHTS, LEAST, MOST, Profile, Strategy
@@ -47,7 +48,9 @@ def image_locality(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) 
     most = IMAGE_MAX_BYTES * len(pod.image_names)
     there = [0] * len(nodes)
     for name in pod.image_names:
-        there = [size + int(node.images.get(name, 0) * spread[name]) for size, node in zip(there, nodes, strict=True)]
+        sizes = [node.images.get(name, 0) for node in nodes]
+        weighed = {size: int(size * spread[name]) for size in set(sizes)}
+        there = list(map(add, there, map(weighed.__getitem__, sizes)))
     least = IMAGE_MIN_BYTES
     score = {size: MAX * (min(max(size, least), most) - least) // (most - least) for size in set(there)}
     return [score[size] for size in there]

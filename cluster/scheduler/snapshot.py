@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from bisect import insort
+from bisect import bisect_left, insort
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Protocol
@@ -11,6 +12,7 @@ from cluster.api import meta, views
 from cluster.api.core.volume_views import claims_of
 from cluster.api.selectors import Selector
 from cluster.api.views import Object
+from cluster.scheduler._domain_counts import DomainCounts, NodeTest, Query, QueryCounts, TermCounts, tally
 from cluster.scheduler.label_index import LabelIndex
 from cluster.scheduler.reservations import Reservations
 from cluster.scheduler.terms import PodTerms, pod_terms
@@ -19,6 +21,7 @@ DEFAULT_CPU = 100
 """Scores reckon this many thousandths of a core for a container that requests none (Kubernetes:
 DefaultMilliCPURequest)."""
 DEFAULT_MEMORY = 200 * 1024 * 1024
+_MAX_DOMAIN_LISTS = 64
 _SPREAD_OWNERS = ("ReplicaSet", "StatefulSet", "ReplicationController")
 UNSCHEDULABLE: Mapping[str, str] = {"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}
 
@@ -229,7 +232,17 @@ class Snapshot:
         self.zone_pods: dict[tuple[str, str], int] = {}
         """`NodeInfo.owners`, summed by owner and zone."""
         self.domains: dict[tuple[Any, ...], dict[str, int]] = {}
-        """The domains of spread constraints, each with 0 pods; forgotten when a node changes."""
+        """The domains of spread constraints, each with its number of nodes."""
+        self._domain_rules: dict[tuple[Any, ...], tuple[str, NodeTest]] = {}
+        self._queries = QueryCounts()
+        self._repelling = TermCounts()
+        """The required anti-affinity of the pods on existing nodes."""
+        self._attracting = TermCounts()
+        """Their affinity, and their preferred anti-affinity."""
+        self._namespaces: dict[str, int] = {}
+        """The number of pods on existing nodes in each namespace."""
+        self._claim_users: dict[tuple[str, str], dict[str, int]] = {}
+        """The keys of those pods by the namespace and name of each claim that they use."""
         self._nodes: dict[str, NodeInfo] | None = None
         self._labels = LabelIndex()
         self.anti_affinity_pods: dict[str, PodInfo] = {}
@@ -266,6 +279,19 @@ class Snapshot:
             if node.obj is not None and key in node.pods:
                 yield node, pod
 
+    def _pods_by_domain(self, query: Query) -> DomainCounts:
+        return self._queries.answer(query, self.candidates(query.selector))
+
+    def _domains_of(self, name: tuple[Any, ...], key: str, counts_node: NodeTest) -> Mapping[str, int]:
+        """Returns the values of the label `key` on the nodes that count. `name` identifies the other two arguments."""
+        if name not in self.domains:
+            if len(self.domains) >= _MAX_DOMAIN_LISTS:
+                oldest = next(iter(self.domains))
+                del self.domains[oldest], self._domain_rules[oldest]
+            self._domain_rules[name] = key, counts_node
+            self.domains[name] = Counter(node.labels[key] for node in self.nodes.values() if counts_node(node))
+        return self.domains[name]
+
     def set_node(self, node: Object) -> None:
         name = meta.name_of(node)
         info = self._all.setdefault(name, NodeInfo(name))
@@ -281,7 +307,7 @@ class Snapshot:
         """Its pods are kept in mind, should it come back before they are gone."""
         info = self.nodes.pop(name, None)
         if info is not None:
-            self.names.remove(name)
+            del self.names[bisect_left(self.names, name)]
             self._count_node(info, -1)
             info.obj, info.images = None, {}
             self._drop_if_empty(info)
@@ -292,6 +318,13 @@ class Snapshot:
         if not views.pod_node(pod):
             if self._assumed.get(key) != meta.uid_of(pod):
                 self.remove_pod(key)
+            return
+        known = self._pods.get(key)
+        if known is not None and not views.pod_terminal(pod) and _counts_alike(known.obj, pod):
+            known.obj = pod
+            self._assumed.pop(key, None)
+            pods = self._all[known.node].pods
+            pods[key] = pods.pop(key)  # preemption breaks ties by the order of the pods' last changes
             return
         self.remove_pod(key)
         if not views.pod_terminal(pod):
@@ -389,14 +422,28 @@ class Snapshot:
 
     def _count_pod(self, pod: PodInfo, sign: int) -> None:
         node = self._all[pod.node]
-        if pod.owner and not pod.deleting and node.obj is not None:
-            _tally(self.zone_pods, (pod.owner, node.zone), sign)
+        if node.obj is None:
+            return
+        if pod.owner and not pod.deleting:
+            tally(self.zone_pods, (pod.owner, node.zone), sign)
+        tally(self._namespaces, pod.namespace, sign)
+        self._queries.count(node, pod, sign)
+        if pod.terms is not None:
+            self._repelling.count(node, pod.terms.anti_affinity, sign)
+            self._attracting.count(node, (*pod.terms.affinity, *pod.terms.preferred), sign)
+        for claim in pod.claims:
+            users = self._claim_users.setdefault((pod.namespace, claim), {})
+            tally(users, pod.key, sign)
+            if not users:
+                del self._claim_users[pod.namespace, claim]
 
     def _count_node(self, info: NodeInfo, sign: int) -> None:
-        self.domains.clear()
-        _tally(self.zone_sizes, info.zone, sign)
-        for owner, count in info.owners.items():
-            _tally(self.zone_pods, (owner, info.zone), sign * count)
+        for rule, (key, counts_node) in self._domain_rules.items():
+            if counts_node(info):
+                tally(self.domains[rule], info.labels[key], sign)
+        tally(self.zone_sizes, info.zone, sign)
+        for pod in info.pods.values():
+            self._count_pod(pod, sign)
         for name in info.images:
             self.image_nodes[name] = self.image_nodes.get(name, 0) + sign
 
@@ -405,7 +452,23 @@ class Snapshot:
             self._all.pop(info.name, None)
 
 
-def _tally(counts: dict[Any, int], key: Any, more: int) -> None:
-    counts[key] = counts.get(key, 0) + more
-    if not counts[key]:
-        del counts[key]
+def _counts_alike(old: Object, new: Object) -> bool:
+    """Returns whether two versions of a pod have the same PodInfo, as after most changes of the status."""
+    before, after = old["metadata"], new["metadata"]
+    return (
+        all(before.get(name) == after.get(name) for name in ("uid", "labels", "ownerReferences", "deletionTimestamp"))
+        and old.get("spec") == new.get("spec")
+        and not _is_resized(old, new)
+    )
+
+
+def _has_desired_resources(pod: Object) -> bool:
+    actual = views.actual_resources(pod)
+    return not actual or actual.items() <= views.desired_resources(pod).items()
+
+
+def _is_resized(old: Object, new: Object) -> bool:
+    """Returns whether the pod reserves other amounts than before."""
+    if old.get("spec") == new.get("spec") and _has_desired_resources(old) and _has_desired_resources(new):
+        return False
+    return views.reserved_requests(old) != views.reserved_requests(new)

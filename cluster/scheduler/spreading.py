@@ -6,18 +6,19 @@ With DoNotSchedule a constraint is a filter, with ScheduleAnyway a score (Kubern
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Sequence, Sized
+from collections.abc import Iterable, Mapping, Sequence, Sized
 from dataclasses import dataclass, field
 
 from cluster.api import views
 from cluster.api.selectors import Selector
 from cluster.api.views import Object
+from cluster.scheduler._domain_counts import Query, WithEmptyDomains
 from cluster.scheduler.filters import FITS, SPREAD, Reasons
-from cluster.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
+from cluster.scheduler.snapshot import _MAX_DOMAIN_LISTS, NodeInfo, PodInfo, Snapshot
 from cluster.scheduler.terms import with_label_keys
 
 SPREAD_LABEL: Reasons = ("node(s) didn't match pod topology spread constraints (missing required label)",)
-MAX_DOMAIN_LISTS = 64
+MAX_DOMAIN_LISTS = _MAX_DOMAIN_LISTS
 DEFAULT_NODE_SKEW, DEFAULT_ZONE_SKEW = 3, 5
 """maxSkew of the constraints, ScheduleAnyway, for pods that have none (Kubernetes: defaultingType System)."""
 
@@ -71,7 +72,7 @@ class Spread:
     max_skew: int
     self_match: int
     """1 if the pod itself matches."""
-    counts: dict[str, int] = field(default_factory=dict)
+    counts: Mapping[str, int] = field(default_factory=dict)
     min_match: int = 0
 
     def check(self, node: NodeInfo) -> Reasons:
@@ -94,27 +95,24 @@ def required_spreads(pod: PodInfo, snapshot: Snapshot) -> list[Spread]:
 
 
 def _required(constraint: Constraint, among: Sequence[Constraint], pod: PodInfo, snapshot: Snapshot) -> Spread:
-    def counted(nodes: Iterable[NodeInfo]) -> list[NodeInfo]:
-        return [node for node in _with_labels(among, nodes) if constraint.counts_node(pod, node)]
-
-    key = (
-        pod.static_filter_key,
-        constraint.key,
-        constraint.honor_affinity,
-        constraint.honor_taints,
-        *(c.key for c in among),
-    )
-    if key not in snapshot.domains:
-        if len(snapshot.domains) >= MAX_DOMAIN_LISTS:
-            snapshot.domains.clear()
-        snapshot.domains[key] = {node.labels[constraint.key]: 0 for node in counted(snapshot.nodes.values())}
+    query = _query(constraint, among, pod)
+    assert query.counts_node is not None
+    domains = snapshot._domains_of((query.key, query.nodes), query.key, query.counts_node)
+    found = snapshot._pods_by_domain(query)
+    has_minimum = len(found.pods) == len(domains) >= constraint.min_domains
     self_match = 1 if constraint.selector.matches(pod.labels) else 0
-    spread = Spread(constraint.key, constraint.max_skew, self_match, snapshot.domains[key].copy())
-    for node in counted(constraint.occupied(snapshot).values()):
-        spread.counts[node.labels[constraint.key]] += constraint.count(pod, node)
-    enough = len(spread.counts) >= constraint.min_domains
-    spread.min_match = min(spread.counts.values(), default=0) if enough else 0
-    return spread
+    counts = WithEmptyDomains(found.pods, domains)
+    return Spread(constraint.key, constraint.max_skew, self_match, counts, min(found.sizes) if has_minimum else 0)
+
+
+def _query(constraint: Constraint, among: Sequence[Constraint], pod: PodInfo) -> Query:
+    keys = frozenset(each.key for each in among)
+
+    def counts_node(node: NodeInfo) -> bool:
+        return node.labels.keys() >= keys and constraint.counts_node(pod, node)
+
+    nodes = (pod.static_filter_key, constraint.honor_affinity, constraint.honor_taints, keys)
+    return Query(constraint.selector, frozenset((pod.namespace,)), constraint.key, False, nodes, counts_node)
 
 
 def preferred_spread(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int] | None:
@@ -125,11 +123,9 @@ def preferred_spread(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot
     eligible = {node.name for node in _with_labels(constraints, nodes)}
     rated = [0.0] * len(nodes)
     for constraint in constraints:
-        domains = dict.fromkeys((node.labels[constraint.key] for node in nodes if node.name in eligible), 0)
-        for node in _with_labels(constraints, constraint.occupied(snapshot).values()):
-            value = node.labels[constraint.key]
-            if value in domains and constraint.counts_node(pod, node):
-                domains[value] += constraint.count(pod, node)
+        pods = snapshot._pods_by_domain(_query(constraint, constraints, pod)).pods
+        values = (node.labels[constraint.key] for node in nodes if node.name in eligible)
+        domains = {value: pods.get(value, 0) for value in values}
         _add(rated, [domains.get(node.labels.get(constraint.key, "")) for node in nodes], domains, constraint.max_skew)
     return _normalized([total if node.name in eligible else None for node, total in zip(nodes, rated, strict=True)])
 
@@ -142,11 +138,15 @@ def default_spread(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) 
     if not any(zones.values()):
         return None
     zones.pop("", None)
-    rated = [0.0] * len(nodes)
-    _add(rated, [node.owners.get(pod.owner, 0) for node in nodes], nodes, DEFAULT_NODE_SKEW)
+    # Most nodes are alike in both counts, so each pair is rated once.
+    pairs = [(node.owners.get(pod.owner, 0), node.zone) for node in nodes]
+    distinct = list(dict.fromkeys(pairs))
+    rated = [0.0] * len(distinct)
+    _add(rated, [count for count, _ in distinct], nodes, DEFAULT_NODE_SKEW)
     if zones:
-        _add(rated, [zones.get(node.zone) for node in nodes], {node.zone for node in nodes}, DEFAULT_ZONE_SKEW)
-    return _normalized(rated)
+        _add(rated, [zones.get(zone) for _, zone in distinct], {zone for _, zone in distinct}, DEFAULT_ZONE_SKEW)
+    scores = dict(zip(distinct, _normalized(rated), strict=True))
+    return [scores[pair] for pair in pairs]
 
 
 def _add(rated: list[float], counts: Sequence[int | None], domains: Sized, max_skew: int) -> None:
@@ -166,4 +166,5 @@ def _normalized(rated: Sequence[float | None]) -> list[int]:
 
 
 def _with_labels(constraints: Sequence[Constraint], nodes: Iterable[NodeInfo]) -> list[NodeInfo]:
-    return [node for node in nodes if all(constraint.key in node.labels for constraint in constraints)]
+    keys = {constraint.key for constraint in constraints}
+    return [node for node in nodes if node.labels.keys() >= keys]

@@ -7,7 +7,7 @@ choice is kept as a reservation, so that no other pod gets the same volume, or a
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -25,7 +25,7 @@ from cluster.api.core.volume_views import (
 from cluster.api.views import Object
 from cluster.scheduler.filters import FITS, VOLUME_IN_USE, Reasons
 from cluster.scheduler.reservations import VolumePlan
-from cluster.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
+from cluster.scheduler.snapshot import NodeInfo, ObjectReader, PodInfo, Snapshot
 
 CLAIM, VOLUME, CLASS = KINDS = ("PersistentVolumeClaim", "PersistentVolume", "StorageClass")
 UNBOUND = "pod has unbound immediate PersistentVolumeClaims"
@@ -83,7 +83,7 @@ class PodVolumes:
 
     def _free(self, claim: str, taken: Mapping[str, str]) -> Iterator[Object]:
         own = claim in taken.values()
-        for volume in self.snapshot.objects.list(VOLUME):
+        for volume in _unclaimed(self.snapshot.objects, claim):
             holder = taken.get(meta.name_of(volume))
             if holder == claim or (holder is None and not own):
                 yield volume
@@ -94,6 +94,19 @@ class PodVolumes:
             return False
         allowed = found.get("allowedTopologies")
         return not allowed or any(_topology_matches(term, node) for term in allowed)
+
+
+def _unclaimed(objects: ObjectReader, claim: str) -> Sequence[Object]:
+    """Returns the volumes without a claim or with this one, and maybe some more, in the order of all volumes."""
+    by_index = getattr(objects, "by_index", None)  # the scheduler's cache has it, and the lists of `explain` do not
+    found: Sequence[Object] = (
+        by_index(VOLUME, _claim_name, "", meta.split_key(claim)[1]) if by_index else objects.list(VOLUME)
+    )
+    return found
+
+
+def _claim_name(volume: Object) -> tuple[str]:
+    return ((volume["spec"].get("claimRef") or {}).get("name") or "",)
 
 
 def _topology_matches(term: Object, node: NodeInfo) -> bool:
@@ -119,7 +132,7 @@ def volumes_of(pod: PodInfo, snapshot: Snapshot) -> PodVolumes | str | None:
             )
         if why := _refusal(claim, pod, use.ephemeral):
             return why
-        in_use = in_use or (_for_one_pod(claim) and _used_by_another(use.claim, pod, snapshot.nodes.values()))
+        in_use = in_use or (_for_one_pod(claim) and _used_by_another(use.claim, pod, snapshot))
         if is_bound(claim):
             bound.append(snapshot.objects.get(VOLUME, "", claim["spec"]["volumeName"]))
         elif _waits(claim, snapshot):
@@ -155,6 +168,5 @@ def _for_one_pod(claim: Object) -> bool:
     return "ReadWriteOncePod" in ((claim.get("spec") or {}).get("accessModes") or ())
 
 
-def _used_by_another(claim: str, pod: PodInfo, nodes: Iterable[NodeInfo]) -> bool:
-    others = (other for node in nodes for other in node.pods.values())
-    return any(claim in other.claims and other.namespace == pod.namespace and other.key != pod.key for other in others)
+def _used_by_another(claim: str, pod: PodInfo, snapshot: Snapshot) -> bool:
+    return any(key != pod.key for key in snapshot._claim_users.get((pod.namespace, claim), ()))

@@ -7,8 +7,10 @@ import pytest
 
 from cluster._admin.packs import with_packs
 from cluster.api.selectors import Selector, parse_field_selector
+from cluster.apiserver.auth.node_authorizer import NodeAuthorizer
+from cluster.apiserver.registry import service_allocator
 from cluster.apiserver.storage.broadcaster import CacheWatcher, Codec, WatchBroadcaster
-from cluster.apiserver.storage.watch_cache import Selection, StoreEvent, WatchCache
+from cluster.apiserver.storage.watch_cache import Selection, StoreEvent, VersionedObject, WatchCache
 from cluster.client.election import Candidate
 from cluster.client.workload import TimeSlice, lease_stretch
 from cluster.errors import StatusError
@@ -53,6 +55,52 @@ def test_a_decision_looks_at_no_more_among_1000_nodes_than_among_100(spec):
         return len(nodes) + len(pods)
 
     assert 0 < looks(1000) <= 1.02 * looks(100)
+
+
+@pytest.mark.parametrize("spec", ["apart", "spread", "strict", "near"])
+def test_a_decision_reads_no_more_among_600_pods_that_its_rules_select_than_among_60(spec):
+    def looks(size):
+        snapshot = Snapshot()
+        for i in range(8):
+            snapshot.set_node(node(f"n{i}", pods="1000"))
+        for i in range(size):
+            snapshot.set_pod(pod(f"p{i}", nodeName=f"n{i % 4}", labels={"app": "few"}, **rules))
+            own = {**TERM, "labelSelector": {"matchLabels": {"app": f"other-{i}"}}}
+            snapshot.set_pod(pod(f"q{i}", nodeName="n0", affinity={"podAntiAffinity": {REQUIRED: [own]}}))
+        cycle, wanted = SchedulingCycle(snapshot, Random(0)), PodInfo.of(pod("new", labels={"app": "few"}, **rules))
+        cycle.schedule(wanted)  # the first pod of a kind counts the others
+        with pytest.MonkeyPatch.context() as patch:
+            pods = calls(patch, PodInfo, "__getattribute__")
+            snapshot.assume(wanted, cycle.schedule(wanted).node)
+        return len(pods)
+
+    rules = SPECS.get(spec) or {"affinity": {"podAffinity": {REQUIRED: [TERM]}}}
+    assert 0 < looks(300) == looks(30)
+
+
+def test_the_node_authorizer_and_the_service_allocator_read_only_what_concerns_them(monkeypatch):
+    def write(kind, name, spec):
+        obj = {"kind": kind, "metadata": {"name": name, "namespace": "x"}, "spec": spec} if spec else None
+        cache.apply(cache.revision + 1, [StoreEvent(kind, f"x/{name}", cache.revision + 1, obj)])
+
+    cache, rng = WatchCache(["Pod", "Service"], 3), Random(0)
+    authorizer, allocator = NodeAuthorizer(cache), service_allocator.ServiceAllocator(None, cache, None, None)
+    for step in range(200):
+        write("Pod", f"p{step}", {"nodeName": f"n{step}"})
+        write("Service", f"s{rng.randrange(40)}", rng.random() < 0.8 and {"clusterIP": f"10.0.0.{rng.randrange(50)}"})
+        if step % 50 == 49:
+            cache.reset(cache.revision - 1, [])
+        if rng.random() < 0.4:
+            held = {key for stored in cache.objects("Service") for key in service_allocator.allocation_keys(stored.obj)}
+            assert allocator._all_held() == held
+    for step in range(50):
+        write("Pod", f"p{step}", {"nodeName": f"n{step}"})
+        write("Service", f"s{step}", {"clusterIP": f"10.0.0.{step}"})
+        with monkeypatch.context() as patch:
+            read = calls(patch, VersionedObject, "__getattribute__")
+            allocator._all_held()
+            assert authorizer._names(f"n{step}")["pods"] == {f"x/p{step}"}
+        assert len(read) <= 5
 
 
 def test_the_sums_by_zone_follow_every_change():

@@ -10,9 +10,11 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from cluster.api._pod_references import objects_used_by as objects_used_by
+from cluster.api.selectors import FieldRequirement, FieldSelector
 from cluster.apiserver.auth.attributes import NODE, NODES, Attributes, PolicyRule, UserInfo
 from cluster.apiserver.auth.defaultroles import NODE_RULES
 from cluster.apiserver.auth.rbac import ObjectSource, parse_rule
+from cluster.apiserver.storage.watch_cache import Selection, WatchCache
 
 Object = dict[str, Any]
 RULES = tuple(map(parse_rule, NODE_RULES))
@@ -101,7 +103,8 @@ class NodeAuthorizer:
 
     def _collect(self, node: str) -> Names:
         found: Names = {}
-        for stored in self._source.objects("Pod"):
+        source, own = self._source, Selection(fields=FieldSelector((FieldRequirement("spec.nodeName", True, node),)))
+        for stored in source.list("Pod", own) if isinstance(source, WatchCache) else source.objects("Pod"):
             pod = stored.obj
             if (pod.get("spec") or {}).get("nodeName") == node:
                 namespace = pod["metadata"]["namespace"]

@@ -5,7 +5,9 @@ Service, so that two apiservers cannot allocate one address twice."""
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterable
+from contextlib import suppress
 from dataclasses import dataclass
 from ipaddress import IPv4Network, ip_address
 from random import Random
@@ -173,6 +175,9 @@ class ServiceAllocator:
         self._cache = cache
         self._cacher = cacher
         self._ranges = ranges
+        self._held: Counter[str] = Counter()
+        """The keys that the cached Services held at the revision `_held_at`."""
+        self._held_at = self._reset_at = -1
 
     def allocate(self, kind: Kind, outcome: PreparedWrite, old: Object | None, taken: set[str]) -> PreparedWrite:
         """The outcome with allocations. `taken`: those that others hold, which the first call fills from the cache."""
@@ -182,13 +187,29 @@ class ServiceAllocator:
         if outcome.remove:
             return PreparedWrite(outcome.obj, True, (), held)
         if not taken:
-            others = (stored.obj for stored in self._cache.objects("Service"))
-            taken.update(claim for service in others for claim in allocation_keys(service))
+            taken.update(self._all_held())
             taken.difference_update(held)
         obj = allocate(outcome.obj, taken, self._ranges, self._host.rng)
         wanted = allocation_keys(obj)
         claims = tuple(claim for claim in wanted if claim not in held)
         return PreparedWrite(obj, False, claims, tuple(claim for claim in held if claim not in wanted))
+
+    def _all_held(self) -> Iterable[str]:
+        """Returns the keys that the cached Services hold, and reads only those that changed since the last call."""
+        cache, changes = self._cache, None
+        if self._reset_at == cache._reset_revision and self._held_at <= cache.revision:
+            with suppress(StatusError):  # the window no longer has them all
+                changes = cache.since("Service", self._held_at)
+        if changes is None:
+            self._held = Counter(key for stored in cache.objects("Service") for key in allocation_keys(stored.obj))
+        for change in changes or ():
+            self._held.update(allocation_keys(change.new.obj if change.new else None))
+            for key in allocation_keys(change.old.obj if change.old else None):
+                self._held[key] -= 1
+                if not self._held[key]:
+                    del self._held[key]
+        self._held_at, self._reset_at = cache.revision, cache._reset_revision
+        return self._held.keys()
 
     def exclude_lost_claims(self, requested: Object, chosen: Object, lost: tuple[str, ...], taken: set[str]) -> None:
         """Other Services hold `lost`: choose again without them. Invalid if `requested` names one of them."""

@@ -7,6 +7,7 @@ import builtins
 from collections.abc import Callable, Hashable, Mapping
 from contextlib import suppress
 from functools import partial
+from typing import Any
 
 from cluster.backoff import Backoff
 from cluster.client.cache import Cache, IndexFunc
@@ -100,6 +101,10 @@ class BothSides:
     def count_by_index(self, kind: str, index: IndexFunc, *values: Hashable) -> int:
         side, kind = self.side(kind)
         return side.cache.count_by_index(kind, index, *values)
+
+    def _count_by_value(self, kind: str, index: IndexFunc) -> dict[Any, int]:
+        side, kind = self.side(kind)
+        return side.cache._count_by_value(kind, index)
 
     def owned_by(self, uid: str, kind: str) -> builtins.list[Object]:
         side, kind = self.side(kind)

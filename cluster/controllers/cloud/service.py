@@ -18,7 +18,11 @@ def keys(view: View, kind: str, old: Object | None, new: Object | None) -> Itera
     if kind == "Service":
         yield meta.key_of(new or old or {})
     elif fields_changed(old, new, "metadata.labels", "metadata.deletionTimestamp", "status.addresses"):
-        yield from (meta.key_of(service) for service in view.list("Service") if _wants_balancer(service))
+        yield from map(meta.key_of, view.by_index("Service", _balanced, True))
+
+
+def _balanced(service: Object) -> tuple[bool]:
+    return (_wants_balancer(service),)
 
 
 def reconcile(view: View, key: str, context: Context) -> Plan:

@@ -8,7 +8,8 @@ from random import Random
 from cluster.api import meta
 from cluster.api.selectors import parse_label_selector
 from cluster.client.informer import InformerSet
-from cluster.controllers import indexes, manager, podgc
+from cluster.controllers import endpoints, indexes, manager, nodelifecycle, podgc
+from cluster.controllers.endpointslice_hints import TOPOLOGY_MODE
 from cluster.controllers.plan import DONE
 from tests.cluster.apiserver.cluster import TIMING, simulate
 from tests.cluster.controllers.objects import ctx, make, node, owned, pod, template, view, workload
@@ -31,6 +32,7 @@ def share(number):
         user,
         pod(f"orphan-{name}", name, labels=labels),
         make("Service", name, {"selector": labels, "ports": [{"port": 80, "targetPort": 80}]}),
+        make("Service", f"{name}-near", {"selector": labels}, annotations={TOPOLOGY_MODE: "Auto"}),
         make("PodDisruptionBudget", name, {"selector": selector, "minAvailable": 1}),
         make("PersistentVolumeClaim", name, {"resources": {"requests": {"storage": "1"}}}),
         volume,
@@ -85,6 +87,42 @@ def test_indexes_follow_changes():
         for selector in selectors:
             wanted = [p for p in cache.list("Pod", "s") if selector.matches(meta.labels_of(p))]
             assert indexes.selected(cache, "Pod", "s", selector) == wanted
+
+
+def test_a_pod_finds_its_services_without_those_that_only_share_a_label():
+    rng = Random(0)
+
+    def labels():
+        return {key: rng.choice("xy") for key in "abc" if rng.random() < 0.6}
+
+    cache = view(*(make("Service", f"s{i}", {"selector": labels()}) for i in range(60)))
+    for _ in range(50):
+        old, new = pod("p", labels=labels()), pod("p", "n", labels=labels())
+        selectors = {meta.key_of(service): service["spec"]["selector"] for service in cache.list("Service")}
+        selecting = [k for k, s in selectors.items() if any(s.items() <= meta.labels_of(p).items() for p in (old, new))]
+        read = cache.objects_read
+        assert list(endpoints.services_of(cache, old, new)) == [key for key in selecting if selectors[key]]
+        assert cache.objects_read - read == len(selecting)
+
+
+def test_the_suspects_among_the_nodes_are_those_that_a_search_finds(seed):
+    rng, memory, now, found = Random(seed), nodelifecycle.NodeHealthMonitor(), 0.0, 0
+    for step in range(600):
+        name, now = rng.choice("abcdefgh"), now + rng.random()
+        match rng.randrange(10):
+            case 0:
+                nodelifecycle.observe(memory, "Node", node(name), None, now)
+            case 1 | 2 | 3:
+                nodelifecycle.observe(memory, "Node", None, node(name, rng.choice(("True", "True", "Unknown"))), now)
+            case 4 if step % 5 == 0:
+                memory._restart_grace(now)
+            case _:
+                memory.record(name, str(step), None, now)
+        if rng.random() < 0.5:
+            ready = [each for each in memory.suspects(6, now) if memory.zones.nodes.get(each, ("", False))[1]]
+            assert sorted(memory._ready_suspects(6, now)) == sorted(ready)
+            found += len(ready)
+    assert found > 100
 
 
 def test_a_resync_goes_in_slices_and_reconciles_a_key_once():
