@@ -46,11 +46,14 @@ def _claim_among(
     deleting, uid = meta.deleting(owner), meta.uid_of(owner)
     owned: list[Object] = []
     actions: list[Action] = []
+    labels, matches = None, False
     for obj in dependents:
         reference = meta.controller_of(obj)
         if reference is None or reference["uid"] != uid:
             continue
-        if selector.matches(meta.labels_of(obj)) and (member is None or member(obj)):
+        if (own := meta.labels_of(obj)) != labels:  # the pods of one template all have the same
+            labels, matches = own, selector.matches(own)
+        if matches and (member is None or member(obj)):
             owned.append(obj)
         elif not deleting and not meta.deleting(obj):
             actions.append(remove_owners(obj, uid))

@@ -32,13 +32,13 @@ def reconcile(view: View, key: str, ctx: Context, kind: str = "ReplicaSet") -> P
     failure = None if meta.deleting(rs) else _failure(rs, active, ctx.failure)
     if failure is not None:
         # The last plan failed: write this to the status first, because this plan may fail at the same action.
-        _write_status(plan, rs, claimed.owned, ctx, failure)
+        _write_status(plan, rs, claimed.owned, active, ctx, failure)
         doing = "creating" if failure[0] == "FailedCreate" else "deleting"
         plan.add(Emit(rs, "Warning", failure[0], f"Error {doing}: {failure[1]}"))
     if not meta.deleting(rs):
         _scale(plan, view, rs, active, ctx)
     if failure is None:
-        _write_status(plan, rs, claimed.owned, ctx, None)
+        _write_status(plan, rs, claimed.owned, active, ctx, None)
     _requeue_when_available(plan, rs, active, ctx.now)
     return plan.build()
 
@@ -145,20 +145,27 @@ def _failure(rs: Object, active: list[Object], failure: Failure | None) -> tuple
 
 
 def _write_status(
-    plan: PlanBuilder, rs: Object, pods: list[Object], ctx: Context, failure: tuple[str, str] | None
+    plan: PlanBuilder,
+    rs: Object,
+    pods: list[Object],
+    active: list[Object],
+    ctx: Context,
+    failure: tuple[str, str] | None,
 ) -> None:
-    old, active = rs.get("status") or {}, [pod for pod in pods if views.is_pod_active(pod)]
+    old, ready = rs.get("status") or {}, [pod for pod in active if views.pod_ready(pod)]
     labels = (rs["spec"]["template"].get("metadata") or {}).get("labels") or {}
     min_ready = rs["spec"].get("minReadySeconds") or 0
+    available = [pod for pod in ready if views.pod_available(pod, min_ready, ctx.now)] if min_ready else ready
     counts = {
         "replicas": len(active),
         "fullyLabeledReplicas": sum(1 for pod in active if labels.items() <= meta.labels_of(pod).items()),
-        "readyReplicas": sum(1 for pod in active if views.pod_ready(pod)),
-        "availableReplicas": sum(1 for pod in active if views.pod_available(pod, min_ready, ctx.now)),
+        "readyReplicas": len(ready),
+        "availableReplicas": len(available),
         "observedGeneration": meta.generation_of(rs),
     }
     if rs["kind"] == "ReplicaSet":
-        counts["terminatingReplicas"] = sum(1 for pod in pods if meta.deleting(pod) and not views.pod_terminal(pod))
+        ending = pods if len(active) < len(pods) else ()
+        counts["terminatingReplicas"] = sum(1 for pod in ending if meta.deleting(pod) and not views.pod_terminal(pod))
     status: dict[str, Any] = {name: n for name, n in counts.items() if n or name in _WRITTEN_IF_ZERO}
     conditions = [c for c in old.get("conditions") or [] if c.get("type") != "ReplicaFailure" or failure]
     if failure:
@@ -173,8 +180,8 @@ def _write_status(
 def _requeue_when_available(plan: PlanBuilder, rs: Object, active: list[Object], now: float) -> None:
     """A ready pod becomes available after minReadySeconds, without any change of an object."""
     min_ready = rs["spec"].get("minReadySeconds") or 0
-    for pod in active:
-        if min_ready and views.pod_ready(pod) and not views.pod_available(pod, min_ready, now):
+    for pod in active if min_ready else ():
+        if views.pod_ready(pod) and not views.pod_available(pod, min_ready, now):
             plan.requeue_in(max(0.0, _ready_since(pod) + min_ready - now))
 
 
