@@ -29,11 +29,12 @@ NAMES = (
     "check",
     "federation",
     "scale",
+    "hunt",
     "soak",
     "idle",
     "day",
 )
-LONG = ("scale", "soak", "idle", "day")
+LONG = ("scale", "hunt", "soak", "idle", "day")
 """Not among `all`: they take many minutes."""
 
 
@@ -55,7 +56,12 @@ def _numbers(_: click.Context, parameter: click.Parameter, value: str) -> tuple[
 @click.option(
     "--clients", callback=_numbers, default="", help="store: numbers of concurrent clients, for example 1,16."
 )
-@click.option("--seconds", type=click.FloatRange(min=0.05), default=None, help="store, api: length of one measurement.")
+@click.option(
+    "--seconds",
+    type=click.FloatRange(min=0.05),
+    default=None,
+    help="store, api: length of one measurement. hunt: CPU for one bug.",
+)
 @click.option(
     "--minutes",
     type=click.FloatRange(min=0.0, min_open=True),
@@ -65,7 +71,7 @@ def _numbers(_: click.Context, parameter: click.Parameter, value: str) -> tuple[
 @out.as_json
 def bench_command(name: str, output: str, **chosen: Any) -> int:
     """Measure NAME: boot, failover, links, traffic, containers, sim, store, api, workloads, dns, ui, memory, check,
-    federation, or all of these; or scale, soak, idle or day, which take longer.
+    federation, or all of these; or scale, hunt, soak, idle or day, which take longer.
 
     Exit status 1 if a bar is missed."""
     if name != "all" and name not in NAMES:
