@@ -128,6 +128,8 @@ class Client:
         self.fence: Fence | None = None
         """Called right before each write: the reason why it must not be sent, or ""."""
         self._recorder: EventRecorder | None = None
+        self._event_delay = 0.0
+        """Seconds for which an Event waits for others that can share its request."""
 
     @property
     def server(self) -> Address:
@@ -151,7 +153,11 @@ class Client:
         """{"kind": "PodList", "metadata": {"resourceVersion", "continue"?, "remainingItemCount"?}, "items": [...]}.
         `namespace`: "" for all."""
         answer = await self._read(kind, "list", namespace=namespace, **_list_body(options))
-        answer["items"] = [unpack(item) for item in answer["items"]]
+        items = answer["items"]
+        while not options.get("limit") and (token := answer["metadata"].get("continue")):  # too long for one message
+            answer = await self._read(kind, "list", namespace=namespace, **{**_list_body(options), "continue": token})
+            items += answer["items"]
+        answer["items"] = [unpack(item) for item in items]
         return answer
 
     async def table(
@@ -291,6 +297,7 @@ class Client:
         the component that it names; "": this host's. An Event that cannot be written is lost, as in Kubernetes."""
         if self._recorder is None:
             self._recorder = EventRecorder(self, self.rpc.host)
+            self._recorder._delay = self._event_delay
         self._recorder.record(about, type, reason, message, source)
 
     # ── requests ─────────────────────────────────────────────────────────────────────────────────────────────

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from cluster.api._service_account import SERVICE_ACCOUNT
+from cluster.api._service_account import SERVICE_ACCOUNT, TOKEN_VOLUME_PREFIX
 from cluster.api.meta import safe_encode, uid_of
 from cluster.apiserver.admission.review import CREATE, Plugin, Review, Sources, maps
 from cluster.errors import StatusError
@@ -17,7 +17,7 @@ Object = dict[str, Any]
 DEFAULT = "default"
 MIRROR = "kubernetes.io/config.mirror"
 PATH = SERVICE_ACCOUNT
-PREFIX = "kube-api-access-"
+PREFIX = TOKEN_VOLUME_PREFIX
 SECONDS = 3607
 """Of a token's life: Kubernetes' number, by which these tokens differ from those that users request."""
 ROOT_CA = "kube-root-ca.crt"

@@ -20,7 +20,7 @@ from typing import Any
 from cluster.api import selectors
 from cluster.api.meta import annotations_of, labels_of, name_of
 from cluster.apiserver.registry.metrics_api import KUBELET_TIMEOUT
-from cluster.apiserver.storage.watch_cache import WatchCache
+from cluster.apiserver.storage.watch_cache import Selection, WatchCache
 from cluster.errors import StatusError
 from cluster.rpc import Request, Rpc
 from cluster.world.host import Clock
@@ -59,10 +59,7 @@ class CustomMetricsApi:
         return {"items": found}
 
     def _select(self, kind: str, namespace: str, wanted: selectors.Selector) -> list[Object]:
-        every = (stored.obj for stored in self._cache.objects(kind))
-        return [
-            obj for obj in every if obj["metadata"].get("namespace") == namespace and wanted.matches(labels_of(obj))
-        ]
+        return [stored.obj for stored in self._cache.list(kind, Selection(namespace, wanted))] if namespace else []
 
     async def _read_object(self, kind: str, namespace: str, name: str, metric: str, labels: str) -> Object:
         stored = self._cache.get(kind, f"{namespace}/{name}")

@@ -11,7 +11,7 @@ from typing import Any
 
 from cluster.api import selectors
 from cluster.api.meta import key_of, name_of, timestamp
-from cluster.apiserver.storage.watch_cache import WatchCache
+from cluster.apiserver.storage.watch_cache import Selection, WatchCache
 from cluster.errors import StatusError
 from cluster.rpc import Rpc
 
@@ -29,12 +29,7 @@ class MetricsApi:
     async def list_metrics(self, kind: str, namespace: str = "", labels: str = "") -> Object:
         """NodeMetricsList or PodMetricsList. `kind`: "Node" or "Pod"; `labels`: a selector. BadRequest for none."""
         wanted = selectors.parse_label_selector(labels)
-        found = {
-            key_of(stored.obj): stored.obj
-            for stored in self._cache.objects(kind)
-            if (not namespace or (stored.obj["metadata"].get("namespace") == namespace))
-            and wanted.matches(stored.obj["metadata"].get("labels") or {})
-        }
+        found = {key_of(stored.obj): stored.obj for stored in self._cache.list(kind, Selection(namespace, wanted))}
         nodes = [name_of(obj) for obj in found.values()] if kind == "Node" else _nodes_of(found.values())
         answers = await self._read_usage(nodes)
         items = _nodes(answers, found) if kind == "Node" else _pods(answers, found)

@@ -27,17 +27,25 @@ from cluster.apiserver.storage.broadcaster import (
     WatchBroadcaster,
     bookmark_object,
     encode_event,
-    encode_item,
 )
 from cluster.apiserver.storage.cacher import Cacher
 from cluster.apiserver.storage.objects import ObjectStorage
-from cluster.apiserver.storage.watch_cache import ListPage, Selection, VersionedObject, WatchCache, parse_token
+from cluster.apiserver.storage.watch_cache import (
+    ListPage,
+    Selection,
+    VersionedObject,
+    WatchCache,
+    _within_bytes,
+    parse_token,
+)
 from cluster.errors import StatusError
 from cluster.wire import pack
 from cluster.world.host import Host
 
 CHUNK = 500
 """Events per message of a watch that starts with all there is."""
+_MESSAGE_BYTES = 16 << 20
+"""A longer list on the bus comes in several messages, which `Client.list` puts together. One message has 64 MB."""
 PARTLY_COMPUTED = ("APIService", "ServiceCIDR", "IPAddress")
 """Users' objects of these kinds are stored; the server's own are computed."""
 INITIAL_END = "k8s.io/initial-events-end"
@@ -141,11 +149,13 @@ class ReadVerbs:
 
     async def list(self, kind: Kind, call: Call) -> dict[str, Any]:
         page = await self.page(kind, call)
+        if not call.args.number("limit"):
+            page = _within_bytes(page, _MESSAGE_BYTES)
         return {
             "kind": kind.kind + "List",
             "apiVersion": kind.api_version,
             "metadata": list_metadata(page),
-            "items": [encode_item(PACKED, stored) for stored in page.items],
+            "items": [stored._packed() for stored in page.items],
         }
 
     async def table(self, kind: Kind, call: Call) -> dict[str, Any]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
@@ -89,7 +89,7 @@ class ObjectStorage:
             if self._sent_bytes > MAX_SENT_BYTES:  # of writes that have failed
                 self._sent, self._sent_bytes = {}, 0
             stored = {**obj, "metadata": stored_metadata(obj)}
-            self._sent[key] = value, StoreEvent(write.kind.key, write.key, 0, stored, size=len(value))
+            self._sent[key] = value, StoreEvent(write.kind.key, write.key, 0, stored, "", "", len(value), _plain(value))
             self._sent_bytes += len(value)
         return Put(key, value)
 
@@ -154,19 +154,18 @@ class ObjectStorage:
         unchanged = Compare(kv.key, "mod", "=", kv.mod_revision)
         return (await self.store.txn([unchanged], [Delete(kv.key)], [], timeout=timeout)).succeeded
 
-    async def load(self, timeout: float) -> tuple[int, list[StoreEvent]]:
-        """All objects as of one revision, linearizable: (revision, objects)."""
+    async def load(self, timeout: float) -> tuple[int, Iterator[StoreEvent]]:
+        """Returns a revision and all objects as of that, linearizable. Each object is decoded when it is taken."""
         start, end = REGISTRY, prefix_end(REGISTRY)
-        revision, objects = 0, list[StoreEvent]()
+        revision, kvs = 0, list[KeyValue]()
         try:
             while True:
                 page = await self.store.range(start, end, revision=revision, limit=PAGE, timeout=timeout)
                 revision = revision or page.revision
-                for kv in page.kvs:
-                    if arrived := decode(kv.key, kv.value, kv.mod_revision, self.encryption_keys):
-                        objects.append(arrived)
+                kvs += page.kvs
                 if not page.more:
-                    return revision, objects
+                    keys = self.encryption_keys
+                    return revision, filter(None, (decode(kv.key, kv.value, kv.mod_revision, keys) for kv in kvs))
                 start = page.kvs[-1].key + b"\0"
         except StatusError as error:
             raise _translated(error, write=False) from None
@@ -214,7 +213,12 @@ def decode(
         return StoreEvent(kind.key, name, revision, None, unreadable=str(error))
     if type(obj) is not dict or type(obj.get("metadata")) is not dict:
         return None
-    return StoreEvent(kind.key, name, revision, obj, size=len(value))
+    return StoreEvent(kind.key, name, revision, obj, "", "", len(value), _plain(value))
+
+
+def _plain(value: bytes) -> bytes:
+    """Returns the value if it is not encrypted, and else no bytes."""
+    return b"" if value.startswith(ENCRYPTED_PREFIX) else value
 
 
 def _decrypt(key: bytes, value: bytes, encryption_keys: EncryptionKeys | None) -> bytes:

@@ -1,6 +1,7 @@
 """The watch cache: all objects as of one revision of the store, and the last changes of each kind.
 
-Objects are shared by all readers and never modified.
+Objects are shared by all readers and never modified. Of the kinds that have thousands of objects, only those that were
+used last stay decoded. The others are kept as the store's bytes, which take a fifth of the memory.
 
     Rule 1: the cache has everything up to `revision`, which only `reset` can decrease.
     Rule 2: a kind's window has every change after its `oldest_revision`; reads from before it get Expired.
@@ -11,8 +12,9 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right, insort
 from collections import deque
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import lru_cache
 from operator import attrgetter
 from typing import Any, NamedTuple
 
@@ -20,23 +22,73 @@ from cluster.api.meta import labels_of
 from cluster.api.selectors import EVERYTHING, FieldSelector, Selector
 from cluster.api.views import pod_node
 from cluster.apiserver.errors import bad_request, page_expired, too_old, unreadable
+from cluster.wire import pack, unpack
 
 Object = dict[str, Any]
 
 WINDOW_BYTES = 16 << 20
+_NUMEROUS_KINDS = frozenset({"Pod", "Event", "Node", "Lease"})
+"""The kinds whose objects are kept as bytes. No request that is frequent may go through all objects of one of them."""
+_DECODED = 256
+"""The versions of such a kind that stay decoded, and the changes of any kind that keep their encoded events."""
+_MAX_LABEL_SETS = 4096
+_NOT_TEXT = ("", "true", "false")
+"""A field selector matches these values also where the object has no such string."""
 
 
 class VersionedObject:
     """One version of an object, with its resourceVersion, and in encoded forms once they are used."""
 
-    __slots__ = ("encoded", "obj", "revision", "size")
+    __slots__ = ("_data", "_key", "_labels", "_obj", "_recent", "encoded", "revision", "size")
+
+    _data: bytes
+    _key: str
+    _labels: Mapping[str, str]
 
     def __init__(self, obj: Object, revision: int, size: int = 0) -> None:
         """`obj` as it was stored, without resourceVersion; it is not changed. `size`: its bytes in the store."""
         self.size = size
-        self.obj: Object = {**obj, "metadata": {**obj["metadata"], "resourceVersion": str(revision)}}
+        self._obj: Object | None = {**obj, "metadata": {**obj["metadata"], "resourceVersion": str(revision)}}
+        self._recent: _RecentVersions | None = None
         self.revision = revision
         self.encoded: dict[str, bytes] = {}
+
+    @property
+    def obj(self) -> Object:
+        obj = self._obj
+        if obj is None:
+            assert self._recent is not None
+            obj = self._obj = unpack(self._data)
+            obj["metadata"]["resourceVersion"] = str(self.revision)
+            self._recent.add(self)
+        return obj
+
+    def _packed(self) -> bytes:
+        """Returns the object as an item of a list on the bus."""
+        found = self.encoded.get("msgpack")
+        if found is None:
+            found = self.encoded["msgpack"] = pack(self.obj)
+            if self._recent is not None:
+                self._data = found  # it decodes to the same object, so one copy serves both purposes
+        return found
+
+
+class _RecentVersions:
+    """The decoded versions of one kind. The one that was decoded first makes room for a new one."""
+
+    def __init__(self) -> None:
+        self._versions: deque[VersionedObject] = deque()
+        self._label_sets: dict[bytes, Mapping[str, str]] = {}
+
+    def add(self, stored: VersionedObject) -> None:
+        self._versions.append(stored)
+        if len(self._versions) > _DECODED:
+            oldest = self._versions.popleft()
+            labels = labels_of(oldest.obj)
+            if len(self._label_sets) >= _MAX_LABEL_SETS:
+                self._label_sets.clear()
+            oldest._labels = self._label_sets.setdefault(pack(labels), labels)
+            oldest._obj = None
 
 
 class WatchCacheEvent:
@@ -81,6 +133,22 @@ class Selection:
             and (self.fields.everything or self.fields.matches(obj))
         )
 
+    def _selects(self, stored: VersionedObject) -> bool:
+        """Returns the same as `matches`, and decodes the object only if its labels and bytes leave the answer open."""
+        if stored._obj is not None:
+            return self.matches(stored._obj)
+        if self.namespace and not stored._key.startswith(self.namespace + "/"):
+            return False
+        if not (self.labels.everything or self.labels.matches(stored._labels)):
+            return False
+        is_open = False
+        for wanted in self.fields.requirements:
+            if wanted.value in _NOT_TEXT or _packed_text(wanted.value) in stored._data:
+                is_open = True
+            elif wanted.equal:
+                return False
+        return not is_open or self.fields.matches(stored.obj)
+
     @property
     def has_selectors(self) -> bool:
         """Whether there is any selector."""
@@ -89,11 +157,16 @@ class Selection:
     def event_type(self, change: WatchCacheEvent) -> str:
         """The event type for a watch with this selection, "" for none: an object that begins to match is ADDED, one
         that ceases to match is DELETED."""
-        before = change.old is not None and self.matches(change.old.obj)
-        after = change.new is not None and self.matches(change.new.obj)
+        before = change.old is not None and self._selects(change.old)
+        after = change.new is not None and self._selects(change.new)
         if after:
             return "MODIFIED" if before else "ADDED"
         return "DELETED" if before else ""
+
+
+@lru_cache(maxsize=256)
+def _packed_text(text: str) -> bytes:
+    return pack(text.encode(errors="replace").decode())
 
 
 class ListPage(NamedTuple):
@@ -117,6 +190,14 @@ class _KindCache:
     """Key -> the reason why the object cannot be read."""
     by_node: dict[str, set[str]] | None = None
     """Keys by spec.nodeName, from the first list on that selects one."""
+    recent: _RecentVersions = field(default_factory=_RecentVersions)
+
+    def version_of(self, arrived: StoreEvent, obj: Object) -> VersionedObject:
+        stored = VersionedObject(obj, arrived.revision, arrived.size)
+        if arrived.data and arrived.kind in _NUMEROUS_KINDS and not arrived.resource:
+            stored._key, stored._data, stored._recent = arrived.key, arrived.data, self.recent
+            self.recent.add(stored)
+        return stored
 
     def on_node(self, node: str) -> list[str]:
         if self.by_node is None:
@@ -145,6 +226,8 @@ class StoreEvent(NamedTuple):
     unreadable: str = ""
     """The reason why the object cannot be read; then `obj` is None as well."""
     size: int = 0
+    data: bytes = b""
+    """The object as msgpack, if the store has it in that form."""
 
 
 class WatchCache:
@@ -173,7 +256,7 @@ class WatchCache:
                 self._kind_cache(self.kind_of(arrived)).unreadable[arrived.key] = arrived.unreadable
             elif arrived.obj is not None:
                 cached = self._kind_cache(self.kind_of(arrived))
-                cached.objects[arrived.key] = VersionedObject(arrived.obj, arrived.revision, arrived.size)
+                cached.objects[arrived.key] = cached.version_of(arrived, arrived.obj)
         for cached in self._kind_caches.values():
             cached.keys = sorted(cached.objects)
         self.revision = revision
@@ -182,7 +265,7 @@ class WatchCache:
         """Take in the store's next events, all up to `revision`. The resulting changes."""
         changes = []
         for arrived in events:
-            kind, (_, key, at, obj, _, unreadable, size) = self.kind_of(arrived), arrived
+            kind, (_, key, at, obj, _, unreadable, _, _) = self.kind_of(arrived), arrived
             cached = self._kind_cache(kind)
             if unreadable or cached.unreadable:
                 if not self._note_readable(cached, key, at, unreadable):
@@ -190,7 +273,7 @@ class WatchCache:
             old = cached.objects.get(key)
             if at <= self.revision or (old is None and obj is None):
                 continue
-            new = None if obj is None else VersionedObject(obj, at, size)
+            new = None if obj is None else cached.version_of(arrived, obj)
             if new is None:
                 del cached.objects[key]
                 del cached.keys[bisect_left(cached.keys, key)]
@@ -203,6 +286,9 @@ class WatchCache:
             cached.index(key, old, new)
             cached.window.append(change)
             cached.window_bytes += change.size
+            if len(cached.window) > _DECODED:  # the watches have that one, and few will ask for it again
+                sent = cached.window[-_DECODED - 1]
+                sent.encoded, sent._last = {}, None
             while cached.window_bytes > self._window_bytes or (
                 len(cached.window) > self._window and cached.window[0].time <= now - self._window_seconds
             ):
@@ -282,7 +368,7 @@ class WatchCache:
     def list(self, kind: str, selection: Selection) -> Sequence[VersionedObject]:
         """The selected objects, sorted by key."""
         cached = self._kind_cache(kind)
-        keys, objects, matches = cached.keys, cached.objects, selection.matches
+        keys, objects, selects = cached.keys, cached.objects, selection._selects
         if kind == "Pod" and (node := selection.fields.exact("spec.nodeName")):
             keys = cached.on_node(node)
         elif kind == "Node" and (name := selection.fields.exact("metadata.name")):
@@ -291,7 +377,7 @@ class WatchCache:
         if not selection.has_selectors:
             return [objects[keys[place]] for place in places]
         # No intermediate list of all objects: those of a thousand watches would fragment the heap.
-        return [stored for place in places if matches((stored := objects[keys[place]]).obj)]
+        return [stored for place in places if selects(stored := objects[keys[place]])]
 
     def page(self, kind: str, selection: Selection, limit: int, token: str = "") -> ListPage:
         """At most `limit` selected objects (0: all), from the snapshot of the first page. Expired when the window no
@@ -301,8 +387,7 @@ class WatchCache:
             return _cut(self.revision, items, limit, selection)
         revision, after = parse_token(token)
         items = self._snapshot(kind, revision, selection)
-        keys = [stored_key(stored) for stored in items]
-        return _cut(revision, items[bisect_right(keys, after) :], limit, selection)
+        return _cut(revision, items[bisect_right(items, after, key=stored_key) :], limit, selection)
 
     def since(self, kind: str, revision: int) -> Sequence[WatchCacheEvent]:
         """All changes after `revision`, in order. Expired when the window does not have all of them."""
@@ -334,10 +419,12 @@ class WatchCache:
             return self.list(kind, selection)
         then = {key: stored for key, stored in cached.objects.items() if key not in undone}
         then.update({key: stored for key, stored in undone.items() if stored is not None})
-        return [then[key] for key in sorted(then) if selection.matches(then[key].obj)]
+        return [then[key] for key in sorted(then) if selection._selects(then[key])]
 
 
 def stored_key(stored: VersionedObject) -> str:
+    if stored._recent is not None:
+        return stored._key
     meta = stored.obj["metadata"]
     namespace = meta.get("namespace")
     return f"{namespace}/{meta['name']}" if namespace else str(meta["name"])
@@ -354,6 +441,15 @@ def _cut(revision: int, items: Sequence[VersionedObject], limit: int, selection:
     page = items[:limit]
     remaining = None if selection.has_selectors else len(items) - limit
     return ListPage(revision, page, f"{revision}:{stored_key(page[-1])}", remaining)
+
+
+def _within_bytes(page: ListPage, most: int) -> ListPage:
+    """Returns the beginning of a page that has about `most` bytes in the store, with the token of the rest."""
+    for count, stored in enumerate(page.items[:-1], 1):
+        most -= stored.size
+        if most <= 0:
+            return ListPage(page.revision, page.items[:count], f"{page.revision}:{stored_key(stored)}")
+    return page
 
 
 def parse_token(token: str) -> tuple[int, str]:
