@@ -59,6 +59,9 @@ class Config:
     """Seconds between two notes of the log's position in the journal (0: none)."""
     keep_bytes: int = 32 << 20
     """Fewer than `keep_revisions` stay readable if their old versions have more bytes than about this (0: no limit)."""
+    snapshot_share: float = 1.0
+    """The part of the last snapshot's size that counts for `snapshot_bytes`. A smaller one keeps less log in memory,
+    and saves a large state more often."""
 
     def __post_init__(self) -> None:
         checks = (
@@ -69,6 +72,7 @@ class Config:
             (self.keepalive > 0, "keepalive", "more than 0 s"),
             (self.snapshot_entries > 0, "snapshot_entries", "more than 0"),
             (self.snapshot_bytes > 0, "snapshot_bytes", "more than 0"),
+            (self.snapshot_share > 0, "snapshot_share", "more than 0"),
             (self.retain_entries >= 0, "retain_entries", "0 or more"),
             (self.retain_bytes >= 0, "retain_bytes", "0 or more"),
             (0 <= self.commit_delay <= self.heartbeat, "commit_delay", "0 s to a heartbeat"),

@@ -24,6 +24,7 @@ class Snapshotter:
         """Saves a snapshot."""
         self._host = host
         self._most_entries, self._most_bytes = config.snapshot_entries, config.snapshot_bytes
+        self._share = config.snapshot_share
         self._storage = storage
         self._machine = machine
         self._node = node
@@ -51,10 +52,10 @@ class Snapshotter:
             self.task.add_done_callback(lambda _: self._wake())
 
     def _log_is_long(self, applied: int, applied_bytes: int) -> bool:
-        """Since the last snapshot. A large state is saved only after as many bytes of log."""
+        """Since the last snapshot. A large state is saved only after a share of its size in log."""
         if applied - self._saved >= self._most_entries:
             return True
-        return applied_bytes - self._saved_bytes >= max(self._most_bytes, self._saved_size)
+        return applied_bytes - self._saved_bytes >= max(self._most_bytes, int(self._share * self._saved_size))
 
     async def _save(self, meta: SnapshotMeta, parts: Iterator[bytes]) -> SnapshotMeta:
         await self._storage.save_snapshot(meta, parts)
