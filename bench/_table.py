@@ -114,12 +114,17 @@ PARTS = {
         ),
     ),
     "scale": Part(
-        "--rounds 1 --only 1x1000,pods",
+        "--rounds 1 --only 1x1000,3x1000,1x5000,pods",
         (
             Figure("`up` until 1,000 workers are Ready", "up to all Ready, 1x1000", headline=True),
             Figure("Memory of that cluster", "memory, 1x1000"),
             Figure("Pods that become ready on it, 10,000 in all", "pods ready, 1x1000"),
             Figure("Its memory with those pods", "memory with pods, 1x1000"),
+            Figure("The same pods with three masters", "pods ready, 3x1000"),
+            Figure("Memory with three masters and those pods", "memory with pods, 3x1000"),
+            Figure("`up` until 5,000 workers are Ready", "up to all Ready, 1x5000"),
+            Figure("Pods that become ready on those workers, 50,000 in all", "pods ready, 1x5000"),
+            Figure("Memory with 5,000 workers and 50,000 pods", "memory with pods, 1x5000"),
         ),
     ),
 }

@@ -1,7 +1,8 @@
 """How a cluster grows: boot, memory, rest, a rollout of ten pods a node, and a lost node, at 100, 300 and 1,000 nodes.
 
-`--only` takes parts, and shapes as MASTERSxNODES: `--only 1x300,pods`. KWOK's figures are the floors that its own tests
-assert on other hardware, without a scheduler (kubernetes-sigs/kwok, test/e2e/benchmark.go); they are not measured here.
+`--only` takes parts, and shapes as MASTERSxNODES: `--only 1x300,pods`. The largest cluster, `--only 1x5000`, takes
+minutes and runs only when it is named. KWOK's figures are the floors that its own tests assert on other hardware,
+without a scheduler (kubernetes-sigs/kwok, test/e2e/benchmark.go); they are not measured here.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from bench.boot import NAME, launch, memory
 from bench.processes import cpu
 from bench.rows import Options, Row, row
 from cluster._admin.session import Session
-from cluster.api import views
+from cluster.api import meta, views
 from cluster.checkers.failover_timeline import FailoverTimeline, last_renewal
 from cluster.client.client import Client
 from cluster.client.informer import InformerSet
@@ -39,7 +40,7 @@ PODS_PER_NODE, REPLICAS = 10, 200
 WITNESS = "witness"
 TOLERATION = 5
 """Seconds that the pods stay on a lost node, in place of five minutes."""
-WITHIN, EVERY = 600.0, 0.5
+WITHIN, EVERY = 1200.0, 0.5
 
 Object = dict[str, Any]
 Figures = dict[tuple[str, str], list[tuple[float, str]]]
@@ -86,6 +87,7 @@ class ScaleBench:
 
     async def pods(self) -> None:
         count = PODS_PER_NODE * self._spec.workers if self._spec.pack else SMALL_PODS
+        ready_since = await self._ready_since()
         before, began = self._cpu(), time.monotonic()
         for first in range(0, count, REPLICAS):
             await self._client.create(deployment(f"web-{first // REPLICAS}", min(REPLICAS, count - first)))
@@ -98,7 +100,19 @@ class ScaleBench:
         self._add("pods ready", count / seconds, "1/s", f"{count} pods; KWOK's own floor, without a scheduler: 167")
         self._add_cpu("CPU for a pod", before, count / 1000, "ms")
         self._add("leases lost", self._terms() - 2, "", "by scheduler and controller manager, since the boot")
-        self._add("memory with pods", memory(list(self._components)), "MB")
+        used: Counter[str] = Counter()
+        for pid, component in self._components.items():
+            used[component] += round(memory([pid]))
+        shares = ", ".join(f"{name} {part}" for name, part in used.most_common(5))
+        self._add("memory with pods", used.total(), "MB", shares)
+        steady = len(ready_since.items() & (await self._ready_since()).items())
+        self._add("node leases lost", self._spec.workers - steady, "", "nodes that did not stay Ready meanwhile")
+
+    async def _ready_since(self) -> dict[str, str]:
+        """Returns the time at which each node that is Ready became so."""
+        nodes = (await self._client.list("Node"))["items"]
+        found = {meta.name_of(node): meta.condition(node, "Ready") or {} for node in nodes}
+        return {name: each["lastTransitionTime"] for name, each in found.items() if each.get("status") == "True"}
 
     async def lost(self) -> None:
         pod = await self._start_witness()

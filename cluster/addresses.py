@@ -6,7 +6,8 @@ Second octet `subnet` (ClusterSpec.subnet) keeps clusters on one machine apart:
     127.S.0.250              the balancer in front of the masters
     127.S.0.251              the pretend cloud; 127.S.14.0/24: its load balancers
     127.S.13.x               single hosts of masters, where faults must tell their TCP connections apart
-    127.S.1.(1+i)            worker-i; from i = 250 on the third octet goes up by one every 250
+    127.S.1.(1+i)            worker-i; from i = 250 on the third octet goes up by one every 250;
+                             from i = 3750 on it is the address .0 of the worker's range for pods, which no pod gets
     127.S.(16+i).0/24        pods of worker-i; from i = 224 on the second octet goes up by one every 224
     127.S.240.0/20           Services
 
@@ -35,6 +36,8 @@ MASTERS = 249
 WORKERS_PER_OCTET = 250
 WORKER_OCTETS = 15
 """Third octets below those of pods."""
+_WORKER_NUMBERS = 10_000
+"""Twice the workers of the largest cluster, because a removed worker leaves a gap in the numbers."""
 BALANCER = "balancer"
 """The machine of the one address that stands for all masters."""
 CLOUD, CLOUD_HOST = "cloud", "cloud-0"
@@ -86,11 +89,13 @@ def machine_ip(subnet: int, machine: str) -> str:
     if machine == CLOUD:
         return f"127.{subnet}.0.251"
     role, index = split_machine(machine)
-    most = MASTERS if role == "master" else WORKERS_PER_OCTET * WORKER_OCTETS
+    most = MASTERS if role == "master" else _WORKER_NUMBERS
     if index >= most:
         raise UsageError(f"there is no address for {machine}", remedy=f"{role}-0 to {role}-{most - 1}")
     if role == "master":
         return f"127.{subnet}.0.{1 + index}"
+    if index >= WORKERS_PER_OCTET * WORKER_OCTETS:
+        return pod_cidr(subnet, machine).removesuffix("/24")
     return f"127.{subnet}.{1 + index // WORKERS_PER_OCTET}.{1 + index % WORKERS_PER_OCTET}"
 
 

@@ -164,7 +164,7 @@ class Timing:
 
 _FAST = 20
 PROFILES: Mapping[str, Timing] = {"kubernetes": Timing(), "fast": Timing().scaled(_FAST)}
-_MAX_MEMBERS = 10
+_MAX_MEMBERS, _MAX_WORKERS = 10, 5000
 
 ENGINES = ("raft", "eventual", "etcd", "raftos")
 ADDONS = ("dns", "ingress", "cloud")
@@ -354,7 +354,10 @@ class ClusterSpec:
     def __post_init__(self) -> None:
         checks = (
             (1 <= self.masters <= 9, "masters", "1 to 9"),
-            (0 <= self.workers <= 2000, "workers", "0 to 2000"),
+            (0 <= self.workers <= _MAX_WORKERS, "workers", f"0 to {_MAX_WORKERS}"),
+            (self.workers <= 2000 or self.pack >= 50, "workers", "0 to 2000, or more with a --pack of at least 50"),
+            # The addresses of further workers would be those of the load balancers.
+            (self.workers <= 3000 or not self.cloud, "workers", "0 to 3000 with --cloud"),
             (len({*self.worker_numbers}) in (0, self.workers), "worker_numbers", "none, or one for each worker"),
             (
                 self.etcd is not None or bool(self.stores) or 1 <= self.members <= self.masters,

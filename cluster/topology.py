@@ -29,6 +29,7 @@ from cluster.config import (
     _LAB_PARTS,
     _UPSTREAM,
     _UPSTREAM_COMPONENTS,
+    PROFILES,
     ClusterSpec,
     Etcd,
     _labs_in,
@@ -89,6 +90,12 @@ _LAB_TARGETS = {
 """The components that run a student's solution."""
 UNINITIALIZED = {"key": "node.cloudprovider.kubernetes.io/uninitialized", "value": "true", "effect": "NoSchedule"}
 """The taint with which a kubelet registers its node in a cloud."""
+
+_LARGE_STORE = {"snapshot_bytes": 16 << 20, "snapshot_share": 0.4, "retain_bytes": 4 << 20}
+"""The log in a member's memory grows until the next snapshot. A large cluster pays for a shorter one with more
+snapshots."""
+_REPORT_DELAY = 0.25
+"""Seconds for which a packed kubelet of a large cluster holds back its reports. It halves their number."""
 
 MEMBER_TARGETS = {name: engine.target for name, engine in ENGINES.items()}
 """Maps each engine to the component that its members run, or to "" if that is not one of Capstan's."""
@@ -262,6 +269,9 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
     if default_pack(spec.workers):  # a large cluster, in either world
         server["window_seconds"] = 5 * spec.timing.watch_keepalive  # a broken watch is noticed within four
         scheduler["percentage_of_nodes_to_score"] = 5
+        # A new leader needs seconds to fill its caches, which only a long Lease outlasts.
+        if spec.masters > 1 and spec.timing.leader_lease >= PROFILES["kubernetes"].leader_lease:
+            manager["warm_standby"] = scheduler["warm_standby"] = False
     if folders is not None and folders.pki:
         pki = folders.pki
         server |= {
@@ -365,7 +375,8 @@ def store_config(spec: ClusterSpec) -> dict[str, Any]:
     founders = () if spec.stores else members(spec)
     # A spec that was read from a file has only floats here, which a member refuses for a count.
     options = {name: int(value) if value % 1 == 0 else value for name, value in spec.store_options.items()}
-    return {**ENGINES[spec.engine].config(founders, spec.timing), **options}
+    large = _LARGE_STORE if spec.engine == "raft" and default_pack(spec.workers) else {}
+    return {**ENGINES[spec.engine].config(founders, spec.timing), **large, **options}
 
 
 def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None = None) -> list[Placement]:
@@ -393,6 +404,8 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
     packed = folders is not None and spec.pack > 0
     if packed:
         kubelet["service_links"] = False  # a list of all Services for each start, which no simulated container reads
+        kubelet["packed"] = True
+        kubelet["report_delay"] = _REPORT_DELAY if default_pack(spec.workers) else 0.0
     proxy = {
         "apiservers": apiservers(spec, i),
         "timing": timing,

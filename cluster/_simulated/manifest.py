@@ -6,6 +6,7 @@ import posixpath
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
+from functools import lru_cache
 from typing import Any
 
 from cluster._simulated.commands import UNKNOWN
@@ -78,6 +79,7 @@ def manifest_of(spec: Object, container: Object, of_job: bool, env: Mapping[str,
     return replace(mine, neighbours=tuple(_alone(spec, each, None, must_end=False) for each in others))
 
 
+@lru_cache(maxsize=1024)
 def overlaps(one: str, other: str) -> bool:
     """Returns whether one of two absolute paths is the other, or lies below it."""
     return posixpath.commonpath([one, other]) in (one, other)

@@ -8,7 +8,7 @@ delivers them. A kind is named by its key (`Kind.key`).
             until the watch has passed it.
     Rule 3: callbacks are called once for each change, whether it came from the watch or from a write.
 
-Objects are shared by all readers: copy one before you change it.
+Objects are shared by all readers, and equal parts by several objects: copy an object before you change it.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ from typing import Any
 from cluster.api.kinds import key_for
 from cluster.api.meta import deleting, finalizers_of, key_of, labels_of, owners_of, revision_of
 from cluster.api.selectors import EVERYTHING, FieldSelector, Selector
+from cluster.client import _sharing
 
 Object = dict[str, Any]
 Objects = list[Object]
@@ -28,6 +29,8 @@ Callback = Callable[[Object | None, Object | None], None]
 """(old, new): None for an object that did not exist before, or does not any more."""
 IndexFunc = Callable[[Object], Iterable[Hashable]]
 """The values under which an object is found. The function is the index's name too: define it once."""
+_SHARE_FROM = 200
+"""With fewer objects of a kind, the memory that sharing saves is not worth its time."""
 
 
 def is_removed(obj: Object) -> bool:
@@ -93,6 +96,11 @@ class Cache:
         self._owned: dict[str, dict[tuple[str, str], Object]] = {}
         self.objects_read = 0
         """By `list`, `by_index` and `owned_by`: a measure of work that is the same in both worlds."""
+        self._sharer, self._share_from = _sharing.PartSharer(), _SHARE_FROM
+
+    def _share_with(self, sharer: _sharing.PartSharer) -> None:
+        """Shares the parts of objects with those of other caches in this process, however few this one has."""
+        self._sharer, self._share_from = sharer, 0
 
     # ── reading ──────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -229,6 +237,8 @@ class Cache:
         revision = revision_of(obj)
         if revision <= (store.tombstones.get(key, 0) if old is None else revision_of(old)):
             return
+        if len(store.objects) >= self._share_from and kind in _sharing.KINDS:
+            self._sharer.share(old, obj)
         store.objects[key] = obj
         if old is None:
             insort(store.keys, key)

@@ -120,6 +120,10 @@ class InformerSet:
         for informer in self._all():
             await informer.wait_synced()
 
+    async def _run_after(self, needed: asyncio.Event) -> None:
+        await needed.wait()
+        await self.run()
+
     async def run(self) -> None:
         """For ever; includes informers that are added later."""
         async with asyncio.TaskGroup() as group:

@@ -1,6 +1,7 @@
 """The controller manager: runs all controllers on the master that holds the Lease.
 
 Informers run on every master, so that a standby takes over with warm caches; queues and workers run on the leader only.
+In a large cluster a standby starts its informers when it first leads, as in Kubernetes.
 The response to each write goes into the cache, so that the next reconciliation sees it; Kubernetes' controllers need
 expectations for this. Failed keys are retried with backoff.
 """
@@ -112,6 +113,8 @@ class Config:
     """The cluster's keys; None: no controllers for service accounts, tokens and certificates."""
     hub: bool = False
     """Whether the cluster is a federation's hub, whose workloads are only templates for its members."""
+    warm_standby: bool = True
+    """Whether it fills its caches before it leads. That makes a takeover quicker, and costs memory and CPU."""
 
 
 async def run(host: Host, config: Config) -> None:
@@ -132,11 +135,13 @@ async def _serve(host: Host, config: Config, chosen: Sequence[Controller], new_e
         for runner in runners:
             runner.watch_other_kinds(informers, rest)
 
+    needed = asyncio.Event()
     elector = new_elector(
         client, host, LEASE, timing, partial(informers.cache.count, "Pod"), partial(informers.cache.count, "Node")
     )
 
     async def work() -> None:
+        needed.set()
         await informers.wait_synced()
         revision = meta.revision_of(elector.candidate.observed or {})
         takeover = elector.candidate.has_predecessor
@@ -147,7 +152,7 @@ async def _serve(host: Host, config: Config, chosen: Sequence[Controller], new_e
                 group.create_task(runner.take_over(revision) if takeover else runner.lead(revision))
 
     async with asyncio.TaskGroup() as group:
-        group.create_task(informers.run())
+        group.create_task(informers.run() if config.warm_standby else informers._run_after(needed))
         group.create_task(elector.run(work))
 
 

@@ -84,7 +84,8 @@ class Registry:
         """UsageError if the image is damaged."""
         hash = reference.digest.partition(":")[2]
         places = [self.root / "ids" / hash, self.root / "digests" / hash] if hash else self._links(reference)
-        return next((image for place in places if (image := _read(place.resolve())) is not None), None)
+        found = (_read(place.resolve()) for place in places if os.path.lexists(place))
+        return next((image for image in found if image is not None), None)
 
     def add(self, reference: Reference, config: ImageConfig, files: Path) -> StoredImage:
         """Copies `files`. An image whose last tag is taken by this one stays until `prune`."""

@@ -1,6 +1,7 @@
 """The scheduler's shell: informers in, one decision after the other while it leads, bindings and conditions out.
 
-Every scheduler keeps its cache warm; only the holder of the Lease kube-system/kube-scheduler decides.
+Only the holder of the Lease kube-system/kube-scheduler decides. The others keep their caches warm, except in a large
+cluster.
 """
 
 from __future__ import annotations
@@ -59,6 +60,8 @@ class Config:
     """Of all nodes, but at least 100 of them; 0: Kubernetes' default, which falls from 50 with the cluster's size."""
     configuration: Mapping[str, Any] = field(default_factory=dict)
     """A KubeSchedulerConfiguration. Its profiles take the place of `name`, `score_strategy` and `profiles`."""
+    warm_standby: bool = True
+    """Whether it fills its caches before it leads. That makes a takeover quicker, and costs memory and CPU."""
 
     def _all_profiles(self) -> dict[str, Profile]:
         if self.configuration:
@@ -96,7 +99,7 @@ async def _serve(host: Host, config: Config, new_session: Callable[..., LeaderSe
     scheduler = Scheduler(host, config, client, informers)
     scheduler._new_session = new_session
     async with asyncio.TaskGroup() as group:
-        group.create_task(informers.run())
+        group.create_task(informers.run() if config.warm_standby else informers._run_after(scheduler._has_led))
         pods, nodes = (partial(informers.cache.count, kind) for kind in ("Pod", "Node"))
         group.create_task(lead(client, host, LEASE, config.timing, scheduler.work, pods, nodes))
 
@@ -111,6 +114,7 @@ class Scheduler:
         self._informers = informers
         self._new_session: Callable[..., LeaderSession] = LeaderSession
         self._session: LeaderSession | None = None
+        self._has_led = asyncio.Event()
         self._followed: dict[str, Informer] = {}
         """Kinds besides pods and nodes, watched from the first pod on that needs them."""
         informers.cache.on_change("Pod", self._pod_changed)
@@ -118,6 +122,7 @@ class Scheduler:
 
     async def work(self) -> None:
         """One time of leading, from nothing but the cache: what another leader assumed is bound or was not."""
+        self._has_led.set()
         await self._informers.wait_synced()
         session = self._session = self._new_session(self._host, self._config, self._client, self._informers.cache, self)
         try:

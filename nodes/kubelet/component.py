@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 
 from cluster._cluster_names import in_world
+from cluster.client._sharing import PartSharer
 from cluster.client.client import Client
 from cluster.client.informer import InformerSet
 from cluster.rpc import Rpc
@@ -33,12 +34,15 @@ __all__ = ["Config", "run"]
 
 OPEN_RETRY = 0.5
 """Seconds between attempts to reach the runtime."""
+_PACK_SHARER = PartSharer()
+"""The one for all kubelets of this process, if it is a pack."""
 
 
 async def run(host: Host, config: Config) -> None:
     """Runs for ever. The node is registered only once the runtime answers."""
     rpc = Rpc(host, keepalive=config.timing.watch_keepalive)
     client = Client(rpc, config.apiservers, timeout=config.timing.request_timeout, user=f"system:node:{config.node}")
+    client._event_delay = config.report_delay
     runtime = _runtime(host, config)
     async with asyncio.TaskGroup() as group:
         context = KubeletContext.of(host, config, client, runtime, group)
@@ -51,6 +55,8 @@ async def run(host: Host, config: Config) -> None:
         StatsProvider(context, pods, load).register(rpc)
         PodMetricsReader(context, pods, load).register(rpc)
         informers = InformerSet(client, config.timing)
+        if config.packed:
+            informers.cache._share_with(_PACK_SHARER)
         node = informers.add("Node", fields=f"metadata.name={config.node}")
         node.on_change(lambda old, new: agent.observe(new))
         node.on_change(lambda old, new: context.disks.observe(new))

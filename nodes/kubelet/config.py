@@ -40,6 +40,11 @@ class Config:
     """What the node reports; by default the apiserver's release, marked if its containers are simulated."""
     images: ImageSource = field(default_factory=ImageSource)
     cluster_dns: str = ""
+    packed: bool = False
+    """Whether it is one of many kubelets in a process. Its cache then shares equal parts with theirs, and the volume
+    with a pod's token stays empty, because no simulated container reads it."""
+    report_delay: float = 0.0
+    """Seconds for which an Event waits for further ones, and the status of a starting pod for that of a running one."""
 
     def __post_init__(self) -> None:
         if not self.version:

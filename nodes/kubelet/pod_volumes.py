@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Protocol
 
 from cluster.api import meta, quantity
+from cluster.api._service_account import TOKEN_VOLUME_PREFIX
 from cluster.api.core.volume_views import PROVISIONED_BY, attachable_name, claims_of, single_node
 from cluster.errors import StatusError
 from nodes.kubelet.context import KubeletContext
@@ -20,6 +21,11 @@ from nodes.kubelet.observed_state import Object, PodFacts, PodFailure
 from nodes.kubelet.runtime import RuntimeFailure, Volume
 from nodes.kubelet.volume_sources import Token
 from nodes.kubelet.volumes import claim_folder, mounted_volumes, on_disk, volume_of, writers_of
+
+
+def _is_account_volume(declared: Object) -> bool:
+    """Returns whether this is the volume that admission adds for the token of the pod's ServiceAccount."""
+    return bool(declared["name"].startswith(TOKEN_VOLUME_PREFIX) and declared.get("projected"))
 
 
 class MountingPod(Protocol):
@@ -48,7 +54,9 @@ class PodVolumes:
     def start(self) -> None:
         worker = self._worker
         declared = (worker.pod.get("spec") or {}).get("volumes")
-        if not declared:
+        if declared and self._context.config.packed:
+            self.mounted = {each["name"]: Volume(each["name"]) for each in declared if _is_account_volume(each)}
+        if not declared or len(self.mounted) == len(declared):
             return
         worker.facts = replace(worker.facts, mounted=False)
         self.first_attempt = True

@@ -8,6 +8,7 @@ from dataclasses import replace
 from functools import partial
 
 from cluster.api import meta
+from cluster.client._sharing import share_parts
 from cluster.errors import StatusError
 from nodes.kubelet._pod_fields import EVENT_REASON, event_message, not_applied
 from nodes.kubelet.container_lifecycle import KILL_RETRY, ContainerStopper, run_hook, start_container
@@ -85,6 +86,8 @@ class PodWorker:
             for name, facts in self.facts.containers.items():
                 if facts.start_failure is not None and _images(pod) != _images(self.pod):  # no back-off for a new image
                     self.facts = self.facts.put(name, replace(facts, start_failure=None))
+            if self._context.config.packed:
+                share_parts(self._status, pod.get("status") or {})
             before = self._view()
             self.pod = self._resizer.observe(pod)
             self._status_manager.observe(pod)

@@ -43,7 +43,7 @@ class PodResizer:
         self._actual = dict(self._allocated)
         self._refusal: PodFailure | None = None
         self._in_progress = False
-        self._updating: set[str] = set()
+        self._updating: list[str] = []
         self._error = ""
 
     @property
@@ -58,7 +58,10 @@ class PodResizer:
     def observe(self, pod: Object) -> Object:
         """The apiserver's pod, with the resources that are allocated."""
         self._desired = views.desired_resources(pod)
-        return pod if self._desired == self._allocated else views.with_resources(pod, self._allocated)
+        if self._desired != self._allocated:
+            return views.with_resources(pod, self._allocated)
+        self._desired = self._allocated  # one copy is enough
+        return pod
 
     def sync(self) -> None:
         """Call it before containers are started."""
@@ -96,7 +99,7 @@ class PodResizer:
             elif needs_restart(containers[name], self._actual[name], resources):
                 worker.facts = replace(worker.facts, resized={**worker.facts.resized, name: facts.attempt})
             else:
-                self._updating.add(name)
+                self._updating.append(name)
                 self._context.spawn(self._update(name, facts.attempt, resources))
 
     async def _update(self, name: str, attempt: int, resources: views.Object) -> None:

@@ -40,12 +40,15 @@ class StatusManager:
         self._written: Mapping[str, Any] = pod.get("status") or {}
         self._revision = meta.revision_of(pod)
         self._task: asyncio.Task[None] | None = None
-        self._started = asyncio.Event()
+        self._has_started = False
+        self._starting: asyncio.Event | None = None
 
     def put(self, status: Object) -> None:
         self._status = status
         if status.get("phase") != "Pending":
-            self._started.set()
+            self._has_started = True
+            if self._starting is not None:
+                self._starting.set()
         self._start_writing()
 
     def observe(self, pod: Object) -> None:
@@ -77,11 +80,14 @@ class StatusManager:
     async def _write(self) -> None:
         backoff, rng = Backoff(FIRST_PAUSE, LONGEST_PAUSE), self._context.host.rng
         delays = backoff.delays(rng)
-        if not self._started.is_set() and (seconds := deferral(self._context.client.servers.latency)):
+        seconds = max(self._context.config.report_delay, deferral(self._context.client.servers.latency))
+        if seconds and not self._has_started:
             # A busy apiserver is spared "ContainerCreating" if "Running" follows at once.
+            self._starting = asyncio.Event()
             with suppress(TimeoutError):
                 async with asyncio.timeout(seconds):
-                    await self._started.wait()
+                    await self._starting.wait()
+            self._starting = None
         while self._differs() and self._wanted():
             status = self._status
             patch = {"metadata": {"uid": self._uid}, "status": status}
@@ -96,6 +102,7 @@ class StatusManager:
                 if meta.revision_of(answer) >= self._revision:
                     self._revision = meta.revision_of(answer)
                     self._written = status
+        self._task = None
 
 
 def _same_conditions(mine: Sequence[Object], theirs: Sequence[Object]) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import os
 import socket
 import sys
@@ -23,6 +24,9 @@ from cluster.world.proc.transport.network_state import NetworkState
 BEGUN, RECOVERED, LISTENING = START_STEPS = ("begun", "recovered", "listening")
 """Reported to the supervisor: the component has run up to its first wait; it has noted that its disk is read; that its
 port is bound."""
+_BATCH_COLLECT = (25_000, 1, 32)
+"""The garbage collector's thresholds where pauses of 50 ms do no harm. Most objects of a burst are then freed before it
+looks at them. A full collection comes after as many new objects as with the thresholds of `__main__.py`."""
 
 
 def main(control: socket.socket, name: str) -> None:
@@ -33,6 +37,7 @@ def main(control: socket.socket, name: str) -> None:
     log_event = configure(name, settings["log_level"], settings["log"])
     if settings.get("batch"):
         schedule_as_batch()
+        gc.set_threshold(*_BATCH_COLLECT)
     if settings["drifting"]:
         network.drifting_loop = drifting_loop.DriftingLoop(settings["drift"])
         drifting_loop.run(_run_component(network, settings, log_event), network.drifting_loop)

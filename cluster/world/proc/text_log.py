@@ -19,6 +19,8 @@ from cluster.world.journal_text import describe, level_of, timestamp
 LEVELS = ("debug", "info", "warning", "error")
 MAX_BYTES, FILES = 10_000_000, 5
 """Of one file, and how many a process has: NAME.log, and the older NAME.log.1 to .4."""
+_LONGEST_HEAD = 300
+"""The characters before a line's message: its time, level and component."""
 logger = logging.getLogger("capstan")
 
 EventHook = Callable[[str, str, Mapping[str, Any]], None]
@@ -30,7 +32,16 @@ class _Formatter(logging.Formatter):
         return timestamp(record.created)
 
 
-class _LogFile(RotatingFileHandler):
+class _RotatingFile(RotatingFileHandler):
+    def shouldRollover(self, record: logging.LogRecord) -> int:
+        """Looks at the size first, because the base class formats the line and calls `stat` twice to decide."""
+        if self.stream is not None and not record.exc_info:
+            if os.fstat(self.stream.fileno()).st_size + _LONGEST_HEAD + len(record.getMessage()) < self.maxBytes:
+                return False
+        return super().shouldRollover(record)
+
+
+class _LogFile(_RotatingFile):
     def _open(self) -> TextIOWrapper:
         stream = super()._open()
         for fd in (1, 2):  # what is printed follows into the new file

@@ -20,11 +20,13 @@ def test_the_address_plan() -> None:
     assert service_cidr(77) == "127.77.240.0/20"
 
 
-def test_no_two_of_two_thousand_workers_share_an_address_or_a_range() -> None:
-    names = [f"worker-{i}" for i in range(2000)]
-    assert len({machine_ip(77, name) for name in names}) == 2000
+def test_no_two_of_five_thousand_workers_share_an_address_or_a_range() -> None:
+    names = [f"worker-{i}" for i in range(5000)]
+    assert len({machine_ip(77, name) for name in names}) == 5000
     ranges = {pod_cidr(77, name) for name in names}
-    assert len(ranges) == 2000
+    assert len(ranges) == 5000
+    assert machine_ip(77, "worker-3750") == "127.93.182.0"
+    assert pod_cidr(77, "worker-3750") == "127.93.182.0/24"
     services = IPv4Network(service_cidr(77))
     assert not any(IPv4Network(cidr).overlaps(services) for cidr in ranges)
 
@@ -39,10 +41,10 @@ def test_an_unknown_machine_is_refused(name: str) -> None:
         machine_ip(77, name)
 
 
-@pytest.mark.parametrize("name", ["master-249", "master-300", "worker-3750"])
+@pytest.mark.parametrize("name", ["master-249", "master-300", "worker-10000"])
 def test_a_number_without_an_address_is_refused_with_the_highest_that_has_one(name: str) -> None:
     """127.S.0.250 is the balancer's."""
-    with pytest.raises(UsageError, match=f"no address for {name}; {name[:6]}-0 to {name[:6]}-(248|3749)"):
+    with pytest.raises(UsageError, match=f"no address for {name}; {name[:6]}-0 to {name[:6]}-(248|9999)"):
         machine_ip(77, name)
     assert machine_ip(77, "master-248") == "127.77.0.249"
     assert machine_ip(77, "worker-3749") == "127.77.15.250"

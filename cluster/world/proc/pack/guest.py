@@ -6,7 +6,6 @@ import logging
 import os
 import signal
 from collections.abc import Callable, Mapping, Sequence
-from logging.handlers import RotatingFileHandler
 from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Any
@@ -92,7 +91,7 @@ class Guest:
         self._pack = pack
         self._ended = False
         self._log = logging.Logger(name, settings["log_level"].upper())
-        self._log_file = RotatingFileHandler(settings["log"], "a", FILE_BYTES, 1, "utf-8", errors="backslashreplace")
+        self._log_file = text_log._RotatingFile(settings["log"], "a", FILE_BYTES, 1, "utf-8", errors="backslashreplace")
         self._log.addHandler(self._log_file)
         self._journal = Journal(
             Path(where["path"]),
