@@ -9,7 +9,7 @@ from cluster.errors import UsageError
 
 FEW = 50
 """Up to this many names, or workers, a command prints each of them."""
-SHOWN = 8
+SHOWN = 12
 """The number of ranges that a summary names."""
 LONGEST = 20_000
 """The most names that a range may stand for."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 from random import Random
 
@@ -59,7 +59,7 @@ class SchedulingCycle:
         rejected: dict[str, Reasons] = {}
         only = pod.only_nodes if self._profile.named_nodes_only else None
         named = [snapshot.nodes[name] for name in only or () if name in snapshot.nodes]
-        fitting = [node for node in named if not check(node)] or self._find_feasible_nodes(check, rejected)
+        fitting = [node for node in named if not check(node)] or self._find_feasible_nodes(pod, check, rejected)
         if not fitting:
             return self._make_room(pod, rejected)
         if len(fitting) == 1:
@@ -88,19 +88,24 @@ class SchedulingCycle:
         found = preempt(pod, self._snapshot, rejected, lambda node: self.filters(pod)(node), budgets)
         return ScheduleResult("", f"{message} {found.message}".rstrip(), preemption=found)
 
-    def _find_feasible_nodes(
-        self, check: Callable[[NodeInfo], Reasons], rejected: dict[str, Reasons]
-    ) -> list[NodeInfo]:
+    def _find_feasible_nodes(self, pod: PodInfo, check: PodFilters, rejected: dict[str, Reasons]) -> list[NodeInfo]:
         nodes, names = self._snapshot.nodes, self._snapshot.names
         enough = feasible_nodes_to_find(len(nodes), self._percentage)
         start = self._start % len(nodes) if enough < len(nodes) else 0
         found: list[NodeInfo] = []
-        seen = 0
+        seen, is_simple, cpu, memory = 0, check._needs_only_room(), pod.cpu, pod.memory
         for place in range(start - len(names), start):
             node = nodes[names[place]]
             seen += 1
-            against = check(node)
-            if against:
+            # The calls of the filters would be a third of a common pod's decision.
+            surely_fits = (
+                is_simple
+                and not (node.hard_taints or node.unschedulable)
+                and len(node.pods) < node.max_pods
+                and cpu <= node.cpu - node.used_cpu
+                and memory <= node.memory - node.used_memory
+            )
+            if not surely_fits and (against := check(node)):
                 rejected[node.name] = against
                 continue
             found.append(node)

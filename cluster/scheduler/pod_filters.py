@@ -56,6 +56,12 @@ class PodFilters:
                 return against
         return FITS
 
+    def _needs_only_room(self) -> bool:
+        """Returns whether the pod fits on every node that has room for it, no taint, and is not cordoned."""
+        pod, spec = self._pod, self._pod.obj.get("spec") or {}
+        chooses = spec.get("nodeSelector") or spec.get("nodeName") or (spec.get("affinity") or {}).get("nodeAffinity")
+        return not (chooses or pod.ports or pod.other or self._steps or self._nominated or self.blocked)
+
     def each(self, node: NodeInfo) -> Iterator[tuple[str, Reasons]]:
         """Every filter by the name of its plugin, with what it has against the node."""
         named = self._pod.only_nodes if self._profile.named_nodes_only else None

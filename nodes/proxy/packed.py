@@ -181,6 +181,7 @@ class _TableReflector(Reflector):
             async for event in events:
                 self._table.apply(self._kind, event["type"], event["object"])
                 self.revision = self._table.revisions[self._kind]
+                del event  # or each of a thousand watches would keep a whole slice until its next event
 
 
 def _client(host: Host, config: Config) -> Client:

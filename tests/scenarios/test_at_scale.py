@@ -30,3 +30,16 @@ def test_a_scenario_may_choose_its_packs(shape, chosen):
     scenario = files.parse(f"{{capstan: 1, name: x, checks: [bound-once], cluster: {{{shape}}}}}", "x", SHIPPED, CHECKS)
     spec = cluster_spec(scenario, RunEnvironment("proc", folders=ClusterPaths()))
     assert (spec.pack, spec.runtime) == chosen
+
+
+def test_delay_and_loss_hit_packed_proxies_in_the_simulator():
+    text = """
+    capstan: 1
+    name: x
+    cluster: {masters: 1, workers: 2, pack: 2}
+    timeline:
+    - {delay: 50ms, to: proxy-0, for: 2s}
+    - {loss: 100%, to: proxy-1, for: 2s}
+    checks: [faults-hit]
+    """
+    assert objection(files.parse(text, "x", SHIPPED, CHECKS), 0) == ""

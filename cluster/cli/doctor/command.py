@@ -40,7 +40,8 @@ async def doctor_command(fix: bool, output: str, cluster: str) -> int:
     else:
         for problem in fixed:
             print(f"fixed: {problem}")
-        for f in _summed_up(found):
+        found = _summed_up(found)
+        for f in found:
             print(
                 f"{f.level} ({f.area}): {f.problem}",
                 *([f"lost: {f.lost}"] if f.lost else []),

@@ -61,7 +61,7 @@ def test_long_lists_are_summed_up_and_short_ones_are_not():
     rule = {"type": "partition", "src": ["master-0"], "dst": sorted([*workers, "master-1"]), "both": True}
     assert _links(rule) == "master-0 <-> master-1,worker-0..worker-299"
     assert listed(workers[:50]) == ", ".join(workers[:50])
-    assert listed(workers[::2]).endswith("worker-14 and 142 more")
+    assert listed(workers[::2]).endswith("worker-22 and 138 more")
 
 
 def test_ranges_are_read_as_they_are_written(seed):

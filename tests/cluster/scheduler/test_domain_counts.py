@@ -4,9 +4,11 @@ from collections import Counter
 from random import Random
 
 from cluster.scheduler import _domain_counts, affinity, spreading, volumes
+from cluster.scheduler.cycle import SchedulingCycle
 from cluster.scheduler.filters import EXISTING_ANTI_AFFINITY
 from cluster.scheduler.snapshot import PodInfo, Snapshot
 from cluster.scheduler.terms import PREFERRED, REQUIRED
+from tests.cluster.scheduler import generated
 from tests.cluster.scheduler.objects import Objects, node, pod
 
 KEYS = ("kubernetes.io/hostname", "zone")
@@ -99,6 +101,21 @@ def test_the_counts_follow_every_change(seed, monkeypatch):
             case _:
                 snapshot.set_pod(changed)
         compare(rng.choice(asking), snapshot)
+
+
+def test_the_short_way_for_common_pods_accepts_the_nodes_that_the_filters_accept(seed):
+    rng, snapshot = Random(seed), Snapshot()
+    for made in generated.nodes(rng, 9):
+        made["status"]["allocatable"]["pods"] = rng.choice(("2", "110"))
+        snapshot.set_node(made)
+    cycle = SchedulingCycle(snapshot, rng)
+    for number in range(100):
+        new = PodInfo.of(generated.a_pod(rng, f"p{number}", "default-scheduler"))
+        check = cycle.filters(new)
+        fitting = [there for there in snapshot.nodes.values() if not check(there)]
+        assert cycle._find_feasible_nodes(new, check, {}) == fitting
+        if fitting:
+            snapshot.assume(new, rng.choice(fitting).name)
 
 
 def test_a_new_status_keeps_what_is_known_of_a_pod_unless_it_reserves_more():
