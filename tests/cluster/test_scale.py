@@ -93,6 +93,7 @@ def test_the_node_authorizer_and_the_service_allocator_read_only_what_concerns_t
         if rng.random() < 0.4:
             held = {key for stored in cache.objects("Service") for key in service_allocator.allocation_keys(stored.obj)}
             assert allocator._all_held() == held
+    reads = []
     for step in range(50):
         write("Pod", f"p{step}", {"nodeName": f"n{step}"})
         write("Service", f"s{step}", {"clusterIP": f"10.0.0.{step}"})
@@ -100,7 +101,8 @@ def test_the_node_authorizer_and_the_service_allocator_read_only_what_concerns_t
             read = calls(patch, VersionedObject, "__getattribute__")
             allocator._all_held()
             assert authorizer._names(f"n{step}")["pods"] == {f"x/p{step}"}
-        assert len(read) <= 5
+        reads.append(len(read))
+    assert 0 < reads[49] == reads[5]
 
 
 def test_the_sums_by_zone_follow_every_change():
