@@ -65,11 +65,13 @@ PARTS = {
         ),
     ),
     "api": Part(
-        "--rounds 3 --seconds 1.5 --only gets,creates,lists,watch,large",
+        "--rounds 5 --seconds 1.5 --only kubernetes,watch,large",
         (
-            Figure("API: GET of a pod", "GET of a pod"),
-            Figure("API: creation of a pod", "create of a pod"),
-            Figure("API: list of 5,000 pods", "list of 5000 pods"),
+            Figure("API: creations of pods", "pod creates", "Kubernetes", headline=True),
+            Figure("API: creations of ConfigMaps", "ConfigMap creates", "Kubernetes"),
+            Figure("API: GETs of a pod", "pod GETs", "Kubernetes"),
+            Figure("API: list of 3,000 pods", "list of 3000 pods", "Kubernetes"),
+            Figure("API: CPU of the whole control plane for a created pod", "pod creates, CPU each", "Kubernetes"),
             Figure("API: a change reaches 1,000 watchers, p99", "1000 watchers, 100 changes a second: p99 to each"),
             Figure("API: memory of an idle watcher", "memory of an idle watcher"),
             Figure("API: GET while large objects are written, p99", "GET beside large writes, p99"),
@@ -192,6 +194,7 @@ def describe_machine() -> str:
     memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30
     is_plain = compiled.obstacle() or os.environ.get(compiled.VARIABLE) == compiled.PLAIN
     versions = {"etcd": _version("etcd", "--version"), "nginx": _version(os.getenv("CAPSTAN_NGINX") or "nginx", "-v")}
+    versions["Kubernetes"] = _version("kube-apiserver", "--version")
     peers = "".join(f", {name} {version}" for name, version in versions.items() if version)
     return (
         f"Measured on {len(os.sched_getaffinity(0))} cores ({model[1] if model else platform.machine()}) with "

@@ -1,7 +1,6 @@
 """What one apiserver with its store of three does over HTTPS, on 32 connections that stay open.
 
-Reference, measured with wrk on such a machine (2 cores): kube-apiserver 1.20 with one synced etcd answers 5,431 GETs
-of a pod a second (p50 5.0 ms), takes 1,725 creates a second (p50 16 ms), and lists 5,000 pods in 0.26 s.
+The part `kubernetes` compares a whole control plane with Kubernetes' own (`_api_comparison.py`).
 """
 
 from __future__ import annotations
@@ -13,10 +12,11 @@ import statistics
 import sys
 import tempfile
 from collections.abc import Callable, Coroutine
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from bench._api_comparison import compare
 from bench.api_server import ApiServer
 from bench.processes import cpu, memory, on_disk
 from bench.rows import Options, Row, row
@@ -33,6 +33,7 @@ SCHEMA_FIELDS = (1800, 1700, 1500, 1300, 1300, 1200, 150, 150, 150, 30)
 OPEN_SECONDS = 60.0
 """Until the apiserver accepts connections, on a busy machine."""
 NAMES = ("gets", "creates", "lists", "tables", "watch", "large")
+_COMPARISON = "kubernetes"
 
 POD: dict[str, Any] = {
     "apiVersion": "v1",
@@ -251,12 +252,17 @@ async def _answer(process: asyncio.subprocess.Process) -> dict[str, Any]:
 
 
 def run(options: Options) -> list[Row]:
-    unknown = [name for name in options.only if name not in NAMES]
+    parts = (_COMPARISON, *NAMES)
+    unknown = [name for name in options.only if name not in parts]
     if unknown:
-        raise UsageError(f"no part {unknown[0]!r}", place="--only", remedy=f"of {', '.join(NAMES)}")
+        raise UsageError(f"no part {unknown[0]!r}", place="--only", remedy=f"of {', '.join(parts)}")
+    chosen = options.only or parts
     with tempfile.TemporaryDirectory(dir=Path.cwd(), prefix=".bench-api-") as folder:
         on_disk(Path(folder))
-        return asyncio.run(_run(Path(folder) / "c", options))
+        rows = compare(Path(folder), options.times(5)) if _COMPARISON in chosen else []
+        if others := tuple(name for name in chosen if name != _COMPARISON):
+            rows += asyncio.run(_run(Path(folder) / "c", replace(options, only=others)))
+        return rows
 
 
 async def _run(folder: Path, options: Options) -> list[Row]:

@@ -1,1 +1,1 @@
-"""The stores that ours is measured against, each driven as its users drive it. Only bench/ imports them."""
+"""The systems that Capstan is measured against, each driven as its users drive it."""

@@ -44,7 +44,7 @@ SMALL = {
     bench.scale: {"PODS_PER_NODE": 2},
 }
 OPTIONS = {
-    "api": ("--seconds", "0.2"),
+    "api": ("--seconds", "0.2", "--only", ",".join(bench.api.NAMES)),  # test_api_comparison.py runs the other part
     "dns": ("--seconds", "0.1"),
     "store": ("--seconds", "0.2", "--clients", "2", "--only", "puts,etcd"),
     "sim": ("--only", "cluster,compiled,large"),  # test_sim.py runs the other parts

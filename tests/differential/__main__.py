@@ -7,11 +7,11 @@ from collections import Counter
 from itertools import chain
 from pathlib import Path
 
+from bench.peers._kubernetes import missing
 from tests.differential.generated import load_bases
 from tests.differential.manifests import manifests
 from tests.differential.report import Report
 from tests.differential.suite import SECTIONS, Suite
-from tests.kubernetes_binaries import missing
 
 
 def parse_arguments():

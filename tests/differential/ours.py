@@ -8,6 +8,7 @@ from functools import partial
 from pathlib import Path
 from urllib.parse import parse_qs
 
+from bench.peers._kubernetes import SERVICE_RANGE
 from cluster.apiserver.auth.attributes import AUTHENTICATED, UserInfo
 from cluster.apiserver.auth.config import AuthConfig
 from cluster.apiserver.component import Apiserver, Config
@@ -20,7 +21,6 @@ from cluster.world.sim import SimWorld
 from store import member
 from store.config import Config as StoreConfig
 from tests.differential.cases import Answer
-from tests.differential.upstream import SERVICE_RANGE
 
 ADMIN = UserInfo("kubernetes-admin", ("system:masters", AUTHENTICATED))
 TIMING = PROFILES["kubernetes"]

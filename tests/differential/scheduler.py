@@ -10,11 +10,11 @@ import sys
 from collections import Counter, defaultdict
 from random import Random
 
+from bench.peers._kubernetes import PATIENCE, missing
 from cluster.api.scheduling._configuration import problems_of, profiles_of
 from cluster.scheduler.explain import Listed, explain, snapshot_of
 from tests.cluster.scheduler import generated
-from tests.differential.upstream import PATIENCE, Kubernetes
-from tests.kubernetes_binaries import missing
+from tests.differential.upstream import Kubernetes
 
 PODS, NODES = "/api/v1/namespaces/default/pods", "/api/v1/nodes"
 SCORE = r'"Plugin scored node for pod".* pod="default/{}" plugin="(\w+)" node="(\w+)" score=(\d+)'
@@ -28,14 +28,7 @@ class Plane(Kubernetes):
 
     def flags(self, configuration):
         """Writes the configuration with the fields that connect a scheduler, and returns the flags that use it."""
-        cluster = {"server": f"https://127.0.0.1:{self._port}", "certificate-authority": "apiserver.crt"}
-        access = {
-            "current-context": "it",
-            "clusters": [{"name": "it", "cluster": cluster}],
-            "users": [{"name": "it", "user": {"token": self._token}}],
-            "contexts": [{"name": "it", "context": {"cluster": "it", "user": "it"}}],
-        }
-        (self.folder / "kubeconfig").write_text(json.dumps(access))
+        self.write_kubeconfig()
         more = {"clientConnection": {"kubeconfig": "kubeconfig"}, "leaderElection": {"leaderElect": False}}
         (self.folder / "scheduler.json").write_text(json.dumps(configuration | more))
         return {"config": "scheduler.json", "bind-address": "127.0.0.1", "secure-port": 0}
@@ -48,10 +41,10 @@ class Plane(Kubernetes):
         return subprocess.run(command, cwd=self.folder, capture_output=True, timeout=PATIENCE).returncode == 0
 
     def start_scheduler(self, configuration):
-        self._start("kube-scheduler", self.flags(configuration) | {"v": 10})
+        self.start("kube-scheduler", self.flags(configuration) | {"v": 10})
 
     def stop_scheduler(self):
-        process = self._processes.pop("kube-scheduler")
+        process = self.processes.pop("kube-scheduler")
         process.kill()
         process.wait()
 
