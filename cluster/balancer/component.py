@@ -9,10 +9,10 @@ from __future__ import annotations
 
 import asyncio
 import ssl
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, SupportsIndex, cast
 
 from cluster.balancer.servers import CONNECTION_ERRORS, RETRY_INTERVAL, Backend, BackendAddress, HealthProbe
 from cluster.world.host import Host
@@ -55,7 +55,12 @@ class Balancer:
     async def run(self) -> None:
         tls = ssl.create_default_context(cafile=self._config.ca) if self._config.ca else None
         self._host.links.on_change(self._on_network_change)
-        listener = await asyncio.start_server(self._serve, self._config.address, self._config.port, backlog=BACKLOG)
+        listener = await asyncio.get_running_loop().create_server(
+            lambda: asyncio.StreamReaderProtocol(_Reader(), self._serve),
+            self._config.address,
+            self._config.port,
+            backlog=BACKLOG,
+        )
         self._host.note("listening", {})
         # Not `async with`: since Python 3.12 its end waits until every client has left.
         with closing(listener):
@@ -118,7 +123,7 @@ class Balancer:
         """Forwards the connection to `server` until it ends; False if the server has not sent anything."""
         try:
             async with asyncio.timeout(DIAL_TIMEOUT):
-                reader, writer = await asyncio.open_connection(server.endpoint.address, server.endpoint.port)
+                reader, writer = await _dial(server.endpoint)
         except (OSError, TimeoutError):
             return False
         connections = self._connections[server]
@@ -147,6 +152,27 @@ class Balancer:
             except OSError:
                 break
         return b""
+
+
+class _Reader(asyncio.StreamReader):
+    """A reader that writes what arrives straight to `shortcut` while that keeps up, without waking a task."""
+
+    shortcut: asyncio.WriteTransport | None = None
+
+    def feed_data(self, data: Iterable[SupportsIndex]) -> None:
+        target = self.shortcut
+        if target is not None and target.get_write_buffer_size() < CHUNK and not target.is_closing():
+            target.write(cast(bytes, data))
+        else:
+            self.shortcut = None  # later bytes must not overtake these
+            super().feed_data(data)
+
+
+async def _dial(endpoint: BackendAddress) -> tuple[_Reader, asyncio.StreamWriter]:
+    loop, reader = asyncio.get_running_loop(), _Reader()
+    protocol = asyncio.StreamReaderProtocol(reader)
+    transport, _ = await loop.create_connection(lambda: protocol, endpoint.address, endpoint.port)
+    return reader, asyncio.StreamWriter(transport, protocol, reader, loop)
 
 
 class _ProxiedConnection:
@@ -187,7 +213,13 @@ class _ProxiedConnection:
 
 
 async def _copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    while data := await reader.read(CHUNK):
+    assert isinstance(reader, _Reader)
+    while True:
+        reader.shortcut = writer.transport  # `read` waits only if it has no earlier bytes
+        data = await reader.read(CHUNK)
+        reader.shortcut = None
+        if not data:
+            break
         writer.write(data)
         await writer.drain()
     if writer.can_write_eof() and not writer.is_closing():

@@ -209,6 +209,18 @@ def test_partitions_and_half_closed_connections() -> None:
     run_scenario(scenario)
 
 
+def test_bytes_keep_their_order_when_the_receiver_falls_behind_and_catches_up() -> None:
+    async def scenario(setup: Setup) -> None:
+        reader, writer = await setup.dial()
+        lines = [b"%d %b\n" % (number, b"x" * 20_000) for number in range(600)]
+        writer.writelines(lines)
+        await writer.drain()  # the answers have piled up meanwhile
+        for line in lines:
+            assert await reader.readline() == b"a " + line
+
+    run_scenario(scenario)
+
+
 def test_a_write_to_a_connection_that_has_just_been_closed_ends_no_watch(monkeypatch: pytest.MonkeyPatch) -> None:
     """uvloop answers it with a RuntimeError; it was the end of the balancer."""
     dialled = 0
