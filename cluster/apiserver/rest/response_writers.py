@@ -9,6 +9,7 @@ from contextlib import suppress
 
 from aiohttp import WSCloseCode, WSMsgType, web
 
+from cluster.apiserver.rest._simple_http import CACHE_CONTROL, MAX_UNCOMPRESSED, ending
 from cluster.apiserver.rest.http_messages import (
     ByteTunnel,
     ChannelSession,
@@ -16,7 +17,6 @@ from cluster.apiserver.rest.http_messages import (
     StreamingResponse,
     error_response,
 )
-from cluster.apiserver.rest.serialization.negotiation import JSON
 from cluster.apiserver.rest.streaming import websocket
 from cluster.errors import StatusError
 
@@ -39,9 +39,9 @@ TrackTask = Callable[[Awaitable[None]], asyncio.Future[None]]
 
 
 def build_response(answer: HttpResponse, request: web.BaseRequest) -> web.Response:
-    body = answer.body + b"".join(answer.chunks or ()) + _ending(answer)
+    body = answer.body + b"".join(answer.chunks or ()) + ending(answer)
     response = web.Response(status=answer.status, body=body, headers=_headers(answer))
-    if len(body) > 128 << 10 and "gzip" in request.headers.get("Accept-Encoding", ""):
+    if len(body) > MAX_UNCOMPRESSED and "gzip" in request.headers.get("Accept-Encoding", ""):
         response.enable_compression(web.ContentCoding.gzip)
     return response
 
@@ -58,7 +58,7 @@ async def write_chunked(request: web.BaseRequest, answer: HttpResponse) -> web.S
             async with asyncio.timeout(WRITE_TIMEOUT):
                 await response.write(part)
             await asyncio.sleep(0)
-        await response.write_eof(_ending(answer))
+        await response.write_eof(ending(answer))
     except ConnectionError:
         pass  # the client has left
     except TimeoutError:
@@ -66,12 +66,8 @@ async def write_chunked(request: web.BaseRequest, answer: HttpResponse) -> web.S
     return response
 
 
-def _ending(answer: HttpResponse) -> bytes:
-    return b"\n" if answer.content_type.startswith(JSON) else b""
-
-
 def _headers(answer: HttpResponse) -> dict[str, str]:
-    return {"Content-Type": answer.content_type, "Cache-Control": "no-cache, private", **answer.headers}
+    return {"Content-Type": answer.content_type, "Cache-Control": CACHE_CONTROL, **answer.headers}
 
 
 def _abort_connection(request: web.BaseRequest) -> None:
@@ -97,7 +93,7 @@ async def _abandon(source: StreamingResponse) -> None:
 async def write_stream(request: web.BaseRequest, source: StreamingResponse, track: TrackTask) -> web.StreamResponse:
     """A stream as the body of a response. It ends when the client leaves or the server stops; a client that does not
     read is disconnected."""
-    response = web.StreamResponse(headers={"Content-Type": source.content_type, "Cache-Control": "no-cache, private"})
+    response = web.StreamResponse(headers={"Content-Type": source.content_type, "Cache-Control": CACHE_CONTROL})
     response.enable_chunked_encoding()
     try:
         await response.prepare(request)

@@ -7,7 +7,7 @@ import signal
 import ssl
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import Any
+from typing import Any, cast
 
 from aiohttp import EMPTY_PAYLOAD, HttpVersion11, StreamReader, web
 from aiohttp.http_exceptions import BadHttpMessage
@@ -18,6 +18,7 @@ from cluster.apiserver.auth.authentication import user_from_certificate
 from cluster.apiserver.component import Apiserver
 from cluster.apiserver.config import HttpsConfig
 from cluster.apiserver.rest import response_writers
+from cluster.apiserver.rest._simple_connection import Outcome, SimpleConnection, SimpleServer, discard
 from cluster.apiserver.rest.handlers import Handlers
 from cluster.apiserver.rest.http_messages import ByteTunnel, ChannelSession, HttpRequest, HttpResponse, error_response
 from cluster.apiserver.rest.request_metrics import InstrumentedHandlers, RequestMetrics, metrics_renderer
@@ -80,7 +81,7 @@ IDLE_TIMEOUT = 75.0
 BODY_TIMEOUT = 30.0
 """Seconds for a client to send a body."""
 HEADER_TIMEOUT = 30.0
-"""Seconds for a client to send the head of its first request (Kubernetes: 32); the next ones have IDLE_TIMEOUT."""
+"""Seconds for a new connection to send its first bytes, and for the rest of that head (Kubernetes: 32)."""
 SHUTDOWN_TIMEOUT = 10.0
 """Seconds for running requests when the server stops."""
 SHUTDOWN_DELAY = 0.5
@@ -103,7 +104,10 @@ def tls_context(config: HttpsConfig) -> ssl.SSLContext | None:
 class _ConnectionHandler(web.RequestHandler):
     """Answers malformed HTTP with a Status, too. `user`: the user of the client certificate, read once a connection."""
 
-    __slots__ = ("_body", "_head_bytes", "header_timer", "stream", "user")
+    __slots__ = ("_body", "_head_bytes", "header_timer", "outcome", "stream", "user")
+
+    outcome: Outcome | None
+    """What the handlers have made of the first request, if a simple connection has read it already."""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         super().connection_made(transport)
@@ -129,6 +133,9 @@ class _ConnectionHandler(web.RequestHandler):
         self.header_timer.cancel()
         if self.stream is not None:
             self.stream.cancel()  # else a watch without events would go on
+        if self.outcome is not None:
+            outcome, self.outcome = self.outcome, None
+            self.stream = asyncio.ensure_future(discard(outcome))
         super().connection_lost(exc)
 
     def _on_header_timeout(self) -> None:
@@ -166,8 +173,17 @@ class _ConnectionHandler(web.RequestHandler):
 
 
 class _HttpServer(web.Server):
-    def __call__(self) -> web.RequestHandler:
-        return _ConnectionHandler(self, loop=self._loop, **self._kwargs)
+    """Each connection begins as a simple one."""
+
+    simple: SimpleServer
+
+    def __call__(self) -> SimpleConnection:  # type: ignore[override]
+        return SimpleConnection(self.simple)
+
+    def general(self, outcome: Outcome | None) -> _ConnectionHandler:
+        handler = _ConnectionHandler(self, loop=self._loop, **self._kwargs)
+        handler.outcome = outcome
+        return handler
 
 
 async def serve_https(server: Apiserver, config: HttpsConfig) -> None:
@@ -232,6 +248,7 @@ class HttpsServer:
             max_line_size=MAX_HEAD_BYTES,
             max_field_size=MAX_HEAD_BYTES,
         )
+        server.simple = SimpleServer(self._handlers.handle, server.general, HEADER_TIMEOUT, IDLE_TIMEOUT)
         runner = web.ServerRunner(server, shutdown_timeout=SHUTDOWN_TIMEOUT)
         await runner.setup()
         config = self._config
@@ -240,16 +257,24 @@ class HttpsServer:
             await site.start()
             on_listening()
             await self._stopping.wait()
+            await site.stop()
+            server.pre_shutdown()
         finally:
+            await server.simple.shut_down(SHUTDOWN_TIMEOUT)  # first, since these may still hand over their answers
             await runner.cleanup()
 
     async def _serve(self, request: web.BaseRequest) -> web.StreamResponse:
-        request.protocol.header_timer.cancel()  # type: ignore[attr-defined]
-        try:
-            http = await _read_request(request)
-        except StatusError as error:
-            return response_writers.build_response(error_response(error), request)
-        answer = await self._handlers.handle(http)
+        connection = cast(_ConnectionHandler, request.protocol)
+        connection.header_timer.cancel()
+        answer, connection.outcome = connection.outcome, None
+        if isinstance(answer, Exception):
+            raise answer
+        if answer is None:
+            try:
+                http = await _read_request(request)
+            except StatusError as error:
+                return response_writers.build_response(error_response(error), request)
+            answer = await self._handlers.handle(http)
         if isinstance(answer, HttpResponse):
             if answer.chunks is not None and request.version >= HttpVersion11:
                 return await response_writers.write_chunked(request, answer)
