@@ -60,7 +60,7 @@ def _host_ip(subnet: int, host: str) -> str:
 
 def _host_at(ip: str) -> str:
     """Returns the host that has this address of its own, or ""."""
-    octets = ip.split(".")
+    octets = ip.split(".") if ".13." in ip else ()
     if len(octets) != 4 or (octets[0], octets[2]) != ("127", "13") or not octets[3].isdecimal():
         return ""
     component, number = divmod(int(octets[3]), 10)

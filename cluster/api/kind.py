@@ -71,11 +71,14 @@ class Kind:
     """Rules that hold only for a new object."""
     complete_update: Callable[[Object, Object], None] | None = None
     """Completes a valid new version in place, from the old one: (new, old)."""
+    key: str = field(init=False, repr=False, compare=False)
+    """Identifies the kind in tables, caches and on the bus: "Pod", "Widget.example.com"."""
+    api_version: str = field(init=False, repr=False, compare=False)
 
-    @property
-    def key(self) -> str:
-        """Identifies the kind in tables, caches and on the bus: "Pod", "Widget.example.com"."""
-        return f"{self.kind}.{self.group}" if self.custom else self.kind
+    def __post_init__(self) -> None:
+        # These are no properties, because each request reads them dozens of times.
+        object.__setattr__(self, "key", f"{self.kind}.{self.group}" if self.custom else self.kind)
+        object.__setattr__(self, "api_version", f"{self.group}/{self.version}" if self.group else self.version)
 
     @property
     def verbs(self) -> tuple[str, ...]:
@@ -85,10 +88,6 @@ class Kind:
         if self.key == "Namespace":
             return ("create", "delete", "get", "list", "patch", "update", "watch")
         return ("create", "delete", "deletecollection", "get", "list", "patch", "update", "watch")
-
-    @property
-    def api_version(self) -> str:
-        return f"{self.group}/{self.version}" if self.group else self.version
 
     @property
     def group_resource(self) -> str:

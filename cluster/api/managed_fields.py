@@ -43,7 +43,7 @@ _KUBECTL = "kubectl"
 _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)  # not frozen, which would make each request pay a call for each field
 class Manager:
     """The writer of a request. `version`: the object's apiVersion. `time`: the current time as RFC 3339."""
 
@@ -124,8 +124,11 @@ def _row(entry: Entry, encoded: Object | None = None) -> Object:
 
 
 def with_entries(obj: Object, rows: Sequence[Object]) -> Object:
-    meta = {name: value for name, value in obj["metadata"].items() if name != "managedFields"}
-    return {**obj, "metadata": {**meta, "managedFields": list(rows)} if rows else meta}
+    meta = dict(obj["metadata"])
+    meta.pop("managedFields", None)
+    if rows:
+        meta["managedFields"] = list(rows)
+    return {**obj, "metadata": meta}
 
 
 def ownable_fields(obj: Object) -> Object:

@@ -99,10 +99,23 @@ def _at(value: Any, pattern: str, path: str = "") -> Iterator[tuple[str, Any]]:
 
 def _spellings(obj: Object, patterns: Iterable[str]) -> Iterator[str]:
     for pattern in patterns:
+        if not _may_match(obj, pattern):
+            continue
         for path, text in _at(obj, pattern):
             if ":" in text and not formats.ip(text.partition("/")[0]) and _addresses.canonical(text) != text:
                 short = _addresses.canonical(text)
                 yield f'{path}: IPv6 address "{text}" should be in RFC 5952 canonical format ("{short}")'
+
+
+def _may_match(value: Any, pattern: str) -> bool:
+    """Returns False if a field before the first list of the pattern is absent, which is the usual case."""
+    for name in pattern.partition("[")[0].split("."):
+        if type(value) is not dict:
+            break
+        if name not in value:
+            return False
+        value = value[name]
+    return True
 
 
 def _finalizers(obj: Object, old: Object | None) -> Iterator[str]:

@@ -21,7 +21,8 @@ class Arguments:
 
     def text(self, field: str) -> str:
         """ "" if it is not given."""
-        return str(self._typed(field, str, "a string") or "")
+        value = self._body.get(field, "")
+        return value if type(value) is str else str(self._typed(field, str, "a string") or "")
 
     def number(self, field: str) -> int | None:
         """None if it is not given."""
@@ -29,12 +30,13 @@ class Arguments:
         return None if value is None else int(value)
 
     def flag(self, field: str) -> bool:
-        return bool(self._typed(field, bool, "true or false"))
+        value = self._body.get(field, False)
+        return value if type(value) is bool else bool(self._typed(field, bool, "true or false"))
 
     def texts(self, field: str) -> list[str]:
         """[] if it is not given."""
         found = self._typed(field, list, "a list of strings") or []
-        if any(type(word) is not str for word in found):
+        if found and any(type(word) is not str for word in found):
             raise bad_request(f"{field} is a list of strings")
         return list(found)
 

@@ -12,7 +12,7 @@ from typing import TypeVar
 from cluster import errors
 from cluster.apiserver.call import Call
 from cluster.errors import StatusError
-from cluster.world.host import NO_API_FAULT, Host
+from cluster.world.host import NO_API_FAULT, ApiFaultEffect, Host
 
 Answer = TypeVar("Answer")
 
@@ -25,8 +25,10 @@ async def inject_fault(host: Host, call: Call, kind: str, handler: Callable[[], 
     """The handler's answer, or what the faults of `host` make of it. After an error that leaves the outcome open (500,
     504) the request has been carried out, or it has not."""
     effect = host.faults.request(call.client, call.verb, kind)
-    if effect is NO_API_FAULT:
-        return await handler()
+    return await (handler() if effect is NO_API_FAULT else _with_effect(effect, call, handler))
+
+
+async def _with_effect(effect: ApiFaultEffect, call: Call, handler: Callable[[], Awaitable[Answer]]) -> Answer:
     if effect.seconds:
         await asyncio.sleep(effect.seconds)
     if not effect.code:

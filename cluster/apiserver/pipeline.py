@@ -13,16 +13,17 @@ from functools import partial
 from typing import Generic, ParamSpec, TypeVar
 
 from cluster.apiserver import errors
+from cluster.apiserver._deadlines import Deadlines
 from cluster.apiserver.audit.context import AuditContext
 from cluster.apiserver.audit.log import AuditLog
 from cluster.apiserver.audit.policy import AuditRecord
 from cluster.apiserver.auth.attributes import ANONYMOUS, Attributes, Authorizer, UserInfo
 from cluster.apiserver.auth.authorization import AUTHORIZERS, authorize, impersonated_user, requests_impersonation
 from cluster.apiserver.call import Call
-from cluster.apiserver.fault_injection import inject_fault
-from cluster.apiserver.flowcontrol import FlowController, Ticket, too_many_requests
+from cluster.apiserver.fault_injection import _with_effect, inject_fault
+from cluster.apiserver.flowcontrol import FlowController, Ticket, level_of, too_many_requests
 from cluster.errors import StatusError
-from cluster.world.host import Host
+from cluster.world.host import NO_API_FAULT, Host
 
 Answer = TypeVar("Answer")
 P = ParamSpec("P")
@@ -98,6 +99,7 @@ class RequestPipeline:
         """The default roles exist too: before, no request is refused for want of one."""
         self._host = host
         self._audit_log = audit_log
+        self._deadlines = Deadlines()
 
     async def serve(self, request: ApiRequest[Answer]) -> Answer:
         """The answer, or a StatusError."""
@@ -107,9 +109,13 @@ class RequestPipeline:
             await request.authenticate()
             audit.begin(request.describe)
             if isinstance(request, ExternalRequest):  # the bus is the cluster's own: its hosts may do everything
-                await self._impersonate(request)
-                seat = await self._acquire_seat(request.user, request.seats())
-                await self._authorize(request)
+                if requests_impersonation(request.headers):
+                    await self._impersonate(request)
+                if level_of(request.user):
+                    seat = await self._acquire_seat(request.user, request.seats())
+                if not self._is_allowed(request):
+                    await self._authorize_again(request)
+                audit.annotations[DECISION_ANNOTATION] = "allow"
                 await request.parse_body()
             answer = await self._execute(request, request.decode())
         except StatusError as error:
@@ -124,12 +130,11 @@ class RequestPipeline:
         return answer
 
     async def _impersonate(self, request: ExternalRequest[Answer]) -> None:
-        if requests_impersonation(request.headers):
-            requester = request.user
-            request.user = await self._retry_forbidden(
-                lambda: impersonated_user(requester, request.headers, self.authorizers)
-            )
-            request.audit.set_impersonated_user(request.user)
+        requester = request.user
+        request.user = await self._retry_forbidden(
+            lambda: impersonated_user(requester, request.headers, self.authorizers)
+        )
+        request.audit.set_impersonated_user(request.user)
 
     async def _acquire_seat(self, user: UserInfo, width: int) -> Ticket | None:
         """Wait until flow control lets the request run. TooManyRequests when it does not, or not in time."""
@@ -150,10 +155,17 @@ class RequestPipeline:
             raise
         return ticket
 
-    async def _authorize(self, request: ExternalRequest[Answer]) -> None:
-        """Forbidden; not before the roles are there that may allow it."""
+    def _is_allowed(self, request: ExternalRequest[Answer]) -> bool:
+        user, attributes = request.user, request.attributes()
+        for authorizer in self.authorizers:
+            if authorizer.allows(user, attributes):
+                return True
+        return False
+
+    async def _authorize_again(self, request: ExternalRequest[Answer]) -> None:
+        """Raises Forbidden, but not before the roles are there that may allow the request."""
         user, attributes, annotations = request.user, request.attributes(), request.audit.annotations
-        if not self.roles_ready.is_set() and not any(each.allows(user, attributes) for each in self.authorizers):
+        if not self.roles_ready.is_set():
             try:
                 async with asyncio.timeout(MAX_ROLES_WAIT):
                     await self.roles_ready.wait()
@@ -164,7 +176,6 @@ class RequestPipeline:
         except StatusError:
             annotations[DECISION_ANNOTATION] = "forbid"
             raise
-        annotations[DECISION_ANNOTATION] = "allow"
 
     async def _retry_forbidden(self, decide: Callable[[], T]) -> T:
         """A refusal counts only if it stands on roles as new as the store's: a right that was granted a moment ago
@@ -182,13 +193,20 @@ class RequestPipeline:
         it."""
         if call is None:
             return await request.handle(None)
-        handler = partial(request.handle, call)
         if call.verb == "watch":  # it waits for its revision by itself, and lasts as long as its client wants
-            return await inject_fault(self._host, call, request.kind, handler)
+            return await inject_fault(self._host, call, request.kind, partial(request.handle, call))
         try:
-            async with asyncio.timeout_at(call.deadline):
-                await self.ready.wait()
-                return await inject_fault(self._host, call, request.kind, handler)
+            async with asyncio.timeout(None) as timeout:
+                self._deadlines.add(timeout, call.deadline)
+                try:
+                    if not self.ready.is_set():
+                        await self.ready.wait()
+                    effect = self._host.faults.request(call.client, call.verb, request.kind)
+                    if effect is NO_API_FAULT:
+                        return await request.handle(call)
+                    return await _with_effect(effect, call, partial(request.handle, call))
+                finally:
+                    self._deadlines.pending.pop(timeout, None)
         except TimeoutError:
             if not self.ready.is_set():
                 raise errors.not_ready() from None

@@ -59,6 +59,8 @@ class AdmissionController:
         seconds, disabled = settings[0], tuple(settings[1])
         self._chain = Chain(Sources(seconds, self._find, self._all, self._within), disabled=disabled)
         self._accounts = serviceaccount.PLUGIN.name not in disabled
+        self._is_dynamic, self._dynamic_at = False, -1
+        """The last result of `_has_dynamic_admission`, and the cache's revision then."""
         self.quotas = QuotaAccessor(storage, cache)
 
     def add_plugins(self, plugins: Iterable[Plugin]) -> None:
@@ -79,23 +81,18 @@ class AdmissionController:
             return None
         about = obj if obj is not None else old or {"metadata": {}}
         namespace = namespace_of(about) if kind.namespaced else ""
+        user, is_dry = user_of(call), call.args.flag("dryRun")
+        name, warnings = name_of(about), call.warnings
         return Review(
-            kind,
-            operation,
-            obj,
-            old,
-            namespace,
-            name_of(about),
-            subresource,
-            user_of(call),
-            call.args.flag("dryRun"),
-            annotations=call.annotations,
-            warnings=call.warnings,
+            kind, operation, obj, old, namespace, name, subresource, user, is_dry, {}, warnings, call.annotations
         )
 
     def _has_dynamic_admission(self) -> bool:
         """Whether there are any quotas, policies or webhooks."""
-        return any(map(self._any, ("ResourceQuota", policies.BINDING, mutating_policies.BINDING, MUTATING, VALIDATING)))
+        if self._dynamic_at != self._cache.revision:
+            kinds = ("ResourceQuota", policies.BINDING, mutating_policies.BINDING, MUTATING, VALIDATING)
+            self._is_dynamic, self._dynamic_at = any(map(self._any, kinds)), self._cache.revision
+        return self._is_dynamic
 
     async def mutate(self, review: Review, call: Call) -> None:
         """Changes review.obj."""
@@ -104,11 +101,13 @@ class AdmissionController:
         self._chain.mutate(review)
         if self._accounts and review.kind.key == "Pod" and review.operation == CREATE and not review.subresource:
             await self._account(review, call)
-        if self._any(MUTATING) or self._any(mutating_policies.BINDING):
+        if self._has_dynamic_admission() and (self._any(MUTATING) or self._any(mutating_policies.BINDING)):
             await self._mutating(review, call)
 
     async def validate(self, review: Review, call: Call) -> None:
         self._chain.validate(review)
+        if not self._has_dynamic_admission():
+            return
         if self._any(policies.BINDING):
             policies.validate(review, self._chain.sources)
         if self._any(VALIDATING):

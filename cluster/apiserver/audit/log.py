@@ -62,11 +62,12 @@ class AuditLog:
             return self._policy.rule_for(record)
         user = record.user
         key = (user.name, user.groups, record.verb, record.group, record.resource, record.subresource)
-        if key not in self._rules:
+        try:
+            return self._rules[key]
+        except KeyError:
             if len(self._rules) >= MAX_CACHED_RULES:
                 self._rules.clear()
-            self._rules[key] = self._policy.rule_for(record)
-        return self._rules[key]
+            return self._rules.setdefault(key, self._policy.rule_for(record))
 
     def stage(self, record: AuditRecord, rule: AuditRule, stage: str) -> None:
         if not self._policy.logs_stage(rule, stage) or self._failed:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import lru_cache
 from typing import Any
 
 from cluster.api.meta import micro_timestamp
@@ -202,10 +201,10 @@ def event(record: AuditRecord, rule: AuditRule, stage: str, now: float) -> Objec
         "stage": stage,
         "requestURI": record.uri,
         "verb": record.verb,
-        "user": _user(record.user),
+        "user": {"username": record.user.name, "groups": list(record.user.groups)},
     }
     if record.impersonated is not None:
-        made["impersonatedUser"] = _user(record.impersonated)
+        made["impersonatedUser"] = {"username": record.impersonated.name, "groups": list(record.impersonated.groups)}
     if record.source:
         made["sourceIPs"] = [record.source]
     if record.agent:
@@ -226,21 +225,19 @@ def event(record: AuditRecord, rule: AuditRule, stage: str, now: float) -> Objec
     return made
 
 
-@lru_cache(maxsize=1024)
-def _user(user: UserInfo) -> Object:
-    return {"username": user.name, "groups": list(user.groups)}
-
-
 def _reference(record: AuditRecord) -> Object:
-    fields = {
-        "resource": record.resource,
-        "namespace": record.namespace,
-        "name": record.name,
-        "apiGroup": record.group,
-        "apiVersion": record.version,
-        "subresource": record.subresource,
-    }
-    return {name: value for name, value in fields.items() if value}
+    made = {"resource": record.resource}
+    if record.namespace:
+        made["namespace"] = record.namespace
+    if record.name:
+        made["name"] = record.name
+    if record.group:
+        made["apiGroup"] = record.group
+    if record.version:
+        made["apiVersion"] = record.version
+    if record.subresource:
+        made["subresource"] = record.subresource
+    return made
 
 
 def _shown(obj: Any, rule: AuditRule) -> Any:

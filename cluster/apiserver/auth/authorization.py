@@ -74,7 +74,7 @@ def forbidden_error(user: UserInfo, attributes: Attributes, why: str = "") -> St
 
 def requests_impersonation(headers: Mapping[str, str]) -> bool:
     """Whether a request is made on behalf of another user; `headers`: names in small letters."""
-    return any(name.startswith("impersonate-") for name in headers)
+    return "\nimpersonate-" in "\n" + "\n".join(headers)
 
 
 def impersonated_user(requester: UserInfo, headers: Mapping[str, str], authorizers: Sequence[Authorizer]) -> UserInfo:

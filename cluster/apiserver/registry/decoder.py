@@ -71,11 +71,12 @@ def strip_unknown_fields(kind: Kind, obj: Object, call: Call, patch: Any = None)
         return obj
     model = kind.model
     unknown = strict_fields.unknown_fields(obj) if model is None else model.unknown_fields(obj)
-    problems = [*call.args.texts("duplicates"), *(f'unknown field "{path}"' for path in unknown[:MAX_REPORTED])]
+    duplicates = call.args.texts("duplicates")
+    if not (unknown or duplicates):
+        return obj
+    problems = [*duplicates, *(f'unknown field "{path}"' for path in unknown[:MAX_REPORTED])]
     if len(unknown) > MAX_REPORTED:
         problems.append(f"and {len(unknown) - MAX_REPORTED} more unknown fields")
-    if not problems:
-        return obj
     if mode == "Strict":
         raise _strict_decoding_error(kind, ", ".join(problems), patch)
     if mode == "Warn":

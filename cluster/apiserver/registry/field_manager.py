@@ -142,9 +142,14 @@ def manager_of_call(kind: Kind, call: Call, now: float, subresource: str = "") -
     """The fieldManager that a request names, or the component that sent it over the bus; "" for neither."""
     name = call.args.text("fieldManager")
     if not name and call.request is not None:
-        name = re.sub(r"-\d+$", "", call.request.src)
+        name = _component_of(call.request.src)
     time = "" if subresource == "scale" else timestamp(now)  # Kubernetes records no time for a Scale
     return Manager(name, kind.api_version, time, subresource, _struct(kind))
+
+
+@lru_cache(maxsize=16_384)
+def _component_of(host: str) -> str:
+    return re.sub(r"-\d+$", "", host)
 
 
 def _struct(kind: Kind) -> Struct:
@@ -166,6 +171,8 @@ def _with_creator(kind: Kind, obj: Object, given: Object, call: Call, manager: M
         return managed_fields.with_entries(obj, _managed_fields(add_owner(_as_sent(kind, given), call, manager)))
     if kind.key == "Pod":
         given = _without_free_texts(given)
+    elif kind.key == "ConfigMap" and type(given.get("data")) is dict:
+        given = {**given, "data": dict.fromkeys(given["data"], "any")}
     nameless = orjson.dumps({**given, "metadata": {**given["metadata"], "name": "any"}})
     rows = _entries_of_creator(manager.version, nameless)
     return managed_fields.with_entries(obj, [{**row, "manager": manager.name, "time": manager.time} for row in rows])

@@ -301,7 +301,10 @@ def equal_as_stored(one: Object, other: Object) -> bool:
 
 def stored_metadata(obj: Object) -> Object:
     """metadata without the fields that are not stored (resourceVersion)."""
-    return {k: v for k, v in obj["metadata"].items() if k not in _NOT_STORED}
+    meta = dict(obj["metadata"])
+    for name in _NOT_STORED:
+        meta.pop(name, None)
+    return meta
 
 
 def _server_metadata(old: Object, given: Object) -> Object:

@@ -235,6 +235,8 @@ class WriteVerbs:
             review.obj = obj
             await self._admission.validate(review, call)
         try:
+            if not self._admission.quotas.applies_to(review):
+                return await self._write_new(kind, obj, call, within, review)
             async with self._admission.quotas.lock(review):
                 return await self._write_new(kind, obj, call, within, review)
         except StatusError as error:
@@ -276,9 +278,7 @@ class WriteVerbs:
                     raise service_allocator.already_allocated(outcome.obj, held)
                 return outcome.obj
             call.wrote = True
-            write = ObjectWrite(
-                kind, key, outcome.obj, 0, outcome.claims, namespace_revision=within, quota_updates=charges
-            )
+            write = ObjectWrite(kind, key, outcome.obj, 0, outcome.claims, (), within, charges)
             written = await self._storage.commit(write, call.time_left())
             if written.revision:
                 quotas.record_written(charges, written.revision)

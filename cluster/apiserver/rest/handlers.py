@@ -72,6 +72,8 @@ OBJECT_ON_DELETE = ("Pod", "Service", "ServiceAccount", "PersistentVolume", "Per
                     "ResourceQuota", "StorageClass", "VolumeAttachment", "CSINode", "CSIDriver", "DeviceClass",
                     "ResourceClaim", "ResourceClaimTemplate", "ResourceSlice", "VolumeAttributesClass")  # fmt: skip
 """Kinds of which a DELETE answers the object even when it is gone."""
+_OF_A_KIND = (ResourceInfo, ReviewInfo, MetricsInfo)
+_WITH_BODY = (ResourceInfo, ReviewInfo)
 
 
 class Handlers:
@@ -136,10 +138,10 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             attributes = self.attributes()
         except StatusError:  # the request cannot be read, and is refused for it
             attributes = Attributes(http.method.lower(), path=http.path)
-        version = info.kind.version if isinstance(info, ResourceInfo | ReviewInfo | MetricsInfo) else ""
-        about = (attributes.group, version, attributes.resource, attributes.subresource)
+        version = info.kind.version if isinstance(info, _OF_A_KIND) else ""
+        verb, group, resource, subresource, namespace, name, _, _ = attributes
         record = AuditRecord(
-            http.uri or http.path, attributes.verb, self.user, *about, attributes.namespace, attributes.name
+            http.uri or http.path, verb, self.user, group, version, resource, subresource, namespace, name
         )
         record.agent, record.source = http.headers.get("user-agent", ""), http.client_address
         return record
@@ -161,7 +163,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
 
     async def parse_body(self) -> None:
         http = self._http
-        if isinstance(self._info, ResourceInfo | ReviewInfo) and http.method in ("POST", "PUT", "PATCH", "DELETE"):
+        if http.method in ("POST", "PUT", "PATCH", "DELETE") and isinstance(self._info, _WITH_BODY):
             run, content_type = self._server.offload.run, http.headers.get("content-type", "")
             is_patch = negotiation.media_type_of(content_type) in negotiation.PATCH_TYPES
             if is_patch and http.body and http.method != "PATCH":
@@ -174,7 +176,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
 
     def decode(self) -> Call | None:
         info, http = self._info, self._http
-        if isinstance(info, ResourceInfo | ReviewInfo | MetricsInfo):
+        if isinstance(info, _OF_A_KIND):
             self._media = negotiation.negotiate_media_type(http.headers.get("accept", ""))
         match info:
             case ResourceInfo():
@@ -186,15 +188,10 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             case _:
                 return None
         deadline = asyncio.get_running_loop().time() + SHARE * requests.parse_timeout(http.query.get("timeout", ""))
-        return Call(
-            Arguments(self._operation.args),
-            deadline,
-            user=self.user,
-            annotations=self.audit.annotations,
-            verb=self._operation.verb,
-            client=_host_at(http.client_address) or self.user.name,
-            size=len(http.body),
-        )
+        call = Call(Arguments(self._operation.args), deadline)  # keywords would pass the check for renamed arguments
+        call.user, call.annotations, call.verb = self.user, self.audit.annotations, self._operation.verb
+        call.client, call.size = _host_at(http.client_address) or self.user.name, len(http.body)
+        return call
 
     def _decode_operation(self, info: ResourceInfo) -> ResourceOperation:
         http, content_type = self._http, self._http.headers.get("content-type", "")
@@ -215,7 +212,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
 
     @property
     def kind(self) -> str:
-        assert isinstance(self._info, ResourceInfo | MetricsInfo)
+        assert isinstance(self._info, _OF_A_KIND)
         return self._info.kind.kind
 
     async def handle(self, call: Call | None) -> HttpAnswer:
@@ -272,11 +269,12 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         stored = await self._server.reads.get_from_fresh_cache(kind, call)
         self.audit.set_response_object(stored.obj)
         now = self._server.host.clock.now()
-        size = stored.size if self._media.media_type == negotiation.YAML else 0  # JSON is quick, and is kept
-        body = await self._server.offload.run(
-            size, responses.stored_body, kind, self._media, stored, now, self._include
+        if self._media.media_type != negotiation.YAML:  # JSON is quick, and is kept
+            return self._response(200, responses.stored_body(kind, self._media, stored, now, self._include))
+        run = self._server.offload.run
+        return self._response(
+            200, await run(stored.size, responses.stored_body, kind, self._media, stored, now, self._include)
         )
-        return self._response(200, body)
 
     async def _update_or_create(self, kind: Kind, call: Call) -> Object:
         """A body with a uid or resourceVersion was read from an object that is gone, and does not bring it back."""
@@ -322,7 +320,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         return self._response(201 if call.created else self._operation.status, body)
 
     def _response(self, status: int, body: bytes) -> HttpResponse:
-        return HttpResponse(status, body, self._media.content_type)
+        return HttpResponse(status, body, self._media.media_type)
 
     # ── streams ──────────────────────────────────────────────────────────────────────────────────────────────
 

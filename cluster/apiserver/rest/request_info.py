@@ -24,7 +24,7 @@ from cluster.errors import StatusError
 NOT_FOUND_MESSAGE = "the server could not find the requested resource"
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)  # not frozen, which would make each request pay a call for each field
 class ResourceInfo:
     """`namespace` "": all namespaces, or a kind without. `name` "": the collection."""
 

@@ -42,6 +42,7 @@ SUBRESOURCES = ("", "status", "scale", "binding", "eviction", "log", "exec", "at
 DURATION_BUCKETS = (0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5,
                     2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60)  # fmt: skip
 """Seconds, as the kube-apiserver has them."""
+_USUAL = ("GET", "POST", "PUT", "DELETE")
 T = TypeVar("T")
 
 
@@ -117,6 +118,7 @@ class InstrumentedHandlers:
     def __init__(self, handlers: Handlers, metrics: RequestMetrics) -> None:
         self._handlers = handlers
         self._metrics = metrics
+        self._labels: dict[tuple[object, ...], Labels] = {}
 
     async def handle(self, http: HttpRequest) -> HttpResponse | StreamingResponse | ChannelSession | ByteTunnel:
         metrics, loop = self._metrics, asyncio.get_running_loop()
@@ -127,7 +129,7 @@ class InstrumentedHandlers:
             answer = await self._handlers.handle(http)
         finally:
             metrics.inflight[kind] -= 1
-        labels = labels_of(http)
+        labels = self._labels_of(http)
         if isinstance(answer, HttpResponse):
             metrics.observe_response(labels, answer.status, loop.time() - started)
             return answer
@@ -137,6 +139,19 @@ class InstrumentedHandlers:
         if isinstance(answer, ChannelSession):
             return replace(answer, run=self._count_long_running(labels, answer.run))
         return replace(answer, run=self._count_long_running(labels, answer.run))
+
+    def _labels_of(self, http: HttpRequest) -> Labels:
+        """Returns `labels_of(http)`, which is remembered for the usual requests to built-in kinds."""
+        info = http.request_info
+        if type(info) is not ResourceInfo or info.kind.custom or http.method not in _USUAL or "watch" in http.query:
+            return labels_of(http)
+        kind = info.kind
+        key = (http.method, kind.group, kind.version, kind.plural, not info.name, not info.namespace, info.subresource)
+        if (found := self._labels.get(key)) is None:
+            found = labels_of(http)
+            if info.subresource in SUBRESOURCES:
+                self._labels[key] = found
+        return found
 
     def _count_long_running(
         self, labels: Labels, run: Callable[[T], Awaitable[None]]

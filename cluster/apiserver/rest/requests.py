@@ -37,7 +37,7 @@ _DELETE_OPTIONS = {
 }
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)  # not frozen, which would make each request pay a call for each field
 class ResourceOperation:
     """`verb`: of `registry` ("list", "update-status"), "watch", or a streaming subresource ("log", "exec"). `args`: as
     in the same request on the bus. `status`: HTTP's, of a success. `timeout`: seconds of a watch (0: the server's

@@ -100,7 +100,8 @@ class Cacher:
 
     async def try_wait_until_fresh(self, timeout: float) -> bool:
         """As `fresh`, but False if that takes longer than MAX_LAG, or the cache is frozen by a fault."""
-        await self._filled.wait()
+        if not self._filled.is_set():
+            await self._filled.wait()
         if self._host.faults.is_cache_frozen():
             return False
         return await self._freshness.read(timeout)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 from cluster.api.kinds import KINDS, Kind, key_for
@@ -35,7 +36,7 @@ class QuotaUpdate(NamedTuple):
     expected: int
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)  # not frozen, which would make each request pay a call for each field
 class ObjectWrite:
     """`obj` None deletes. The transaction requires `expected`, the mod_revision of the key (0: it does not exist), and
     that the keys `claims` do not exist, which it creates; it deletes `releases` and writes `quota_updates`.
@@ -111,21 +112,24 @@ class ObjectStorage:
     async def commit(self, write: ObjectWrite, timeout: float) -> WriteResult:
         key = _key(write.kind, write.key)
         compares = [Compare(key, "mod", "=", write.expected)]
-        compares += [Compare(claim.encode(), "version", "=", 0) for claim in write.claims]
-        namespace, version = write.namespace_revision
-        namespace_key = _key(KINDS["Namespace"], namespace)
-        if namespace:
-            compares.append(Compare(namespace_key, "mod", "=", version))
-        charged = [(_key(KINDS["ResourceQuota"], charge.key), charge) for charge in write.quota_updates]
-        compares += [Compare(at, "mod", "=", charge.expected) for at, charge in charged]
         success: list[Op] = [Delete(key)] if write.obj is None else [self._put(write, key, write.obj)]
-        success += [Put(claim.encode(), write.key.encode()) for claim in write.claims]
-        success += [Delete(claim.encode()) for claim in write.releases]
-        success += [Put(at, self._encoded(KINDS["ResourceQuota"], at, charge.obj)) for at, charge in charged]
-        failure = [Range(key), *(Range(claim.encode(), keys_only=True) for claim in write.claims)]
+        failure = [Range(key)]
+        for claim in map(str.encode, write.claims):
+            compares.append(Compare(claim, "version", "=", 0))
+            success.append(Put(claim, write.key.encode()))
+            failure.append(Range(claim, keys_only=True))
+        for released in write.releases:
+            success.append(Delete(released.encode()))
+        namespace, version = write.namespace_revision
         if namespace:
-            failure.append(Range(namespace_key, keys_only=True))
-        failure += [Range(at, keys_only=True) for at, _ in charged]
+            unchanged, read = _namespace_condition(namespace, version)
+            compares.append(unchanged)
+            failure.append(read)
+        for charge in write.quota_updates:
+            at = _key(KINDS["ResourceQuota"], charge.key)
+            compares.append(Compare(at, "mod", "=", charge.expected))
+            success.append(Put(at, self._encoded(KINDS["ResourceQuota"], at, charge.obj)))
+            failure.append(Range(at, keys_only=True))
         try:
             result = await self.store.txn(compares, success, failure, timeout=timeout)
         except StatusError as error:
@@ -257,6 +261,13 @@ def _kind_of(plural: str) -> Kind | None:
 
 def _key(kind: Kind, key: str) -> bytes:
     return (kind.storage_prefix + key).encode()
+
+
+@lru_cache(maxsize=256)
+def _namespace_condition(name: str, revision: int) -> tuple[Compare, Range]:
+    """Returns the condition that a namespace is unchanged, and the read that shows whether it was the one to fail."""
+    key = _key(KINDS["Namespace"], name)
+    return Compare(key, "mod", "=", revision), Range(key, keys_only=True)
 
 
 def _stored(result: RangeResult, encryption_keys: EncryptionKeys | None) -> VersionedObject | None:
