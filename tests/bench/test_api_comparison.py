@@ -6,6 +6,7 @@ from bench import _api_comparison
 from bench._api_comparison import Measurement, rows_of
 from bench.boot import NAME
 from cluster.errors import UsageError
+from tests import examples
 from tests.bench.test_commands import forked_launch
 from tests.kubernetes_binaries import require_kubernetes
 from tests.proc import harness
@@ -40,6 +41,7 @@ def test_without_kubernetes_programs_there_is_no_peer_and_no_verdict(tmp_path, m
 
 
 @pytest.mark.proc
+@pytest.mark.skipif(not examples.is_soaking, reason="starting Kubernetes takes 6 s of CPU; give --seeds to run it")
 def test_kubernetes_takes_the_same_load_and_a_refusal_ends_the_run(tmp_path, small):
     require_kubernetes()
     with _api_comparison.kubernetes(tmp_path) as side:
