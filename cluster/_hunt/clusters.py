@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from random import Random
 from typing import Any
 
@@ -86,8 +86,14 @@ def _answers_lost(rng: Random, stage: Stage) -> list[Entry]:
     return [{"loss": 0.5, "kinds": rng.choice(("*.create.reply", "pod.bind.reply", "*.delete.reply"))}]
 
 
-def _on_worker(action: str, least: int = 1) -> Any:
-    return lambda rng, stage: [{action: name} for name in _worker(rng, stage) if stage["cluster.workers"] >= least]
+def _on_worker(action: str, least: int = 1) -> Callable[[Random, Stage], list[Entry]]:
+    """Returns the action on one of at least so many workers. It takes one that runs a workload, if there is any."""
+
+    def entries(rng: Random, stage: Stage) -> list[Entry]:
+        targets = [f"one of nodes-of:{pods}" for pods in edits.pods_of_one(rng, stage)] or _worker(rng, stage)
+        return [{action: target} for target in targets if stage["cluster.workers"] >= least]
+
+    return entries
 
 
 _FAULTS: Mapping[str, Fault] = {
@@ -216,6 +222,7 @@ _THEMES: Mapping[str, Theme] = {
     _ALONE: Theme(
         "One worker or pod is lost at a time, and every Service has to go on answering.",
         {"worker-lost": 3, "drained": 1, "pod-deleted": 1, "rollout": 1},
+        2,
     ),
 }
 
@@ -312,7 +319,7 @@ def _time_to_recover(stage: Stage) -> float:
 
 _ALWAYS = """one-incarnation addresses-distinct own-status restart-policy created-once finalizers-held bound-once
 no-overcommit status-apart evicted-by-the-rules one-holder-per-lease steady-state terminating-explained ready-again
-garbage-collected scheduled-if-it-fits crash-backoff""".split()
+garbage-collected scheduled-if-it-fits""".split()
 _BY_KIND = {
     "one-running-pod-per-identity": ("StatefulSet",),
     "cronjob-runs-once": ("CronJob",),
@@ -325,6 +332,7 @@ _OF_VOLUMES = ("one-writer-per-volume", "claims-keep-volumes", "volumes-settle")
 
 def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
     checks: list[str | Entry] = [*_ALWAYS, *(name for name, kinds in _BY_KIND.items() if objects(stage, *kinds))]
+    checks += ["crash-backoff"] if stage.has("builtIn") else []
     checks += _OF_VOLUMES if _has_claims(stage) else ()
     # A change rightly takes longer to arrive while the control plane is down or stale. One fault may follow another,
     # and each may leave a component in a back-off.

@@ -83,14 +83,18 @@ def _new_image(rng: Random, stage: Stage) -> list[Entry]:
     return [{"patch": {**_named(obj), "patch": {"spec": {"template": template}}}}]
 
 
-def _pod_deleted(rng: Random, stage: Stage) -> list[Entry]:
-    kinds = (*ROLLED_OUT, "ReplicaSet", *(("Job",) if stage.has("builtIn") else ()))  # a user's Job may count it
+def pods_of_one(rng: Random, stage: Stage) -> list[str]:
+    """Returns the pods of one workload as a target names them, in a list that is empty if there is no workload."""
+    kinds = (*ROLLED_OUT, "ReplicaSet", *(("Job",) if stage.has("builtIn") else ()))  # a user's Job may count losses
     labelled = [(o, dict_or_empty(field(o, "spec.template.metadata.labels"))) for o in objects(stage, *kinds)]
-    if not (labelled := [pair for pair in labelled if pair[1]]):
+    if not stage["cluster.workers"] or not (labelled := [pair for pair in labelled if pair[1]]):
         return []
     obj, labels = rng.choice(labelled)
-    selector = ",".join(f"{key}={value}" for key, value in labels.items())
-    return [{"delete": {"kind": "Pod", "labels": selector, "amount": "one", "namespace": namespace(obj)}}]
+    return [f"{namespace(obj)}/" + "+".join(f"{key}={value}" for key, value in labels.items())]
+
+
+def _pod_deleted(rng: Random, stage: Stage) -> list[Entry]:
+    return [{"delete": f"one of pods:{pods}"} for pods in pods_of_one(rng, stage)]
 
 
 SCALE = Fault("A workload is scaled.", _scale)

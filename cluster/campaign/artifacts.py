@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Protocol
 
 from cluster._hunt.realizing import for_seed
+from cluster.campaign.job import _A_BUG
 from cluster.campaign.result import Result
 from cluster.campaign.shrink import ShrinkResult
 from cluster.checkers.checker import Verdict
@@ -58,12 +59,15 @@ def write_minimal(before: Scenario, shrunk: ShrinkResult, place: Path) -> list[s
         raise UsageError(str(error.strerror), place=str(file), remedy="another --out") from None
     replay = files._run_command(str(file), "sim", failing.seed, failing.schedule)
     scenario = replace(files.parse(failing.scenario.text, str(file), place), _own_images=before._own_images)
+    smallest = f"smallest: {size(scenario)} (it was {size(before)}), after {shrunk.runs} runs"
+    smallest += "" if shrunk.complete else "; it could be smaller: the search was ended"
+    if shrunk.reason.startswith(_A_BUG):  # its run would raise here too, so there is none to record
+        return [smallest, shrunk.reason, f"file: {file}", f"again: {replay}"]
     verdict = _write(scenario, failing.seed, failing.schedule, replay, place / "run")
-    failed = [j.finding.check for j in verdict.results if not j.as_expected]
-    same = shrunk.check in failed if shrunk.check else verdict.outcome == "violated"
+    failed = [j.finding.check for j in verdict.results if not j.as_expected and j.finding.outcome != "unknown"]
+    same = shrunk.check in failed if shrunk.check else verdict.outcome != "holds"
     lines = [
-        f"smallest: {size(scenario)} (it was {size(before)}), after {shrunk.runs} runs"
-        + ("" if shrunk.complete else "; it could be smaller: the search was ended"),
+        smallest,
         f"{verdict.outcome}: {verdict.reason}",
         f"file: {file}, run: {place / 'run'}",
         f"again: {replay}",

@@ -37,18 +37,24 @@ class Campaign:
         """All of it. KeyboardInterrupt ends it early: the tally says so."""
         began = time.monotonic()
         try:
-            self._put(executor, *(Task(seed) for seed in self.statistics.seeds))
+            self._feed(executor)
             while self._open:
                 for event in executor.take(STEP):
                     self._open -= 1
                     self._take(executor, event)
                 self.statistics.seconds = time.monotonic() - began
                 self.on_tick()
+                self._feed(executor)
         except KeyboardInterrupt:
             self.statistics.interrupted = True
         finally:
             self.statistics.seconds = time.monotonic() - began
         return self.statistics
+
+    def _feed(self, executor: Executor) -> None:
+        """Hands out the seeds that are due. It is called again whenever results have come."""
+        if not self._open and not self.statistics.done:
+            self._put(executor, *(Task(seed) for seed in self.statistics.seeds))
 
     def _put(self, executor: Executor, *tasks: Task) -> None:
         self._open += len(tasks)
@@ -74,8 +80,11 @@ class Campaign:
         if result.outcome != "holds":
             self.on_failure(result)
         if result.seed in self._twice and result.digest:
-            self._firsts[result.seed] = result
-            self._put(executor, Task(result.seed, again=True, first=result.worker))
+            self._repeat(executor, result)
+
+    def _repeat(self, executor: Executor, result: Result) -> None:
+        self._firsts[result.seed] = result
+        self._put(executor, Task(result.seed, again=True, first=result.worker))
 
     def _again(self, executor: Executor, result: Result) -> None:
         first = self._firsts.pop(result.seed)

@@ -94,8 +94,6 @@ def processes(text: str) -> int:
 
 def run(scenario: Scenario, options: CampaignOptions) -> int:
     """The campaign, with its progress. Ctrl-C, whenever it comes, ends it with the summary of what there is."""
-    folder = str(files.find(options.file).absolute().parent)
-    job = scenario_job.job(scenario.text, options.file, folder, options.schedule, _own_images=scenario._own_images)
     campaign = Campaign(options.seeds, sample(options.seeds, options.twice), options.jobs)
     tally = campaign.statistics
     teller = ProgressPrinter(tally, options.replay, quiet=options.as_json)
@@ -104,7 +102,7 @@ def run(scenario: Scenario, options: CampaignOptions) -> int:
     shrunk, place = None, Path()
     summarized = False
     try:
-        with _executor(job, options, tally) as executor:
+        with _executor(_job(scenario, options), options, tally) as executor:
             campaign.run(executor)
             teller.summary()
             summarized = True
@@ -120,6 +118,15 @@ def run(scenario: Scenario, options: CampaignOptions) -> int:
     if options.as_json:
         print(json.dumps({**tally.data(), "kept": kept, "shrunk": _data(shrunk, place)}, indent=1))
     return INTERRUPTED if tally.interrupted else tally.status
+
+
+def _folder(options: CampaignOptions) -> str:
+    return str(files.find(options.file).absolute().parent)
+
+
+def _job(scenario: Scenario, options: CampaignOptions) -> Job:
+    folder, own = _folder(options), scenario._own_images
+    return scenario_job.job(scenario.text, options.file, folder, options.schedule, _own_images=own)
 
 
 @contextmanager
@@ -154,12 +161,12 @@ def _shrink(
         say("nothing to shrink: no seed is violated")
         return None, Path()
     say(f"shrinking seed {chosen.seed}: {chosen.kind}")
-    first, _ = scenario_job.simulate_and_judge(scenario, chosen.seed, options.schedule)
-    folder = str(files.find(options.file).absolute().parent)
-    shrinker = Shrinker(executor, chosen, options.file, folder)
+    first = None if scenario._nemesis else scenario_job.simulate_and_judge(scenario, chosen.seed, options.schedule)[0]
+    shrinker = Shrinker(executor, chosen, options.file, _folder(options))
     shrinker.on_progress = lambda runs, best: printer.shrinking(runs, artifacts.size(best.scenario))
     scenario = for_seed(scenario, chosen.seed)
     shrunk = shrinker.shrink(FailingCase(scenario, scenario.seed, options.schedule), first)
+    printer.statistics.interrupted = shrinker.interrupted
     printer.clear()
     place = Path(options.out or Path(options.keep or ".capstan/runs") / f"{scenario.name}-minimal-{chosen.seed}")
     for line in artifacts.write_minimal(scenario, shrunk, place):

@@ -20,6 +20,7 @@ from cluster.errors import UsageError
 from cluster.world.journal import Record
 
 SeedFunction = Callable[[int, bool], tuple[Result, Sequence[Record]]]
+_A_BUG = "a bug at"
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,5 +86,6 @@ def run_task(runs: SeedFunction, task: Task, worker: str) -> TaskResult:
     except Exception as error:
         at = traceback.extract_tb(error.__traceback__)[-1]
         where = f"{at.filename.rsplit('/', 1)[-1]}:{at.lineno}"
-        result = unknown(task.seed, f"a bug at {where}: {type(error).__name__}: {error}")
+        kind = f"{_A_BUG} {where}: {type(error).__name__}"
+        result = replace(unknown(task.seed, f"{kind}: {error}"), findings=(kind,))
     return TaskResult(task, replace(result, real=time.perf_counter() - began, worker=worker), records)

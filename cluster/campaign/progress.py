@@ -110,7 +110,11 @@ def determinism(statistics: CampaignStatistics) -> str:
         return "no seed was run twice: whether runs repeat was not looked at"
     if statistics.divergences:
         return f"{len(statistics.divergences)} of {statistics.repeated_seeds} seeds that were run twice differ"
-    repeated = f"{statistics.repeated_seeds} seeds were run twice"
+    repeated = (
+        "1 seed was run twice"
+        if statistics.repeated_seeds == 1
+        else f"{statistics.repeated_seeds} seeds were run twice"
+    )
     return f"{repeated}, in other processes with another hash seed: the same to the byte"
 
 

@@ -6,12 +6,13 @@ Each candidate is a scenario of its own; whether it can run at all shows when it
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
 from cluster.campaign.ddmin import lower, without
 from cluster.scenario.model import ClusterShape, Scenario, Step, Workload, _MemberShape
+from cluster.scenario.semantics import minimum_duration
 
 SHORTEST = 1.0
 """Seconds of a timeline."""
@@ -39,6 +40,54 @@ def reduced_scenarios(scenario: Scenario) -> Iterator[Scenario]:
             yield replace(scenario, timeline=(*scenario.timeline[:at], less, *scenario.timeline[at + 1 :]))
     if (rounded := plain(scenario)) != scenario:
         yield rounded
+
+
+def _reduced_plans(scenario: Scenario, check: str) -> Iterator[Scenario]:
+    """Yields smaller versions of a scenario that a nemesis drew, and in which `check` is violated.
+
+    The other entries, the time to settle, and a cluster's machines and objects stay. Without them a run would fail for
+    another reason: a Job that was never applied is not complete, and pods cannot leave the only worker."""
+    if (only := tuple(each for each in scenario.checks if each.check == check)) and only != scenario.checks:
+        yield replace(scenario, checks=only)
+    yield from (replace(scenario, timeline=steps) for steps in _of_drawn(scenario.timeline, without))
+    yield from _ending_sooner(scenario)
+    yield from (replace(scenario, timeline=steps) for steps in _of_drawn(scenario.timeline, _weaker))
+    if scenario.shape.only == "store":
+        yield from _workloads(scenario)
+        yield from (replace(scenario, shape=shape) for shape in _shapes(scenario.shape))
+
+
+_Steps = tuple[Step, ...]
+
+
+def _of_drawn(steps: _Steps, change: Callable[[_Steps], Iterable[_Steps]]) -> Iterator[_Steps]:
+    """Yields the timeline with each change of a group of drawn entries. These have times, unlike a plan's frame."""
+    for at, step in enumerate(steps):
+        is_drawn = step._may_miss and all(each.at is not None for each in step.steps)
+        for inner in change(step.steps) if is_drawn else _of_drawn(step.steps, change):
+            yield (*steps[:at], *([replace(step, steps=inner)] if inner else []), *steps[at + 1 :])
+
+
+def _weaker(steps: _Steps) -> Iterator[_Steps]:
+    first = min((step.at or 0.0 for step in steps), default=0.0)
+    if first > SHORTEST:
+        yield tuple(replace(step, at=round((step.at or 0.0) - first + SHORTEST, 3)) for step in steps)
+    for at, step in enumerate(steps):
+        # Finer steps would cost many runs, and explain nothing more.
+        weaker = [replace(step, lasting=_round(step.lasting / 2))] if step.lasting >= 4 * GRAIN else []
+        weaker += [replace(step, steps=inner) for inner in without(step.steps) if inner]
+        weaker += [rounded] if (rounded := _plain(step)) != step else []
+        yield from ((*steps[:at], less, *steps[at + 1 :]) for less in weaker)
+
+
+def _ending_sooner(scenario: Scenario) -> Iterator[Scenario]:
+    """Yields the scenario without the time between its last fault and its healing."""
+    timeline = scenario.timeline
+    heal = max((at for at, step in enumerate(timeline) if step.action == "heal" and step.at), default=len(timeline))
+    end = max(SHORTEST, float(math.ceil(minimum_duration(timeline[:heal]))))
+    if end < scenario.seconds:
+        sooner = tuple(replace(step, at=end) if at == heal else step for at, step in enumerate(timeline))
+        yield replace(scenario, timeline=sooner, seconds=end)
 
 
 def _workloads(scenario: Scenario) -> Iterator[Scenario]:

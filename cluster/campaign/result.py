@@ -8,7 +8,7 @@ from typing import Any, Literal
 
 Outcome = Literal["holds", "violated", "unknown"]
 OUTCOMES: tuple[Outcome, ...] = ("holds", "violated", "unknown")
-_TUPLES = ("failed", "marks", "parts", "states")
+_TUPLES = ("failed", "marks", "parts", "states", "findings", "judged")
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,6 +32,13 @@ class Result:
     """The groups of marks that apply to its cluster."""
     states: tuple[int, ...] = ()
     """Its abstract states, as `_coverage.states_of` numbers them."""
+    findings: tuple[str, ...] = ()
+    """The ways in which the run went wrong: violated checks, a condition that failed, or an error of the program."""
+    judged: tuple[str, ...] = ()
+    unjudged: Mapping[str, str] = field(default_factory=dict)
+    """The checks that came to a judgement, and the others with their reasons."""
+    theme: str = ""
+    """The theme that the scenario's nemesis drew."""
 
     @property
     def kind(self) -> str:

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from cluster._hunt.realizing import for_seed
+from cluster._hunt.realizing import for_seed, plan_of, realize
 from cluster.campaign._coverage import states_of
 from cluster.campaign._marks import parts_of
 from cluster.campaign.job import Job, SeedFunction
 from cluster.campaign.result import Result
+from cluster.checkers._grounds import COULD_NOT_START
 from cluster.checkers.checker import Verdict
 from cluster.checkers.registry import evaluate
 from cluster.experiments.context import RunEnvironment
@@ -38,8 +40,11 @@ def prepare(arguments: Mapping[str, Any]) -> SeedFunction:
     schedule = arguments["schedule"]
 
     def runs(seed: int, records: bool) -> tuple[Result, Sequence[Record]]:
-        run, verdict = simulate_and_judge(scenario, seed, schedule)
-        return replace(summarize_run(run, verdict), seed=seed), run.records if records else ()
+        plan = plan_of(scenario, seed) if scenario._nemesis else None
+        played = realize(scenario, plan) if plan else scenario
+        run, verdict = simulate_and_judge(played, plan.seed if plan else seed, schedule)
+        result = replace(summarize_run(run, verdict), seed=seed, theme=plan.theme if plan else "")
+        return result, run.records if records else ()
 
     return runs
 
@@ -66,7 +71,29 @@ def summarize_run(run: Run, verdict: Verdict) -> Result:
         run.meta.seconds,
         operations=len(run.operations),
         strikes={action: dict(counts) for action, counts in sorted(strikes.items())},
+        findings=_findings(run, verdict),
+        judged=tuple(j.finding.check for j in verdict.results if j.finding.outcome != "unknown"),
+        unjudged={j.finding.check: j.finding.summary for j in verdict.results if j.finding.outcome == "unknown"},
         marks=tuple(sorted(run.marks.counts)),
         parts=parts_of(run.meta),
         states=states_of(run),
     )
+
+
+def _findings(run: Run, verdict: Verdict) -> tuple[str, ...]:
+    """Returns the kinds of what went wrong, in words that are the same for every seed."""
+    wrong = [j.finding.check for j in verdict.results if not j.as_expected and j.finding.outcome != "unknown"]
+    if wrong:
+        return tuple(dict.fromkeys(wrong))
+    if verdict.outcome == "violated":
+        failed = (each.text for each in run.moments if each.outcome == "violated" and each.text in verdict.reason)
+        return (_without_details(next(failed, verdict.reason)),)
+    raised = re.match(r"\w+(Error|Exception)\b", run.meta.problem)
+    if raised or not (run.meta.complete or verdict.reason.startswith(COULD_NOT_START)):
+        return (f"the run did not finish: {raised[0] if raised else _without_details(run.meta.problem)}",)
+    return ()
+
+
+def _without_details(text: str) -> str:
+    """Drops what was seen, the message of an error, and the numbers of hosts."""
+    return re.sub(r"-\d+\b", "-N", re.split(r" \(|;|(?<=Error): ", text)[0])

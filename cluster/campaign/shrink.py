@@ -6,14 +6,16 @@ schedules by priority besides random latency, before it counts as one that does 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import math
+import time
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from cluster.campaign.ddmin import minimize
 from cluster.campaign.job import Task, TaskResult
 from cluster.campaign.pinned_timeline import pin_timeline
 from cluster.campaign.pool import Executor
-from cluster.campaign.reductions import reduced_scenarios
+from cluster.campaign.reductions import _reduced_plans, reduced_scenarios
 from cluster.campaign.result import Result
 from cluster.history.run import Run
 from cluster.scenario.model import Scenario
@@ -56,6 +58,12 @@ class Shrinker:
     def __init__(self, executor: Executor, first: Result, place: str, folder: str) -> None:
         self.runs = 0
         self.limit = RUNS
+        self.seconds = math.inf
+        """No further candidate is tried after so long."""
+        self.interrupted = False
+        self._deadline = math.inf
+        self._drawn = False
+        self._one_seed = False
         self.on_progress: Callable[[int, FailingCase], None] = lambda runs, best: None
         self._executor = executor
         self._first = first
@@ -68,37 +76,50 @@ class Shrinker:
 
     @property
     def check(self) -> str:
-        return self._first.failed[0] if self._first.failed else ""
+        first = self._first
+        return next((name for name in first.failed if name in first.findings or not first.findings), "")
 
-    def shrink(self, failing: FailingCase, run: Run) -> ShrinkResult:
-        """`run`: what it recorded. KeyboardInterrupt ends it early, with the smallest so far."""
-        self._best = failing
-        interrupted = False
+    @property
+    def _exhausted(self) -> bool:
+        return self.runs >= self.limit or time.monotonic() >= self._deadline
+
+    def shrink(self, failing: FailingCase, run: Run | None) -> ShrinkResult:
+        """`run`: what it recorded, or None for a scenario that a nemesis drew, whose times are fixed already.
+        KeyboardInterrupt ends it early, with the smallest so far."""
+        self._best, self._drawn = failing, run is None
+        self._deadline = time.monotonic() + self.seconds
         pinned = False
         try:
-            concrete = pin_timeline(failing.scenario, run)
+            concrete = None if run is None else pin_timeline(failing.scenario, run)
             if concrete is not None:
                 found = self._fails(replace(failing, scenario=concrete))
                 pinned = found is not None
                 self._best = found or failing
-            minimize(self._best, self._smaller, self._fails)
+            # Drawn faults do not depend on each other, so the same seed mostly fails again without the needless ones.
+            for one_seed in (True, False) if self._drawn else (False,):
+                self._one_seed, self._passed = one_seed, set()
+                minimize(self._best, self._smaller, self._fails)
             self._by_chance()
         except KeyboardInterrupt:
-            interrupted = True
-        complete = not interrupted and self.runs < self.limit
+            self.interrupted = True
+        complete = not self.interrupted and not self._exhausted
         best = self._best
         scenario = replace(best.scenario, seed=best.seed, text="")
         text = dump(scenario)
         final = replace(best, scenario=replace(scenario, text=text))
         return ShrinkResult(final, self.check, self.runs, complete, pinned, self._reason)
 
-    def _smaller(self, failing: FailingCase) -> Sequence[FailingCase]:
-        return [replace(failing, scenario=scenario) for scenario in reduced_scenarios(failing.scenario)]
+    def _smaller(self, failing: FailingCase) -> Iterator[FailingCase]:
+        scenario = failing.scenario
+        for smaller in _reduced_plans(scenario, self.check) if self._drawn else reduced_scenarios(scenario):
+            if self._exhausted:
+                return
+            yield replace(failing, scenario=smaller)
 
     def _by_chance(self) -> None:
         """A schedule is one thing more to explain: does the smallest one fail without it?"""
         best = self._best
-        if best is not None and best.schedule and self.runs < self.limit:
+        if best is not None and best.schedule and not self._exhausted:
             text = dump(replace(best.scenario, text=""))
             attempts = [(best.seed + n, "") for n in range(SEEDS)]
             self._first_of(replace(best, schedule=""), text, attempts)
@@ -110,8 +131,8 @@ class Shrinker:
             return None
         rounds = [[(candidate.seed + n, candidate.schedule) for n in range(SEEDS)]]
         rounds.append([(candidate.seed + n, schedule) for schedule in SCHEDULES for n in range(2)])
-        for attempts in rounds:
-            if self.runs >= self.limit:
+        for attempts in [rounds[0][:1]] if self._one_seed else rounds:
+            if self._exhausted:
                 return None
             found = self._first_of(candidate, text, attempts)
             if found is not None:
@@ -131,6 +152,8 @@ class Shrinker:
         return None
 
     def _same(self, result: Result) -> bool:
+        if self._first.findings:  # `failed` also has the checks that were unknown
+            return self._first.findings[0] in result.findings
         if self.check:
             return self.check in result.failed
         return result.outcome == self._first.outcome and not result.failed

@@ -78,6 +78,7 @@ SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
     },
     "Experiments": {
         "run": ("run", "Run a scenario, simulated or with real processes, and check what happened."),
+        "hunt": ("_hunt", "Search for runs that break a promise, under faults that each seed draws."),
         "replay": ("run", "Repeat a simulated run, and compare the two byte by byte."),
         "scenario": ("scenario", "List, show, check and convert scenario files."),
         "report": ("report", "Write the HTML page of a run, or of two runs side by side."),
@@ -163,7 +164,7 @@ def cli() -> None:
     Most commands take --name for a cluster other than `dev`."""
 
 
-JUDGING = frozenset({"run", "replay", "check", "cap", "check-operator", "gym", "lab"})
+JUDGING = frozenset({"run", "hunt", "replay", "check", "cap", "check-operator", "gym", "lab"})
 """Commands whose exit status 1 is a verdict (violated, or a run that differs): for them an error is 2."""
 
 

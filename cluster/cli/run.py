@@ -65,6 +65,9 @@ _WHY_DIFFERENT = {
 @click.option("--url", default="", help="Let clients ask this Service or Ingress host: http://web:8080/health.")
 @click.option("--at-least", "at_least", default="", help="Share of their requests to be answered.  [default: 99%]")
 @click.option(
+    "--stand-in", "stand_ins", multiple=True, help="Accept a placeholder or guess for this image; repeatable."
+)
+@click.option(
     "--world", "world", default="", help="sim (simulated) or proc (real processes); else the scenario's first."
 )
 @click.option("--store", "store", default="", help="Use this store engine, such as etcd, and not the scenario's.")
@@ -138,11 +141,15 @@ def _load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path,
     manifests, url, share = flags.get("manifests", ()), flags.get("url", ""), flags.get("at_least", "")
     if share and not url:
         raise UsageError("is for the clients of --url", place="--at-least", remedy="add --url http://SERVICE/")
-    at_least, own = parse_share(share or "99%", place="--at-least"), not flags["on"] or flags["on"].startswith("dask:")
-    scenario = files._load_with_application(file, CHECKS, manifests, url, at_least, own_cluster=own)
+    at_least = parse_share(share, place="--at-least") if share else None
+    own, stand_ins = not flags["on"] or flags["on"].startswith("dask:"), flags.get("stand_ins", ())
+    scenario = files._load_with_application(
+        file, CHECKS, manifests, url, at_least, own_cluster=own, stand_ins=stand_ins
+    )
     for note in files._conversion_notes(scenario):
         print(printable(f"note: {note}"), file=sys.stderr)
     given = [*(("-f", Path(each)) for each in manifests), ("--url", url), ("--at-least", share)]
+    given += (("--stand-in", each) for each in stand_ins)
     store, replaced = flags.get("store", ""), dict(word.partition("=")[::2] for word in flags.get("replace", ()))
     words = (*(word for option in given if option[1] for word in option), *component_options(store, replaced))
     labs = flags.get("labs", ())

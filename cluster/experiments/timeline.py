@@ -174,7 +174,7 @@ class Timeline:
 
     async def _run_parallel(self, steps: Sequence[Step], path: str) -> None:
         # A drawn fault is known by its time, so that it keeps its random targets when another one is taken away.
-        keys = (f"{s.action}@{s.at}" if s.at and id(s) in self._may_miss else i for i, s in enumerate(steps))
+        keys = (f"{s.action}@{s.at:.3f}" if s.at and id(s) in self._may_miss else i for i, s in enumerate(steps))
         tasks = [
             asyncio.ensure_future(self._run_sequence((s,), f"{path}/{k}")) for k, s in zip(keys, steps, strict=True)
         ]

@@ -75,8 +75,9 @@ def _ready(objects: Sequence[Object]) -> Iterator[str]:
             yield f"pods {namespace}/.metadata.name={name_of(obj)} are Ready"
 
 
-def with_clients(scenario: Scenario, url: str, at_least: float, *, complete: bool) -> Scenario:
+def with_clients(scenario: Scenario, url: str, at_least: float | None, *, complete: bool) -> Scenario:
     """Returns the scenario with clients that ask for `url`, of whose requests this share has to be answered.
+    Without a share it is 99%, unless a nemesis adds its checks, which know under which faults an answer is due.
     `complete`: the cluster will have no other objects than the scenario's, so a Service that they lack is an error."""
     try:
         options = url_options(url, "", scenario.shape.objects, complete=complete)
@@ -86,9 +87,12 @@ def with_clients(scenario: Scenario, url: str, at_least: float, *, complete: boo
         remedy = "write a workload of type http with `cluster: MEMBER` into the scenario"
         raise UsageError("a hub has no pods that could answer", place="--url", remedy=remedy)
     workload = Workload("--url", "http", URL_WORKLOAD, options=options)
-    check = CheckSpec("--url", "availability", {"workload": URL_WORKLOAD, "atLeast": at_least})
     scenario = with_objects(scenario, ())
-    added = replace(scenario, workloads=(*scenario.workloads, workload), checks=(*scenario.checks, check))
+    checks = scenario.checks
+    if at_least is not None or not (scenario._nemesis and scenario._nemesis.fields.get("addChecks")):
+        share = 0.99 if at_least is None else at_least
+        checks += (CheckSpec("--url", "availability", {"workload": URL_WORKLOAD, "atLeast": share}),)
+    added = replace(scenario, workloads=(*scenario.workloads, workload), checks=checks)
     return with_objects(added, (), steady=has_endpoints(options))
 
 

@@ -27,7 +27,14 @@ def load(path: str | Path, known: CheckSchemas | None = None) -> Scenario:
 
 
 def _load_with_application(
-    path: str, known: CheckSchemas, manifests: Sequence[str], url: str, at_least: float, *, own_cluster: bool
+    path: str,
+    known: CheckSchemas,
+    manifests: Sequence[str],
+    url: str,
+    at_least: float | None,
+    *,
+    own_cluster: bool,
+    stand_ins: Sequence[str] = (),
 ) -> Scenario:
     """Loads a scenario, and adds manifests and clients for a URL. Its text then holds all of that, so that the run's
     folder is enough to repeat or judge it. `own_cluster`: nothing else will be in the cluster."""
@@ -40,8 +47,9 @@ def _load_with_application(
         remedy = "bring the application along with -f MANIFEST, or name a running cluster with --on"
         remedy += "; for Capstan's own components, select `namespaces: [kube-system]`"
         raise UsageError(f"it selects the pods {wanted}, and a new cluster has none", place=path, remedy=remedy)
-    if not objects and not url:
+    if not objects and not url and not stand_ins:
         return scenario
+    scenario = replace(scenario, stand_ins=(*scenario.stand_ins, *stand_ins))
     if scenario.shape.only == "store":
         raise UsageError("an application in a cluster of the store alone", place=path, remedy="cluster.only: cluster")
     if url:

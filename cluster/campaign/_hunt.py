@@ -1,0 +1,139 @@
+"""A hunt: a campaign that takes its seeds from a source until a limit is reached, and groups what it finds by kind."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from typing import Protocol
+
+from cluster.campaign.campaign import Campaign
+from cluster.campaign.job import Task
+from cluster.campaign.pool import Executor
+from cluster.campaign.result import Outcome, Result
+from cluster.checkers._grounds import COULD_NOT_START
+
+_BATCH_SECONDS, _LARGEST_BATCH = 0.3, 8
+"""Seeds are handed out in batches of about this much work. Larger ones would save talk, but would overrun the time
+limit and keep the latest results from the source."""
+_REPEAT_EVERY, _MOST_REPEATED = 50, 20
+_FALSE_STARTS = 3
+"""A hunt gives up if so many runs have ended, and none of them could start."""
+
+
+class SeedSource(Protocol):
+    """Decides which seeds a hunt tries."""
+
+    def next(self) -> int | None:
+        """Returns a seed that it has not returned before, or None if there are no more."""
+
+    def add(self, result: Result) -> None:
+        """Takes the result of one of its seeds. Results come in any order."""
+
+
+class InOrder:
+    """A source that gives its seeds one after the other, whatever their results."""
+
+    def __init__(self, seeds: Iterable[int]) -> None:
+        self._seeds = iter(seeds)
+
+    def next(self) -> int | None:
+        return next(self._seeds, None)
+
+    def add(self, result: Result) -> None:
+        pass
+
+
+@dataclass(slots=True)
+class Finding:
+    """The runs that went wrong in the same way. `first` is the one that ended first."""
+
+    kind: str
+    first: Result
+    runs: int = 1
+
+
+@dataclass(slots=True)
+class Judgements:
+    """How often one check was asked for, and how often it came to a judgement. `why_not` is one run's reason."""
+
+    asked: int = 0
+    judged: int = 0
+    why_not: str = ""
+
+
+class Hunt(Campaign):
+    """`seeds` is the most that the source may give. No run begins after `seconds`, except to repeat an earlier one."""
+
+    def __init__(self, source: SeedSource, seeds: range, workers: int, seconds: float = math.inf) -> None:
+        super().__init__(seeds, frozenset(), workers)
+        self.findings: dict[str, Finding] = {}
+        self.checks: dict[str, Judgements] = {}
+        self.themes: Counter[str] = Counter()
+        self.untested: list[Result] = []
+        """The runs that could not start or were lost."""
+        self.on_finding: Callable[[Finding], None] = lambda finding: None
+        self._source, self._seconds = source, seconds
+        self._given = 0
+        self._to_repeat: list[Result] = []
+
+    @property
+    def outcome(self) -> Outcome:
+        """Violated after any finding. It holds only if every run started, and every check judged some of them."""
+        if self.findings or self.statistics.divergences:
+            return "violated"
+        return "unknown" if self.doubt else "holds"
+
+    @property
+    def doubt(self) -> str:
+        """Why finding nothing shows nothing, or "" if it does show something."""
+        if self.statistics.interrupted or not self.statistics.done:
+            return "the hunt was interrupted"
+        if self.untested:
+            return f"seed {self.untested[0].seed}: {self.untested[0].reason}"
+        idle = [name for name, each in self.checks.items() if not each.judged]
+        more = f" (nor did {len(idle) - 1} more)" if len(idle) > 1 else ""
+        return f"{idle[0]} judged no run{more}: {self.checks[idle[0]].why_not}" if idle else ""
+
+    def _feed(self, executor: Executor) -> None:
+        tally = self.statistics
+        hopeless = tally.done >= _FALSE_STARTS and len(self.untested) == tally.done
+        size = min(_LARGEST_BATCH, max(1, int(_BATCH_SECONDS * tally.done / tally.cpu))) if tally.cpu else 1
+        # One batch more than there are workers keeps them busy.
+        while tally.seconds < self._seconds and not hopeless and self._open <= tally.workers * size:
+            wanted = range(min(size, len(tally.seeds) - self._given))
+            seeds = [seed for _ in wanted if (seed := self._source.next()) is not None]
+            if not seeds:
+                break
+            self._given += len(seeds)
+            self._put(executor, *map(Task, seeds))
+        if not self._open:  # only now, since a pool of one worker has to start another process for a repetition
+            for result in self._to_repeat:
+                self._repeat(executor, result)
+            self._to_repeat.clear()
+
+    def _first(self, executor: Executor, result: Result) -> None:
+        if self.statistics.done in range(0, _REPEAT_EVERY * _MOST_REPEATED, _REPEAT_EVERY) and result.digest:
+            self._to_repeat.append(result)
+        super()._first(executor, result)
+        self._source.add(result)
+        self.themes.update([result.theme] if result.theme else [])
+        for name in dict.fromkeys((*result.judged, *result.unjudged)):
+            counts = self.checks.setdefault(name, Judgements())
+            counts.asked += 1
+            counts.judged += name not in result.unjudged
+            counts.why_not = counts.why_not or result.unjudged.get(name, "")
+        if result.findings:
+            self._found(result)
+        elif not result.digest or result.reason.startswith(COULD_NOT_START):
+            self.untested.append(result)
+
+    def _found(self, result: Result) -> None:
+        """Counts a run under its first kind only, since one cause often violates several checks."""
+        kind = result.findings[0]
+        if kind in self.findings:
+            self.findings[kind].runs += 1
+        else:
+            self.findings[kind] = Finding(kind, result)
+            self.on_finding(self.findings[kind])

@@ -1,0 +1,198 @@
+"""Carries out `capstan hunt`: the search, its summary, and a shrunk scenario for each finding."""
+
+from __future__ import annotations
+
+import json
+import math
+import re
+import textwrap
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from cluster._hunt.realizing import for_seed, validate
+from cluster.campaign import artifacts, command
+from cluster.campaign._hunt import Finding, Hunt, InOrder
+from cluster.campaign.command import INTERRUPTED, CampaignOptions
+from cluster.campaign.pool import Executor
+from cluster.campaign.progress import ProgressPrinter, determinism, elapsed_text
+from cluster.campaign.shrink import FailingCase, Shrinker
+from cluster.checkers.numbers import counted
+from cluster.errors import UsageError
+from cluster.experiments.cluster_setup import check_supported
+from cluster.report._printable import printable
+from cluster.scenario.model import Scenario
+
+_MOST_SHRUNK = 10
+_STATUS = {"holds": 0, "violated": 1, "unknown": 2}
+
+
+@dataclass(frozen=True, slots=True)
+class HuntOptions:
+    """`seconds` limits the search, and `shrink_seconds` the shrinking of each finding. `new_folder` makes a folder for
+    the findings if `campaign.out` names none."""
+
+    campaign: CampaignOptions
+    seconds: float
+    shrink_seconds: float
+    new_folder: Callable[[], Path]
+
+
+def run(scenario: Scenario, options: HuntOptions) -> int:
+    """Hunts, prints what it finds, and returns the exit status. Raises UsageError before anything has started."""
+    order = options.campaign
+    _check_folder(order.out)
+    validate(scenario)
+    check_supported(for_seed(scenario, order.seeds[0]), "sim")
+    hunt = Hunt(InOrder(order.seeds), order.seeds, order.jobs, options.seconds)
+    printer = _Printer(hunt, options)
+    hunt.on_finding, hunt.on_tick = printer.finding, printer.bar
+    shrunk: dict[str, Any] = {}
+    try:
+        with command._executor(command._job(scenario, order), order, hunt.statistics) as executor:
+            hunt.run(executor)
+            printer.summary()
+            if order.shrink and hunt.findings and not hunt.statistics.interrupted:
+                _shrink_all(scenario, hunt, options, printer, executor, shrunk)
+    except KeyboardInterrupt:
+        hunt.statistics.interrupted = True
+        printer.summary()
+    if order.as_json:
+        print(json.dumps(_data(hunt, order, shrunk), indent=1))
+    return INTERRUPTED if hunt.statistics.interrupted else _STATUS[hunt.outcome]
+
+
+def _check_folder(name: str) -> None:
+    """Refuses a folder with files in it, so that none of the user's is replaced."""
+    if not name:
+        return
+    folder, remedy = Path(name), "name a new or an empty folder"
+    try:
+        existing = next(each for each in (folder, *folder.absolute().parents) if each.exists() or each.is_symlink())
+        if not existing.is_dir():
+            raise UsageError(f"{existing} is no folder", place="--out", remedy=remedy)
+        if existing == folder and any(folder.iterdir()):
+            raise UsageError(f"{name} is not empty", place="--out", remedy=remedy)
+    except OSError as error:
+        raise UsageError(f"{name}: {error.strerror}", place="--out", remedy=remedy) from None
+
+
+def _shrink_all(
+    scenario: Scenario, hunt: Hunt, options: HuntOptions, printer: _Printer, executor: Executor, shrunk: dict[str, Any]
+) -> None:
+    """Writes a folder for each finding, and adds what it holds to `shrunk`."""
+    order = options.campaign
+    base = Path(order.out) if order.out else options.new_folder()
+    for number, finding in enumerate(list(hunt.findings.values())[:_MOST_SHRUNK], 1):
+        printer.say(f"\nshrinking {number} of {len(hunt.findings)}: {finding.kind}, seed {finding.first.seed}")
+        drawn = for_seed(scenario, finding.first.seed)
+        shrinker = Shrinker(executor, finding.first, order.file, command._folder(order))
+        shrinker.seconds = options.shrink_seconds
+        shrinker.on_progress = lambda runs, best: printer.shrinking(runs, artifacts.size(best.scenario))
+        result = shrinker.shrink(FailingCase(drawn, drawn.seed, order.schedule), None)
+        place = base / f"{number}-{'-'.join(re.findall('[a-z0-9]+', finding.kind.lower()))[:48]}"
+        for line in artifacts.write_minimal(drawn, result, place):
+            printer.say(f"    {line}")
+        shrunk[finding.kind] = command._data(result, place)
+        if shrinker.interrupted:
+            raise KeyboardInterrupt
+    if len(hunt.findings) > _MOST_SHRUNK:
+        printer.say("\nThe other findings are not shrunk. Add --shrink to the command that replays one.")
+
+
+class _Printer(ProgressPrinter):
+    def __init__(self, hunt: Hunt, options: HuntOptions) -> None:
+        super().__init__(hunt.statistics, options.campaign.replay, quiet=options.campaign.as_json)
+        self._hunt, self._seconds = hunt, options.seconds
+        self._summarized = False
+
+    def say(self, text: str) -> None:
+        self.clear()
+        if not self._quiet:
+            print("\n".join(map(printable, text.split("\n"))), file=self._out, flush=True)
+
+    def bar(self) -> None:
+        tally = self.statistics
+        limit = f" of {elapsed_text(self._seconds)}" if self._seconds < math.inf else ""
+        found = counted(len(self._hunt.findings), "finding")
+        self._draw(f"{elapsed_text(tally.seconds)}{limit}: {counted(tally.done, 'run')}, {tally.rate:.1f}/s, {found}")
+
+    def finding(self, finding: Finding) -> None:
+        first = finding.first
+        self.say(f"found with seed {first.seed}: {first.reason}\n    {self._replay(first.seed)}")
+
+    def summary(self) -> None:
+        if not self._summarized:
+            self._summarized = True
+            self.say("\n".join(_lines(self._hunt, self._replay)))
+
+
+def _lines(hunt: Hunt, replay: Callable[[int], str]) -> list[str]:
+    tally = hunt.statistics
+    lines = [*tally.coverage.lines(), *_judged_lines(hunt)]
+    if hunt.themes:
+        lines.append("themes: " + ", ".join(f"{count} {name}" for name, count in hunt.themes.most_common()))
+    total = sum(sum(proofs.values()) for proofs in tally.strikes.values())
+    hit = sum(proofs["confirmed"] for proofs in tally.strikes.values())
+    idle = ", ".join(action for action, proofs in sorted(tally.strikes.items()) if not proofs["confirmed"])
+    lines.append(f"{hit} of {counted(total, 'fault')} hit something" + (f"; never: {idle}" if idle else ""))
+    lines += [determinism(tally), *(each.sentence() for each in tally.divergences)]
+    lines += (f"lost: {line}" for line in tally.lost)
+    stopped = ", interrupted" if tally.interrupted else ""
+    where = f"{elapsed_text(tally.seconds)} on {counted(tally.workers, 'worker')}{stopped}"
+    found = counted(len(hunt.findings), "finding") if hunt.findings else "nothing found"
+    lines.append(f"{counted(tally.done, 'run')} in {where}: {found}")
+    for each in hunt.findings.values():
+        lines.append(f"    {counted(each.runs, 'run')}: {each.kind}\n        {replay(each.first.seed)}")
+    if hunt.untested:
+        first = hunt.untested[0]
+        lines.append(f"unknown: {counted(len(hunt.untested), 'run')} tested nothing; seed {first.seed}: {first.reason}")
+        lines.append(f"    {replay(first.seed)}")
+    elif hunt.outcome == "unknown":
+        lines.append(f"unknown: {hunt.doubt}")
+    return lines
+
+
+def _judged_lines(hunt: Hunt) -> list[str]:
+    """Returns one line for the checks that judged every run, and one for each other check."""
+    runs = hunt.statistics.done
+    if len(hunt.untested) == runs:
+        return []
+    always = [name for name, each in hunt.checks.items() if each.judged == runs]
+    lines = ["runs that each check judged, and why it could not judge one of the others:"]
+    number = f"    {runs}  "
+    lines += textwrap.wrap(
+        ", ".join(always), 120, initial_indent=number, subsequent_indent=" " * len(number), break_on_hyphens=False
+    )
+    for name, each in sorted(hunt.checks.items(), key=lambda pair: -pair[1].judged):
+        if each.judged < runs:
+            why = f", asked for in {each.asked}" if each.asked < runs else ""
+            why += f" ({each.why_not})" if each.why_not else ""
+            lines.append(f"    {each.judged:>{len(str(runs))}}  {name}{why}")
+    return lines
+
+
+def _data(hunt: Hunt, options: CampaignOptions, shrunk: dict[str, Any]) -> dict[str, Any]:
+    tally = hunt.statistics
+    findings = [
+        {
+            "kind": each.kind,
+            "runs": each.runs,
+            "seed": each.first.seed,
+            "reason": each.first.reason,
+            "replay": options.replay(each.first.seed),
+            "shrunk": shrunk.get(each.kind),
+        }
+        for each in hunt.findings.values()
+    ]
+    common = {name: value for name, value in tally.data().items() if name not in ("seeds", "checks", "failures")}
+    return common | {
+        "outcome": hunt.outcome,
+        "reason": hunt.doubt if hunt.outcome == "unknown" else "",
+        "runs": tally.done,
+        "findings": findings,
+        "checks": {name: {"asked": each.asked, "judged": each.judged} for name, each in hunt.checks.items()},
+        "themes": dict(hunt.themes),
+        "untested": [{"seed": each.seed, "reason": each.reason} for each in hunt.untested[:_MOST_SHRUNK]],
+    }
