@@ -90,12 +90,13 @@ class Fault:
 class Theme:
     """Faults that belong together, with their relative frequencies. `share` is the theme's weight among the themes.
 
-    In every other plan, one of the faults in `first` comes before the others and alone."""
+    In the share `with_first` of its plans, one of the faults in `first` comes before the others and alone."""
 
     doc: str
     faults: Mapping[str, float]
     share: float = 1.0
     first: Sequence[str] = ()
+    with_first: float = 0.5
 
 
 @dataclass(frozen=True, slots=True)

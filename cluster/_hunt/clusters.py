@@ -10,6 +10,7 @@ from cluster._hunt import applications, edits
 from cluster._hunt.catalogue import Catalogue, Entry, Fault, Stage, Theme, action_of, lasting, walk
 from cluster._hunt.edits import Object, field, objects
 from cluster.api.meta import dict_or_empty, list_or_empty, name_of
+from cluster.scenario.target_semantics import LEADERLESS
 
 _MANAGER = "leader:controller-manager"
 _WRITES = (
@@ -76,6 +77,11 @@ def _volume_events(rng: Random, stage: Stage) -> list[Entry]:
 
 def _binds_fail(rng: Random, stage: Stage) -> list[Entry]:
     return [{"api": {"way": "error", "code": rng.choice((429, 500, 503, 504)), "verbs": "bind", "probability": 0.5}}]
+
+
+def _leader_killed(rng: Random, stage: Stage) -> list[Entry]:
+    store = [] if stage["cluster.engine"] in LEADERLESS else ["leader:store"]
+    return [{"kill": rng.choice([_MANAGER, "leader:scheduler", *store])}]
 
 
 def _renewals_lost(rng: Random, stage: Stage) -> list[Entry]:
@@ -158,7 +164,7 @@ _FAULTS: Mapping[str, Fault] = {
     "leader-killed": lasting(
         "The leader of the store or of a component is killed.",
         (0.5, 4),
-        lambda rng, _: [{"kill": rng.choice([_MANAGER, "leader:scheduler", "leader:store"])}],
+        _leader_killed,
     ),
     "renewals-lost": lasting(
         "A leading component cannot renew its lease, and can do all else.", (1.5, 3), _renewals_lost
@@ -273,7 +279,7 @@ def _for_own_objects(stage: Stage) -> dict[str, Any]:
     return {
         **({"workloads": clients} if clients else {}),
         "steadyState.conditions": [nodes, *edits.rolled_out(objects(stage, *edits.ROLLED_OUT))],
-        "closing": edits.replicas_restored(stage),
+        "closing": edits.replicas_restored(stage) if "scaled" in _THEMES[stage.theme].faults else [],
     }
 
 

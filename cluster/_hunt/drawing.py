@@ -55,7 +55,7 @@ def draw_in_theme(scenario: Scenario, name: str, seed: int, world: str = "sim") 
     if not rates:
         return None
     first, start = None, 0.0
-    if theme.first and rng.random() < 0.5:
+    if theme.first and rng.random() < theme.with_first:
         first = draw_move(catalogue, stage, Counter(theme.first), 1.0, rng)
         start = end_of(catalogue, stage, first) + _AFTER_FIRST if first else 0.0
     lanes = tuple(tuple(_lane(catalogue, stage, rates, start, rng)) for _ in range(stage["nemesis.lanes"]))

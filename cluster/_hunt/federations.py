@@ -122,6 +122,13 @@ _THEMES: Mapping[str, Theme] = {
     ),
     "members": Theme("Members are lost and return.", {"member-lost": 8, "cut": 3, **_EDITS}, first=(_MEMBER,)),
     "hub": Theme("The hub is lost and returns.", {"hub-lost": 6, "between-writes": 4, **_EDITS}, first=(_HUB,)),
+    # A check of a loss is unknown as a whole if any further loss comes too soon to be judged.
+    "one-loss": Theme(
+        "One cluster is lost while all is calm, and objects change after its return.",
+        {"bad-link": 2, **_EDITS},
+        first=(_MEMBER, _HUB),
+        with_first=1.0,
+    ),
     "links": Theme("The links between clusters are cut, slow and lossy.", {"cut": 6, "bad-link": 6, **_EDITS}),
     "writes": Theme("Controllers crash in the middle of changes.", {"between-writes": 8, "crash": 2, **_EDITS}),
 }
@@ -136,7 +143,7 @@ def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
         **{f"cluster.members.{name}.mode": rng.choice(["push", "pull"]) for name in members},
         "cluster.failover": rng.random() < 2 / 3,
         "cluster.journal": "events",
-        "nemesis.for": round(rng.uniform(8, 14), 1),
+        "nemesis.for": 3.0 if stage.theme == "one-loss" else round(rng.uniform(8, 14), 1),
         "nemesis.lanes": rng.choice((2, 3)),
         "nemesis.calm": rng.choice((1.5, 3)),
         "steadyState.after": 120,

@@ -49,8 +49,9 @@ def realize(scenario: Scenario, plan: Plan) -> Scenario:
     try:
         fixed = reader.read(text, f"{scenario.name}-{plan.seed}.yaml", folder or None, CHECKS)
     except UsageError as error:
-        text = f"with the plan of seed {plan.seed}: {error.args[0]}"
-        raise UsageError(text, place=place_of(scenario), remedy=error.remedy) from None
+        first = error.problems[0] if isinstance(error, reader.FileError) else error
+        text = f"with the plan of seed {plan.seed}: {first.args[0]}"
+        raise UsageError(text, place=place_of(scenario), remedy=first.remedy) from None
     return replace(fixed, _own_images=scenario._own_images)
 
 

@@ -4,10 +4,10 @@ import json
 
 import pytest
 
+from cluster._hunt.applications import resource, template
 from cluster.checkers.clients.locks import lock_holds
 from cluster.errors import UsageError
 from tests.cluster.experiments.test_verdicts import play
-from tests.scenarios.mixed import resource, template
 
 HEAD = """\
 cluster: {masters: 1, workers: 2}
