@@ -177,7 +177,9 @@ _FAULTS: Mapping[str, Fault] = {
     "proxy-cut-off": lasting(
         "A proxy cannot reach the apiservers.",
         (0.5, 3),
-        lambda rng, stage: [{"partition": f"{name} | kind:apiserver"} for name in _worker(rng, stage, "proxy")],
+        lambda rng, stage: [
+            {"loss": 1, "from": name, "to": "kind:apiserver", "both": True} for name in _worker(rng, stage, "proxy")
+        ],
     ),
     "worker-lost": lasting("One worker loses power.", (5, 12), _on_worker("poweroff", 2)),
     "worker-cut-off": lasting("One worker is cut off.", (1, 10), _on_worker("isolate")),
@@ -323,9 +325,10 @@ def _time_to_recover(stage: Stage) -> float:
 
 # ── checks ──
 
-_ALWAYS = """one-incarnation addresses-distinct own-status restart-policy created-once finalizers-held bound-once
-no-overcommit status-apart evicted-by-the-rules one-holder-per-lease steady-state terminating-explained ready-again
-garbage-collected scheduled-if-it-fits""".split()
+_ALWAYS = """one-incarnation addresses-distinct own-status created-once bound-once no-overcommit status-apart
+one-holder-per-lease steady-state ready-again garbage-collected scheduled-if-it-fits""".split()
+_LOSE_NODES = {"poweroff", "isolate", "partition"}
+_END_PODS = {"delete", "drain", "scale", "patch"}
 _BY_KIND = {
     "one-running-pod-per-identity": ("StatefulSet",),
     "cronjob-runs-once": ("CronJob",),
@@ -338,12 +341,18 @@ _OF_VOLUMES = ("one-writer-per-volume", "claims-keep-volumes", "volumes-settle")
 
 def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
     checks: list[str | Entry] = [*_ALWAYS, *(name for name, kinds in _BY_KIND.items() if objects(stage, *kinds))]
-    checks += ["crash-backoff"] if stage.has("builtIn") else []
+    # A check that has nothing to look at is unknown. The drawn application ends pods by itself, and the user's may not.
+    built_in, actions = stage.has("builtIn"), set(map(action_of, walk(entries)))
+    pods_end = built_in or bool(actions & _END_PODS)
+    checks += ["crash-backoff"] if built_in else []
+    checks += ["evicted-by-the-rules"] if built_in or actions & _LOSE_NODES else []
+    checks += ["restart-policy"] if pods_end or "poweroff" in actions else []
+    checks += ["finalizers-held", "terminating-explained"] if pods_end else []
     checks += _OF_VOLUMES if _has_claims(stage) else ()
     # A change rightly takes longer to arrive while the control plane is down or stale. One fault may follow another,
     # and each may leave a component in a back-off.
     patience = round(10 + sum(each["for"] + 5 for each in walk(entries) if "for" in each))
-    in_time = ["ended-with-their-pods", "deleted-pods-end"]
+    in_time = ["ended-with-their-pods", "deleted-pods-end"] if pods_end else []
     in_time += ["no-dead-endpoints", "proxies-follow"] if objects(stage, "Service") else []
     checks += ({name: {"within": patience}} for name in in_time)
     if objects(stage, "StatefulSet"):

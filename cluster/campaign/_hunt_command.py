@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import math
 import re
+import shlex
 import textwrap
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -17,6 +18,7 @@ from cluster.campaign._hunt import Finding, Hunt, InOrder
 from cluster.campaign.command import INTERRUPTED, CampaignOptions
 from cluster.campaign.pool import Executor
 from cluster.campaign.progress import ProgressPrinter, determinism, elapsed_text
+from cluster.campaign.result import Result
 from cluster.campaign.shrink import FailingCase, Shrinker
 from cluster.checkers.numbers import counted
 from cluster.errors import UsageError
@@ -25,6 +27,7 @@ from cluster.report._printable import printable
 from cluster.scenario.model import Scenario
 
 _MOST_SHRUNK = 10
+_GUESSED = re.compile(r"`standIns: \[(.+?)\]`")
 _STATUS = {"holds": 0, "violated": 1, "unknown": 2}
 
 
@@ -44,10 +47,15 @@ def run(scenario: Scenario, options: HuntOptions) -> int:
     order = options.campaign
     _check_folder(order.out)
     validate(scenario)
-    check_supported(for_seed(scenario, order.seeds[0]), "sim")
+    first = for_seed(scenario, order.seeds[0])
+    try:
+        check_supported(first, "sim")
+    except UsageError as error:
+        remedy = "a hunt is simulated: change that, or play single seeds with `run --world proc --seed N`"
+        raise UsageError(error.args[0], place=order.file, remedy=remedy) from None
     hunt = Hunt(InOrder(order.seeds), order.seeds, order.jobs, options.seconds)
     printer = _Printer(hunt, options)
-    hunt.on_finding, hunt.on_tick = printer.finding, printer.bar
+    hunt.on_finding, hunt.on_failure, hunt.on_tick = printer.finding, printer.note_guesses, printer.bar
     shrunk: dict[str, Any] = {}
     try:
         with command._executor(command._job(scenario, order), order, hunt.statistics) as executor:
@@ -106,6 +114,7 @@ class _Printer(ProgressPrinter):
         super().__init__(hunt.statistics, options.campaign.replay, quiet=options.campaign.as_json)
         self._hunt, self._seconds = hunt, options.seconds
         self._summarized = False
+        self._guessed: set[str] = set()
 
     def say(self, text: str) -> None:
         self.clear()
@@ -117,6 +126,16 @@ class _Printer(ProgressPrinter):
         limit = f" of {elapsed_text(self._seconds)}" if self._seconds < math.inf else ""
         found = counted(len(self._hunt.findings), "finding")
         self._draw(f"{elapsed_text(tally.seconds)}{limit}: {counted(tally.done, 'run')}, {tally.rate:.1f}/s, {found}")
+
+    def note_guesses(self, result: Result) -> None:
+        """Says at once which images keep checks from judging, so that no time is spent on a search in vain."""
+        for image in _GUESSED.findall(" ".join(result.unjudged.values())):
+            if image not in self._guessed:
+                self._guessed.add(image)
+                option = f"--stand-in {shlex.quote(image)}"
+                self.say(
+                    f"note: the simulator guesses what {image} does, so some checks cannot judge; {option} accepts that"
+                )
 
     def finding(self, finding: Finding) -> None:
         first = finding.first
@@ -130,6 +149,9 @@ class _Printer(ProgressPrinter):
 
 def _lines(hunt: Hunt, replay: Callable[[int], str]) -> list[str]:
     tally = hunt.statistics
+    if tally.done and len(hunt.untested) == tally.done:
+        first = hunt.untested[0]
+        return [f"unknown: no run tested anything; seed {first.seed}: {first.reason}", f"    {replay(first.seed)}"]
     lines = [*tally.coverage.lines(), *_judged_lines(hunt)]
     if hunt.themes:
         lines.append("themes: " + ", ".join(f"{count} {name}" for name, count in hunt.themes.most_common()))
@@ -157,7 +179,7 @@ def _lines(hunt: Hunt, replay: Callable[[int], str]) -> list[str]:
 def _judged_lines(hunt: Hunt) -> list[str]:
     """Returns one line for the checks that judged every run, and one for each other check."""
     runs = hunt.statistics.done
-    if len(hunt.untested) == runs:
+    if not hunt.checks:
         return []
     always = [name for name, each in hunt.checks.items() if each.judged == runs]
     lines = ["runs that each check judged, and why it could not judge one of the others:"]

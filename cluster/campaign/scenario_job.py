@@ -13,10 +13,11 @@ from cluster._hunt.realizing import for_seed, plan_of, realize
 from cluster.campaign._coverage import states_of
 from cluster.campaign._marks import parts_of
 from cluster.campaign.job import Job, SeedFunction
-from cluster.campaign.result import Result
+from cluster.campaign.result import Result, unknown
 from cluster.checkers._grounds import COULD_NOT_START
 from cluster.checkers.checker import Verdict
 from cluster.checkers.registry import evaluate
+from cluster.errors import UsageError
 from cluster.experiments.context import RunEnvironment
 from cluster.experiments.runner import simulate
 from cluster.history.run import Run
@@ -40,8 +41,11 @@ def prepare(arguments: Mapping[str, Any]) -> SeedFunction:
     schedule = arguments["schedule"]
 
     def runs(seed: int, records: bool) -> tuple[Result, Sequence[Record]]:
-        plan = plan_of(scenario, seed) if scenario._nemesis else None
-        played = realize(scenario, plan) if plan else scenario
+        try:
+            plan = plan_of(scenario, seed) if scenario._nemesis else None
+            played = realize(scenario, plan) if plan else scenario
+        except UsageError as error:  # the file clashes with this seed's plan, which must not end the others
+            return unknown(seed, str(error)), ()
         run, verdict = simulate_and_judge(played, plan.seed if plan else seed, schedule)
         result = replace(summarize_run(run, verdict), seed=seed, theme=plan.theme if plan else "")
         return result, run.records if records else ()

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import difflib
 import math
+import re
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +17,7 @@ from cluster.campaign import _hunt_command, seeds
 from cluster.campaign.command import CampaignOptions, processes
 from cluster.cli import output as out
 from cluster.cli.run import _load
+from cluster.documents.reader import read_text
 from cluster.errors import UsageError
 from cluster.scenario.model import Scenario
 from cluster.units import parse_duration
@@ -53,6 +56,10 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
         )
     if not file or (file in _SHIPPED and not Path(file).is_file()):
         file = f"hunt/{file or 'cluster'}"
+    elif not flags["manifests"] and (Path(file).is_dir() or _is_manifest(Path(file))):
+        raise UsageError("manifests, and no scenario", place=file, remedy=f"give them with -f {file}")
+    elif not Path(file).exists() and (near := difflib.get_close_matches(file, _SHIPPED, n=1, cutoff=0.8)):
+        raise UsageError("there is no such scenario", place=file, remedy=f"did you mean {near[0]!r}?")
     if flags["on"] and not flags["on"].startswith("dask:"):
         raise UsageError("a hunt runs in the simulator, and not on a cluster", place="--on", remedy="dask://HOST:PORT")
     scenario, more = _load(file, flags)
@@ -61,8 +68,6 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
         raise UsageError("it has no `nemesis` that could draw faults", place=file, remedy=remedy)
     if flags["listing"]:
         return _list(scenario, output)
-    if "sim" not in scenario.worlds:
-        raise UsageError("a hunt needs the simulator", place=file, remedy="add sim to `worlds`")
     seconds = parse_duration(flags["seconds"], place="--for") if flags["seconds"] else _DEFAULT_SECONDS
     if seconds <= 0:
         raise UsageError("no time to search", place="--for", remedy="such as 10m")
@@ -87,6 +92,11 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
     runs = Path(STATE) / "runs"
     options = _hunt_command.HuntOptions(order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)))
     return _hunt_command.run(scenario, options)
+
+
+def _is_manifest(file: Path) -> bool:
+    text = read_text(file) if file.is_file() else ""
+    return bool(re.search(r"^apiVersion:", text, re.MULTILINE)) and "chaos" not in text
 
 
 def _folder_name(scenario: Scenario) -> str:

@@ -8,6 +8,7 @@ import pytest
 from cluster._hunt.realizing import for_seed
 from cluster.campaign import _hunt_command, scenario_job
 from cluster.campaign._hunt import Hunt, InOrder
+from cluster.campaign.command import CampaignOptions
 from cluster.campaign.job import Task, run_task
 from cluster.campaign.result import Result
 from cluster.campaign.shrink import FailingCase, Shrinker
@@ -145,6 +146,16 @@ def test_a_single_replica_is_found_and_two_are_not(replicas, findings):
     assert (result.findings, "availability" in result.judged) == (findings, True)
 
 
+def test_a_guess_about_the_users_image_is_said_at_once(capsys):
+    text = (SHOP % 1).replace("  objects:\n", f"  masters: 1\n{NAMESPACE}").replace("nginx", "mine:1")
+    given = scenario(text + "nemesis: {themes: [one-at-a-time], without: [worker-lost, drained], for: 1s}\nsettle: 0s")
+    result = scenario_job.summarize_run(*scenario_job.simulate_and_judge(given, 0))
+    options = _hunt_command.HuntOptions(CampaignOptions("x.yaml", range(1), 1), 1.0, 0.0, None)
+    _hunt_command._Printer(Hunt(InOrder([]), range(1), 1), options).note_guesses(result)
+    assert "--stand-in mine:1 accepts that" in capsys.readouterr().out
+    assert "availability" in result.unjudged
+
+
 @pytest.fixture
 def capstan(tmp_path, monkeypatch, capsys):
     def call(*words):
@@ -178,6 +189,8 @@ def test_a_finding_replays_from_its_seed_and_as_an_ordinary_file(capstan, tmp_pa
     ("words", "said"),
     [
         ("hunt", "nothing to hunt in"),
+        ("hunt .", "give them with -f ."),
+        ("hunt stor", "did you mean 'store'"),
         ("hunt leader-paused", "add `nemesis: all`"),
         ("hunt weak.yaml --out .", "is not empty"),
         ("hunt weak.yaml --out weak.yaml/found", "is no folder"),
