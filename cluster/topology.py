@@ -268,7 +268,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
         scheduler["configuration"] = dict(spec.scheduler_config)
     if default_pack(spec.workers):  # a large cluster, in either world
         server["window_seconds"] = 5 * spec.timing.watch_keepalive  # a broken watch is noticed within four
-        scheduler["percentage_of_nodes_to_score"] = 5
+        scheduler["percentage_of_nodes_to_score"] = 2  # 100 nodes, also of 5,000
         # A new leader needs seconds to fill its caches, which only a long Lease outlasts.
         if spec.masters > 1 and spec.timing.leader_lease >= PROFILES["kubernetes"].leader_lease:
             manager["warm_standby"] = scheduler["warm_standby"] = False

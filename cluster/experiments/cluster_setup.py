@@ -323,13 +323,14 @@ async def connect_client(world: World, spec: ClusterSpec, name: str = "observer"
 
 
 async def wait_nodes_ready(client: Client, names: Sequence[str], within: float = 60.0) -> None:
-    """Wait until all of these nodes are Ready. TimeoutError names those that are not."""
+    """Wait until all of these nodes are Ready. TimeoutError names the first ten that are not."""
     missing = dict.fromkeys(names)
     loop = asyncio.get_running_loop()
     end = loop.time() + within
     while missing:
         if loop.time() >= end:
-            raise TimeoutError(f"not Ready within {within:g} s: {', '.join(missing)}")
+            more = f" and {len(missing) - 10} more" if len(missing) > 10 else ""
+            raise TimeoutError(f"not Ready within {within:g} s: {', '.join(list(missing)[:10])}{more}")
         try:
             async with asyncio.timeout(max(0.05, end - loop.time())), client.watch("Node") as events:
                 async for event in events:

@@ -21,6 +21,7 @@ from cluster.world.proc.supervisor.registry import is_free
 
 PROCESS_BYTES = 12_000_000
 """The least memory that a process takes besides what it shares with the others."""
+_PACKED_WORKER_BYTES = 200_000
 THREADS, FILES = 3, 4
 """For each process: its threads, and the files that an apiserver has open for it."""
 OWN_FILES = 64
@@ -63,8 +64,9 @@ def check_limits(spec: ClusterSpec) -> Iterator[Finding]:
     """For a cluster that is to start. The needs are estimates, so these are warnings."""
     count = count_processes(spec, _hosts(spec)) + 2
     threads = resource.getrlimit(resource.RLIMIT_NPROC)[0] if os.getuid() else -1
+    memory = count * PROCESS_BYTES + (spec.workers * _PACKED_WORKER_BYTES if spec.pack else 0)
     for what, need, have, remedy in (
-        ("MB of memory", count * PROCESS_BYTES // 10**6, _available_memory() // 10**6, "free some"),
+        ("MB of memory", memory // 10**6, _available_memory() // 10**6, "free some"),
         ("open files", count * FILES + OWN_FILES, resource.getrlimit(resource.RLIMIT_NOFILE)[1], "raise `ulimit -Hn`"),
         ("threads", count * THREADS, threads, "raise `ulimit -u`"),
         ("threads", count * THREADS, _control_group("pids.max"), "raise pids.max of the control group"),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
+from itertools import count
 from typing import Any
 
 from cluster.api.kinds import KINDS
@@ -59,12 +60,24 @@ class _Watchers:
     def __init__(self) -> None:
         self.pinned: dict[str, dict[CacheWatcher, None]] = {}
         self.rest: dict[CacheWatcher, None] = {}
-        self._by_name: dict[str | None, list[tuple[int, CacheWatcher]]] | None = None
+        self._by_name: dict[str | None, dict[CacheWatcher, int]] = {}
         """`rest` with their places, by the one name that they select, as a kubelet's watch of its Node does."""
+        self._places = count()
 
-    def bucket(self, watcher: CacheWatcher) -> dict[CacheWatcher, None]:
-        """To add it to, or remove it from."""
-        self._by_name = None
+    def add(self, watcher: CacheWatcher) -> None:
+        bucket = self._bucket(watcher)
+        bucket[watcher] = None
+        if bucket is self.rest:
+            self._by_name.setdefault(watcher.name, {})[watcher] = next(self._places)
+
+    def remove(self, watcher: CacheWatcher) -> None:
+        self._bucket(watcher).pop(watcher, None)
+        if (named := self._by_name.get(watcher.name)) is not None:
+            named.pop(watcher, None)
+            if not named:
+                del self._by_name[watcher.name]
+
+    def _bucket(self, watcher: CacheWatcher) -> dict[CacheWatcher, None]:
         value = watcher.selection.fields.exact(INDEXED_FIELD)
         return self.rest if value is None else self.pinned.setdefault(value, {})
 
@@ -74,13 +87,12 @@ class _Watchers:
             yield from bucket
 
     def interested(self, change: WatchCacheEvent) -> Iterable[CacheWatcher]:
-        if self._by_name is None:
-            self._by_name = {None: []}
-            for place, watcher in enumerate(self.rest):
-                self._by_name.setdefault(watcher.name, []).append((place, watcher))
-        named = self._by_name.get(change.key.rpartition("/")[2])
-        for _, watcher in sorted(self._by_name[None] + named) if named else self._by_name[None]:
-            yield watcher
+        places = self._by_name.get(None, {})
+        if named := self._by_name.get(change.key.rpartition("/")[2]):
+            places = places | named
+            yield from sorted(places, key=places.__getitem__)
+        else:
+            yield from places
         if not self.pinned:
             return
         values = dict.fromkeys(_pin(stored) for stored in (change.old, change.new) if stored is not None)
@@ -98,7 +110,7 @@ class WatchBroadcaster:
         return len(self._wide) + sum(1 for kind in self._kinds.values() for _ in kind.all())
 
     def add(self, watcher: CacheWatcher) -> None:
-        self._watchers(watcher.kind).bucket(watcher)[watcher] = None
+        self._watchers(watcher.kind).add(watcher)
 
     def add_for_all_kinds(self, watcher: CacheWatcher, but: Collection[str]) -> None:
         """A watch of every kind, future ones included, except for `but`."""
@@ -107,7 +119,7 @@ class WatchBroadcaster:
     def remove(self, watcher: CacheWatcher) -> None:
         """Unknown watches are ignored."""
         if self._wide.pop(watcher, None) is None:
-            self._watchers(watcher.kind).bucket(watcher).pop(watcher, None)
+            self._watchers(watcher.kind).remove(watcher)
 
     def _watchers(self, kind: str) -> _Watchers:
         found = self._kinds.get(kind)

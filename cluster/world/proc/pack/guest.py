@@ -29,6 +29,9 @@ if TYPE_CHECKING:
 
 FILE_BYTES = 128_000
 """Of a guest's log, and of its journal in a cluster that lives long: there are thousands of them."""
+_GATHER = 0.1
+"""Seconds for which a guest of such a cluster collects records, so that a request and its answer share one write. A
+guest that is killed still writes them; only a crash of the pack loses them."""
 
 
 class GuestClock:
@@ -101,6 +104,8 @@ class Guest:
             numbered=where["numbered"],
             on_error=lambda error: network.send({"op": "journal-failed", "error": error}),
         )
+        if where["numbered"]:
+            self._journal._gather = _GATHER
         self._journal.attach(pack.loop)
         self.loop = GuestLoop(pack.loop, self._callback_failed)  # type: ignore[abstract]
         self.loop.set_rate(settings["drift"])

@@ -22,6 +22,7 @@ Operations, each {op, req, ...} -> ok:
 from __future__ import annotations
 
 import asyncio
+import itertools
 import os
 import socket
 from collections.abc import Awaitable, Callable
@@ -167,13 +168,14 @@ class ControlServer:
         """A cluster whose folder was deleted or moved ends: no command finds it, and its processes, which know their
         files by name, would write into those of the next cluster."""
         s = self.supervisor
-        while True:
+        for turn in itertools.count():
             await asyncio.sleep(HOUSEKEEPING)
             s._note_standstills()
             with suppress(OSError):
                 if not s.layout.is_working_directory():
                     break
-            if s.config.retention and not self.runs:
+            # It looks at the files of every host, so a cluster with thousands does it less often.
+            if s.config.retention and not self.runs and turn % (1 + len(s.registry.records) // 500) == 0:
                 s.clear_old(Retention())
         logger.error("%s was deleted or moved: the cluster ends", s.layout.root)
         await self.end()
