@@ -17,11 +17,11 @@ from cluster.apiserver._deadlines import Deadlines
 from cluster.apiserver.audit.context import AuditContext
 from cluster.apiserver.audit.log import AuditLog
 from cluster.apiserver.audit.policy import AuditRecord
-from cluster.apiserver.auth.attributes import ANONYMOUS, Attributes, Authorizer, UserInfo
+from cluster.apiserver.auth.attributes import ANONYMOUS, MASTERS, Attributes, Authorizer, UserInfo
 from cluster.apiserver.auth.authorization import AUTHORIZERS, authorize, impersonated_user, requests_impersonation
 from cluster.apiserver.call import Call
 from cluster.apiserver.fault_injection import _with_effect, inject_fault
-from cluster.apiserver.flowcontrol import FlowController, Ticket, level_of, too_many_requests
+from cluster.apiserver.flowcontrol import FlowController, Ticket, too_many_requests
 from cluster.errors import StatusError
 from cluster.world.host import NO_API_FAULT, Host
 
@@ -111,10 +111,12 @@ class RequestPipeline:
             if isinstance(request, ExternalRequest):  # the bus is the cluster's own: its hosts may do everything
                 if requests_impersonation(request.headers):
                     await self._impersonate(request)
-                if level_of(request.user):
+                if MASTERS in request.user.groups:  # they never wait, and may do everything
+                    request.attributes()  # which refuses a query that cannot be read
+                else:
                     seat = await self._acquire_seat(request.user, request.seats())
-                if not self._is_allowed(request):
-                    await self._authorize_again(request)
+                    if not self._is_allowed(request):
+                        await self._authorize_again(request)
                 audit.annotations[DECISION_ANNOTATION] = "allow"
                 await request.parse_body()
             answer = await self._execute(request, request.decode())

@@ -51,8 +51,11 @@ class AuditContext:
             self._record.request_object = obj
 
     def set_response_object(self, obj: Any) -> None:
-        if self._record is not None and self._rule is not None and self._rule.level == "RequestResponse":
+        if self._record is not None and self._logs_response():
             self._record.response_object = obj
+
+    def _logs_response(self) -> bool:
+        return self._rule is not None and self._rule.level == "RequestResponse"
 
     def fail(self, error: StatusError) -> None:
         """The request is over, and this is its answer."""

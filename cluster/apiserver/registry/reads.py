@@ -104,30 +104,22 @@ class ReadVerbs:
         """Lists the objects of read-only kinds."""
 
     async def get(self, kind: Kind, call: Call) -> Object:
-        return (await self._find(kind, call, self._read)).obj
+        return (await self._find(kind, call, from_store=True)).obj
 
     async def get_from_fresh_cache(self, kind: Kind, call: Call) -> VersionedObject:
         """As `get`, at less cost: the object comes from the cache once that is as new as the store was at the request.
         Concurrent requests share one read of the store's revision."""
-        return await self._find(kind, call, self._newest)
+        return await self._find(kind, call, from_store=False)
 
-    async def _read(self, kind: Kind, key: str, call: Call) -> VersionedObject | None:
-        return await self._storage.get(kind, key, call.time_left())
-
-    async def _newest(self, kind: Kind, key: str, call: Call) -> VersionedObject | None:
-        if not await self._cacher.try_wait_until_fresh(call.time_left()):
-            return await self._read(kind, key, call)  # the cache lags, or is frozen by a fault
-        self._cache.check(kind.key, key=key)
-        return self._cache.get(kind.key, key)
-
-    async def _find(self, kind: Kind, call: Call, newest: Newest) -> VersionedObject:
+    async def _find(self, kind: Kind, call: Call, *, from_store: bool) -> VersionedObject:
         key, revision = call.args.key(kind), call.args.revision()
         if kind.read_only or kind.key in PARTLY_COMPUTED:
             stored = next((each for each in await self._compute_objects(kind, call) if name_of(each.obj) == key), None)
-        elif revision is None:
-            stored = await newest(kind, key, call)
+        elif revision is None and (from_store or not await self._cacher.try_wait_until_fresh(call.time_left())):
+            stored = await self._storage.get(kind, key, call.time_left())  # also if the cache lags, or is frozen
         else:
-            await self._wait_for_revision(revision, call)
+            if revision is not None:
+                await self._wait_for_revision(revision, call)
             self._cache.check(kind.key, key=key)
             stored = self._cache.get(kind.key, key)
         if stored is None:

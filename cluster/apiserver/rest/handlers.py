@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.addresses import _host_at
 from cluster.api.kinds import KINDS, Kind
-from cluster.api.meta import timestamp
+from cluster.api.meta import key_of, timestamp
 from cluster.api.warnings import _ORPHANED_PODS, DEPRECATED_KINDS, warnings_about
 from cluster.api.wire._empty_values import without_empty
 from cluster.api.wire.zero_values import _as_answer_to_write
@@ -57,6 +57,7 @@ from cluster.apiserver.rest.serialization.negotiation import JSON, MediaTypeOpti
 from cluster.apiserver.rest.serialization.responses import INCLUDE_OBJECT_POLICIES
 from cluster.apiserver.rest.streaming import dispatch
 from cluster.apiserver.rest.streaming.watch import serve_watch
+from cluster.apiserver.storage.watch_cache import VersionedObject
 from cluster.errors import StatusError
 
 if TYPE_CHECKING:
@@ -73,6 +74,7 @@ OBJECT_ON_DELETE = ("Pod", "Service", "ServiceAccount", "PersistentVolume", "Per
                     "ResourceClaim", "ResourceClaimTemplate", "ResourceSlice", "VolumeAttributesClass")  # fmt: skip
 """Kinds of which a DELETE answers the object even when it is gone."""
 _OF_A_KIND = (ResourceInfo, ReviewInfo, MetricsInfo)
+_MAX_KEPT_BYTES = 4 << 10
 _WITH_BODY = (ResourceInfo, ReviewInfo)
 
 
@@ -228,7 +230,11 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         self._warnings = call.warnings
         if info.kind.key in DEPRECATED_KINDS:
             call.warn([DEPRECATED_KINDS[info.kind.key]])
-        answer = await self._resource(info, call)
+        answer: HttpAnswer
+        if call.verb == "get" and info.kind.model is None:
+            answer = await self._get(info.kind, call)
+        else:
+            answer = await self._resource(info, call)
         if call.warnings and isinstance(answer, HttpResponse):
             answer.headers = warning_headers(call.warnings)
         return answer
@@ -240,8 +246,6 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             return await self._connect(call)
         if call.verb == "list":
             return await self._list(info.kind, call)
-        if call.verb == "get" and info.kind.model is None:
-            return await self._get(info.kind, call)
         handler = self._server.handlers_for(info.kind).get(call.verb)
         if handler is None:
             raise StatusError("NotFound", NOT_FOUND_MESSAGE)
@@ -257,6 +261,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         elif call.verb.startswith("delete") and info.kind.key == "Job" and call.args.flag("orphansByDefault"):
             call.warn([_ORPHANED_PODS])
         now = self._server.host.clock.now()
+        if call.verb == "create" and (stored := self._cached(info.kind, call, answer)) is not None:
+            return self._response(201, responses.stored_body(info.kind, self._media, stored, now, self._include))
         return await self._server.offload.run(call.size, self._object_response, info.kind, call, answer, now)
 
     def status_of(self, answer: HttpAnswer) -> int:
@@ -267,7 +273,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
     async def _get(self, kind: Kind, call: Call) -> HttpResponse:
         """An object as it is kept: its bytes are made once for all that read it."""
         stored = await self._server.reads.get_from_fresh_cache(kind, call)
-        self.audit.set_response_object(stored.obj)
+        if self.audit._logs_response():  # else the object need not be decoded
+            self.audit.set_response_object(stored.obj)
         now = self._server.host.clock.now()
         if self._media.media_type != negotiation.YAML:  # JSON is quick, and is kept
             return self._response(200, responses.stored_body(kind, self._media, stored, now, self._include))
@@ -275,6 +282,14 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         return self._response(
             200, await run(stored.size, responses.stored_body, kind, self._media, stored, now, self._include)
         )
+
+    def _cached(self, kind: Kind, call: Call, created: Object) -> VersionedObject | None:
+        """Returns a small new object from the cache, if it has arrived there. Its JSON then serves its readers too."""
+        if call.size > _MAX_KEPT_BYTES or kind.custom or kind.key == "CustomResourceDefinition":
+            return None
+        stored = self._server.cache.get(kind.key, key_of(created))
+        is_same = stored is not None and str(stored.revision) == created["metadata"].get("resourceVersion")
+        return stored if is_same else None
 
     async def _update_or_create(self, kind: Kind, call: Call) -> Object:
         """A body with a uid or resourceVersion was read from an object that is gone, and does not bring it back."""

@@ -132,9 +132,11 @@ def stored_body(
     kind: Kind, form: MediaTypeOptions, stored: VersionedObject, now: float, include: str = "Metadata"
 ) -> bytes:
     """One object from the watch cache, in the media type and transform of `form`."""
-    if form.media_type == YAML or form.transform or stored.obj.get("kind") != kind.kind:
-        return object_body(kind, form, stored.obj, now, include)
-    return encode_item(json_codec(kind), stored)
+    if form.media_type != YAML and not form.transform:
+        codec = json_codec(kind)
+        if codec.name in stored.encoded or stored.obj.get("kind") == kind.kind:  # the first spares decoding it
+            return encode_item(codec, stored)
+    return object_body(kind, form, stored.obj, now, include)
 
 
 def list_body(kind: Kind, form: MediaTypeOptions, page: ListPage, now: float, include: str = "Metadata") -> bytes:
