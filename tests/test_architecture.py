@@ -21,6 +21,7 @@ MAX_FILE, MAX_FUNCTION = 800, 100
 GROUND = (
     "cluster._cluster_names",
     "cluster._name_ranges",
+    "cluster._spool",
     "cluster.world._member_host",
     "cluster.backoff",
     "cluster.errors",
@@ -70,6 +71,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._moved_table": (),
     "cluster._simulated": ("cluster.api", "cluster.images._entry_point", "cluster.images.catalogue"),
     "cluster._upstream": ("cluster.controllers", *REACH),
+    "cluster._spool": ("cluster.errors",),
     "cluster.backoff": (),
     "cluster.compiled": (),
     "cluster.durable": (),
@@ -112,6 +114,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster.images": ("cluster.config", "cluster.errors", "cluster.units", "cluster.world.proc"),
     "cluster.history": (
         "cluster._cluster_names",
+        "cluster._spool",
         "cluster.documents",
         "cluster.api",
         "cluster.config",
@@ -122,6 +125,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster.checkers": (
         "cluster._cluster_names",
+        "cluster._spool",
         "cluster.quantiles",
         "cluster.history",
         "cluster.images._entry_point",
@@ -149,6 +153,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster.scheduler": REACH,
     "cluster.report": (
         "cluster._cluster_names",
+        "cluster._spool",
         "cluster.documents",
         "cluster.quantiles",
         "cluster.history",
@@ -277,6 +282,7 @@ REAL_BY_NATURE = (
     "capstan/",
     "cluster/_admin/",
     "cluster/_legacy/",
+    "cluster/_spool.py",
     "cluster/_upstream/process.py",
     "cluster/cli/",
     "cluster/campaign/",

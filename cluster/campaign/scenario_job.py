@@ -48,7 +48,7 @@ def prepare(arguments: Mapping[str, Any]) -> SeedFunction:
             return unknown(seed, str(error)), ()
         run, verdict = simulate_and_judge(played, plan.seed if plan else seed, schedule)
         result = replace(summarize_run(run, verdict), seed=seed, theme=plan.theme if plan else "")
-        return result, run.records if records else ()
+        return result, tuple(run.records) if records else ()
 
     return runs
 

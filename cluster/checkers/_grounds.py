@@ -33,7 +33,8 @@ from cluster.checkers.fault_windows import add_causes, fault_end
 from cluster.checkers.options import Options
 from cluster.history._members import of_cluster
 from cluster.history.record import _FINAL, Operation
-from cluster.history.run import ObjectEvent, Run, TimelineEvent, _Gap
+from cluster.history.run import _EVENTS, ObjectEvent, Run, TimelineEvent, _Gap
+from cluster.world.journal import _JOURNAL, _notes
 
 _BY_KINDS = {
     "": "created-once finalizers-held status-apart foreground-waits namespaces-emptied garbage-collected "
@@ -138,8 +139,9 @@ class Grounds:
         members = {name: replace(each, events=self._events(name, kinds)) for name, each in self.run.members.items()}
         return replace(self.run, events=self._events(HUB, kinds), members=members)
 
-    def _events(self, cluster: str, kinds: Sequence[str]) -> tuple[ObjectEvent, ...]:
-        return tuple(event for event in self._observations[cluster].events if not kinds or event.kind in kinds)
+    def _events(self, cluster: str, kinds: Sequence[str]) -> Sequence[ObjectEvent]:
+        events = self._observations[cluster].events
+        return _EVENTS.select(events, kinds) if kinds else events
 
     def _first_gap(self, name: str, kinds: Sequence[str] | None, clusters: Iterable[str]) -> _Gap | None:
         if kinds is None:
@@ -297,7 +299,7 @@ class Grounds:
         if not self._recorded.members:
             return {HUB: self._recorded}
         # No check reads the records of messages, which are most of a journal and would all have to be renamed.
-        run = replace(self._recorded, records=tuple(record for record in self._recorded.records if len(record) == 6))
+        run = replace(self._recorded, records=_notes(self._recorded.records))
         return {name: of_cluster(run, name) for name in (HUB, *run.members)}
 
     @cached_property
@@ -344,15 +346,15 @@ def _is_condition(moment: TimelineEvent) -> bool:
 def _found_before(gap: _Gap, finding: Finding, check: Check, run: Run, options: Options) -> bool:
     """Returns whether the check finds one of the same violations in the part of the run before the gap."""
 
-    def until_gap(events: Iterable[ObjectEvent]) -> tuple[ObjectEvent, ...]:
-        return tuple(event for event in events if event.time < gap.since)
+    def until_gap(events: Sequence[ObjectEvent]) -> Sequence[ObjectEvent]:
+        return _EVENTS.derive(events, (event for event in events if event.time < gap.since))
 
     before = replace(
         run,
         meta=replace(run.meta, seconds=gap.since),
         events=until_gap(run.events),
         members={name: replace(each, events=until_gap(each.events)) for name, each in run.members.items()},
-        records=tuple(record for record in run.records if record[0] < gap.since),
+        records=_JOURNAL.derive(run.records, (record for record in _notes(run.records) if record[0] < gap.since)),
     )
     early = check.judge(before, options)
     return early.outcome == "violated" and (early.because or [early.summary])[0] in (*finding.because, finding.summary)

@@ -10,10 +10,12 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import chain
+from typing import NamedTuple
 
 from cluster.api.meta import key_of, revision_of
 from cluster.checkers.object_checks import journal_events, observer_events
-from cluster.history.run import ObjectEvent, Run, _Gap
+from cluster.history.run import _EVENTS, ObjectEvent, Run, _Gap
 
 LATE = 1.5
 """Seconds by which the observer may be behind, and still count as up to date."""
@@ -27,6 +29,15 @@ class _Write:
     kind: str
     key: str
     revision: int
+
+
+class _Sighting(NamedTuple):
+    """An event without its object, which a long run does not keep in memory. `number` is its index in `Run.events`."""
+
+    time: float
+    kind: str
+    revision: int
+    number: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,59 +56,64 @@ class Observation:
 
 
 def observation_of(run: Run) -> Observation:
-    seen = list(observer_events(run))
     # A note has the bare name of a custom kind, and an event has it with its group.
-    keys = {kind.partition(".")[0]: kind for kind in {event.kind for event in seen}}
+    keys = {kind.partition(".")[0]: kind for kind in {event.kind for event in observer_events(run)}}
     writes = [
         _Write(time, keys.get(data["kind"], data["kind"]), data["key"], data["revision"])
         for time, _, data, _ in journal_events(run, "write")
         if "kind" in data and "key" in data
     ]
     if not writes:  # a change that was made up for has no time then
-        return Observation(seen, [*run.gaps, *_omissions(run)], ())
+        return Observation(_EVENTS.derive(run.events, observer_events(run)), [*run.gaps, *_omissions(run)], ())
+    seen = [
+        _Sighting(event.time, event.kind, revision_of(event.object), number)
+        for number, event in enumerate(run.events)
+        if event.observer == "observer"
+    ]
     gaps = [gap for gap in run.gaps if not gap.made_up]
     if "boot" in run.meta.phases:
         gaps += _unseen(run, seen, writes)
     gaps.sort(key=lambda gap: gap.since)
     if run.meta.engine == "eventual" or len({write.revision for write in writes}) < len(writes):
-        return Observation(seen, gaps, ())  # replicas, or a store that has lost data, use a revision twice
+        # Replicas, or a store that has lost data, use a revision twice.
+        return Observation(_EVENTS.derive(run.events, observer_events(run)), gaps, ())
     first = gaps[0].since if gaps else math.inf
     whole, rest = [e for e in seen if e.time < first], [e for e in seen if e.time >= first]
     written = _write_times(whole, writes)
-    events = [replace(e, time=written[revision_of(e.object)]) for e in whole]
     delays = [
-        _Gap(new.kind, new.time, old.time, "the observer saw it late")
-        for old, new in zip(whole, events, strict=True)
-        if old.time - new.time > LATE
+        _Gap(e.kind, written[e.revision], e.time, "the observer saw it late")
+        for e in whole
+        if e.time - written[e.revision] > LATE
     ]
-    return Observation([*sorted(events, key=lambda e: (e.time, revision_of(e.object))), *rest], gaps, delays)
+    whole.sort(key=lambda e: (written[e.revision], e.revision))
+    in_time = (replace(run.events[e.number], time=written[e.revision]) for e in whole)
+    return Observation(_EVENTS.derive(run.events, chain(in_time, (run.events[e.number] for e in rest))), gaps, delays)
 
 
-def _write_times(seen: Sequence[ObjectEvent], writes: Sequence[_Write]) -> dict[int, float]:
+def _write_times(seen: Sequence[_Sighting], writes: Sequence[_Write]) -> dict[int, float]:
     """Returns the time of each revision: the earliest at which it, or a later one, was noted or seen."""
     times = {write.revision: write.time for write in writes}
     for event in seen:
-        revision = revision_of(event.object)
-        times[revision] = min(times.get(revision, math.inf), event.time)
+        times[event.revision] = min(times.get(event.revision, math.inf), event.time)
     earliest = math.inf
     for revision in sorted(times, reverse=True):
         earliest = times[revision] = min(earliest, times[revision])
     return times
 
 
-def _unseen(run: Run, seen: Sequence[ObjectEvent], writes: Sequence[_Write]) -> Iterator[_Gap]:
+def _unseen(run: Run, seen: Sequence[_Sighting], writes: Sequence[_Write]) -> Iterator[_Gap]:
     """Yields a gap for each write that no event shows. It lasts until the observer learns the object's state."""
     kinds = {event.kind for event in seen}
-    shown = {(event.kind, revision_of(event.object)) for event in seen}
+    shown = {(event.kind, event.revision) for event in seen}
     # The hosts go on writing while the journal is read, which takes seconds on a busy machine.
     last = run.meta.phases["settle"][1] if "settle" in run.meta.phases else run.meta.seconds
     begin, end = run.meta.phases["boot"][1], last - UNDER_WAY
     missed = [w for w in writes if begin <= w.time < end and w.kind in kinds and (w.kind, w.revision) not in shown]
-    versions: dict[tuple[str, str], list[ObjectEvent]] = {}
+    versions: dict[tuple[str, str], list[_Sighting]] = {}
     for event in seen if missed else ():
-        versions.setdefault((event.kind, key_of(event.object)), []).append(event)
+        versions.setdefault((event.kind, key_of(run.events[event.number].object)), []).append(event)
     for write in missed:
-        later = [e.time for e in versions.get((write.kind, write.key), ()) if revision_of(e.object) > write.revision]
+        later = [e.time for e in versions.get((write.kind, write.key), ()) if e.revision > write.revision]
         later += [gap.until for gap in run.gaps if gap.kind == write.kind and gap.until > write.time]
         why = f"it never saw revision {write.revision} of {write.key}"
         yield _Gap(write.kind, write.time, min(later, default=math.inf), why)

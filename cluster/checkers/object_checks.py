@@ -9,9 +9,10 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from cluster._spool import Spool
 from cluster.api import meta
 from cluster.checkers.checker import Finding, nothing_to_check
-from cluster.history.run import ObjectEvent, Run
+from cluster.history.run import _EVENTS, ObjectEvent, Run
 
 Object = Mapping[str, Any]
 RawWatchEvent = Mapping[str, Any]
@@ -75,13 +76,13 @@ class ObjectCache:
 
 def observer_events(run: Run, *kinds: str) -> Iterator[ObjectEvent]:
     """Events that the run's own observer saw, of these kinds (none given: of all)."""
-    for event in run.events:
-        if event.observer == "observer" and (not kinds or event.kind in kinds):
+    for event in _EVENTS.select(run.events, kinds) if kinds else run.events:
+        if event.observer == "observer":
             yield event
 
 
 def journal_events(run: Run, *events: str) -> Iterator[tuple[float, str, Mapping[str, Any], str]]:
     """(time, host, data, event) of the journal's events with these names."""
-    for record in run.records:
+    for record in run.records.with_keys(events) if isinstance(run.records, Spool) else run.records:
         if len(record) == 6 and record[4] in events:
             yield float(record[0]), str(record[2]), record[5], str(record[4])

@@ -6,6 +6,7 @@ a few times a second. Source: Ongaro and Ousterhout (2014), figure 3, and Ongaro
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -13,7 +14,7 @@ from typing import Any
 from cluster.checkers.checker import Check, Finding, Violation, nothing_to_check, summarize
 from cluster.checkers.options import Option, Options
 from cluster.history.run import Run
-from cluster.world.journal import Record
+from cluster.world.journal import _JOURNAL, Record
 
 RaftViolation = tuple[str, list[int]]
 """A sentence, and numbers of records in the journal."""
@@ -40,11 +41,14 @@ class RaftEvent:
 
 def raft_events(records: Iterable[Record], event: str) -> list[RaftEvent]:
     """Events of the store's members: other components have a "role" too, but no term."""
-    return [
-        RaftEvent(number, float(r[0]), str(r[2]), int(r[3]), r[5])
-        for number, r in enumerate(records)
-        if len(r) == 6 and r[4] == event and isinstance(r[5], Mapping) and type(r[5].get("term")) is int
-    ]
+    return list(_stream(records, event))
+
+
+def _stream(records: Iterable[Record], event: str) -> Iterator[RaftEvent]:
+    """Yields the same one by one. A long run has too many states of logs for a list."""
+    for number, r in _JOURNAL.numbered(records, (event,)):
+        if len(r) == 6 and isinstance(r[5], Mapping) and type(r[5].get("term")) is int:
+            yield RaftEvent(number, float(r[0]), str(r[2]), int(r[3]), r[5])
 
 
 def _finding(check: str, violations: Sequence[RaftViolation], looked_at: int, what: str) -> Finding:
@@ -67,7 +71,7 @@ def _duplicate_leaders(roles: Iterable[RaftEvent]) -> Iterator[tuple[RaftEvent, 
 
 def find_duplicate_leaders(records: Iterable[Record]) -> list[Violation]:
     """Terms with two leaders, from a journal alone."""
-    records = list(records)
+    records = records if isinstance(records, Sequence) else list(records)
     return [
         Violation(
             "one leader per term",
@@ -145,9 +149,8 @@ def _check_removed_members(run: Run, options: Options) -> Finding:
 
 def _check_commit_index(run: Run, _: Options) -> Finding:
     """Within a boot no index goes back, only committed entries are applied, and no log loses committed entries."""
-    logs = raft_events(run.records, "log")
     violations: list[RaftViolation] = []
-    for before, event in _consecutive_events(logs):
+    for before, event in _consecutive_events(_stream(run.records, "log")):
         for name in ("commit", "applied", "snapshot"):
             if event.get(name) < before.get(name):
                 text = f"{event.label}: {name} index went back from {before.get(name)} at {before.time:.3f} s to"
@@ -156,17 +159,19 @@ def _check_commit_index(run: Run, _: Options) -> Finding:
             text = f"{event.label}: its log ends at index {event.get('last')} at {event.time:.3f} s, though index"
             text += f" {before.get('commit')} was committed at {before.time:.3f} s"
             violations.append((text, [before.number, event.number]))
-    for event in logs:
+    looked_at = 0
+    for event in _stream(run.records, "log"):
+        looked_at += 1
         if event.get("applied") > event.get("commit"):
             text = f"{event.label} had applied index {event.get('applied')} at {event.time:.3f} s, but only"
             violations.append((f"{text} {event.get('commit')} was committed", [event.number]))
         if event.get("commit") > event.get("last"):
             text = f"{event.label} had commit index {event.get('commit')} at {event.time:.3f} s, but its log ends at"
             violations.append((f"{text} {event.get('last')}", [event.number]))
-    return _finding("commit-never-back", violations, len(logs), "log states")
+    return _finding("commit-never-back", violations, looked_at, "log states")
 
 
-def _consecutive_events(events: Sequence[RaftEvent]) -> Iterator[tuple[RaftEvent, RaftEvent]]:
+def _consecutive_events(events: Iterable[RaftEvent]) -> Iterator[tuple[RaftEvent, RaftEvent]]:
     """Each event with the one before it in the same boot."""
     last: dict[tuple[str, int], RaftEvent] = {}
     for event in events:
@@ -178,8 +183,8 @@ def _consecutive_events(events: Sequence[RaftEvent]) -> Iterator[tuple[RaftEvent
 
 def _check_leader_completeness(run: Run, _: Options) -> Finding:
     """A new leader's first "log" event of its term must not be shorter than what was committed in earlier terms."""
-    logs = raft_events(run.records, "log")
     leaders = [e for e in raft_events(run.records, "role") if e.data.get("role") == "leader"]
+    logs = _telling_logs(_stream(run.records, "log"), leaders)
     violations: list[RaftViolation] = []
     looked_at = 0
     for leader in leaders:
@@ -199,6 +204,22 @@ def _check_leader_completeness(run: Run, _: Options) -> Finding:
     return _finding("leader-completeness", violations, looked_at, "new leaders with a known log")
 
 
+def _telling_logs(logs: Iterable[RaftEvent], leaders: Sequence[RaftEvent]) -> list[RaftEvent]:
+    """Returns the few states of logs that decide about these leaders, in their order.
+
+    They are each host's first state after each election, and for each term its highest commit index between two."""
+    times, numbers = sorted(leader.time for leader in leaders), [leader.number for leader in leaders]
+    first: dict[tuple[int, str, int], RaftEvent] = {}
+    highest: dict[tuple[int, int], RaftEvent] = {}
+    for event in logs:
+        first.setdefault((bisect_left(numbers, event.number), event.host, event.boot), event)
+        place = (bisect_left(times, event.time), event.get("term"))
+        if place not in highest or event.get("commit") > highest[place].get("commit"):
+            highest[place] = event
+    telling = {event.number: event for event in (*first.values(), *highest.values())}
+    return [telling[number] for number in sorted(telling)]
+
+
 def _next_log_event(logs: Sequence[RaftEvent], leader: RaftEvent) -> RaftEvent | None:
     same = (e for e in logs if e.number > leader.number and (e.host, e.boot) == (leader.host, leader.boot))
     return next(same, None)
@@ -210,7 +231,7 @@ def _check_state_machine_safety(run: Run, _: Options) -> Finding:
     states: dict[int, RaftEvent] = {}
     violations: list[RaftViolation] = []
     looked_at = 0
-    for event in raft_events(run.records, "log"):
+    for event in _stream(run.records, "log"):
         if "hash" not in event.data:
             continue
         looked_at += 1

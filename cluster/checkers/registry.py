@@ -37,7 +37,7 @@ from cluster.checkers.linearizability import check as linearizability_check
 from cluster.checkers.options import Clock, Options, resolve
 from cluster.checkers.transactions import check as transactions_check
 from cluster.errors import UsageError
-from cluster.history.run import Run
+from cluster.history.run import _EVENTS, Run
 
 
 class CheckRequest(Protocol):
@@ -161,7 +161,7 @@ def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
 
 
 def _pods_ran(run: Run) -> bool:
-    statuses = (event.object.get("status") or {} for event in run.events if event.kind == "Pod")
+    statuses = (event.object.get("status") or {} for event in _EVENTS.select(run.events, ("Pod",)))
     return any(
         "running" in state or "terminated" in state
         for status in statuses

@@ -9,6 +9,7 @@ import click
 
 from cluster._admin.runs import COMPARISON, PAGE, load_run
 from cluster.errors import UsageError
+from cluster.units import parse_duration
 
 
 @click.command("report")
@@ -20,18 +21,24 @@ from cluster.errors import UsageError
     type=click.Path(path_type=Path),
     help="File to write.  [default: a file in the (last) folder]",
 )
+@click.option("--around", default="", metavar="TIME", help="Draw the messages of a long run around this time: 420s.")
 @click.option("--open", "show", is_flag=True, help="Open the page in a browser.")
-def report_command(folders: tuple[Path, ...], target: Path | None, show: bool) -> int:
+def report_command(folders: tuple[Path, ...], target: Path | None, around: str, show: bool) -> int:
     """Write an HTML page of the run that `run` has recorded in DIR, or a comparison with the run in DIR2.
 
     The page is a single file and needs no network. Exit status 2 if a part of a run is missing."""
     if len(folders) > 2:
         raise UsageError(f"{len(folders)} folders are too many", remedy="one for a report, two for a comparison")
+    if around and len(folders) == 2:
+        raise UsageError("a comparison draws no messages", place="--around", remedy="name one folder")
+    time = parse_duration(around, place="--around") if around else None
     runs = [load_run(folder) for folder in folders]
     if len(runs) == 1:
         from cluster.report.page import render_report
 
-        text = render_report(*runs[0][:2])
+        if time is not None and time > (seconds := runs[0][0].meta.seconds):
+            raise UsageError(f"the run has ended before {around}", place="--around", remedy=f"at most {int(seconds)}s")
+        text = render_report(*runs[0][:2], around=time)
     else:
         from cluster.report.compare import compare
 

@@ -10,7 +10,7 @@ import asyncio
 import os
 import signal
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -262,7 +262,7 @@ def replay_command(directory: str, output: str) -> int:
     return 1
 
 
-def first_difference(one: tuple[Record, ...], other: tuple[Record, ...]) -> int | None:
+def first_difference(one: Sequence[Record], other: Sequence[Record]) -> int | None:
     """The index of the first record that differs; if one is the beginning of the other, its length."""
     for number, (left, right) in enumerate(zip(one, other, strict=False)):
         if _plain(left) != _plain(right):
@@ -274,7 +274,7 @@ def _plain(record: Record) -> Any:
     return [list(part) if isinstance(part, tuple) else part for part in record]
 
 
-def _difference(one: tuple[Record, ...], other: tuple[Record, ...], number: int | None) -> str:
+def _difference(one: Sequence[Record], other: Sequence[Record], number: int | None) -> str:
     if number is None:
         return "all records are the same; only the digests differ"
     left = one[number] if number < len(one) else "nothing"

@@ -8,8 +8,10 @@ from functools import partial
 from typing import Any
 
 from cluster._cluster_names import in_world, seen_from
+from cluster._spool import Spool
 from cluster.experiments.context import RunContext, RunEnvironment
 from cluster.experiments.run_log import RunLog
+from cluster.history.run import _EVENTS
 from cluster.rpc import Rpc
 from cluster.scenario._federation import member_shape
 from cluster.topology import _member_spec
@@ -25,7 +27,7 @@ class MemberLog(RunLog):
 
     def __init__(self, whole: RunLog) -> None:
         self._whole = whole
-        self.events, self.gaps, self.watches, self.finals = [], [], [], {}
+        self.events, self.gaps, self.watches, self.finals = Spool(_EVENTS), [], [], {}
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._whole, name)

@@ -297,8 +297,8 @@ class ConditionEvaluator:
                 return None
             pods = [pod for pod in pods if _spec(pod).get("nodeName") == node]
         if c.predicate == "are Ready":
-            events = self.observer.context.log.events
-            seen = [*(e.object for e in events if e.kind == "Pod" and wanted.matches(e.object)), *pods]
+            events = self.observer.context.log.events.with_keys(("Pod",))
+            seen = [*(e.object for e in events if wanted.matches(e.object)), *pods]
             seen = [pod for pod in seen if node in ("", _spec(pod).get("nodeName")) and not deleting(pod)]
             self._unready[c.text] = unready(seen, self.observer.objects)
             return not self._unready[c.text] if seen else None
@@ -413,9 +413,9 @@ class ConditionEvaluator:
 
     async def event(self, c: Condition) -> ConditionValue:
         found = 0
-        for seen in self.observer.context.log.events:
+        for seen in self.observer.context.log.events.with_keys(("Event",)):
             obj = seen.object
-            if seen.kind != "Event" or seen.type == "DELETED" or obj.get("reason") != c.name or not self._counts(seen):
+            if seen.type == "DELETED" or obj.get("reason") != c.name or not self._counts(seen):
                 continue
             about = obj.get("involvedObject") or obj.get("regarding") or {}
             if not c.where or _is_about(about, c.where):

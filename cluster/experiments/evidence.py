@@ -7,10 +7,13 @@ before and after. All of that becomes `LinkCount`s, and `proof_of` alone judges 
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from math import inf
 
 from cluster._cluster_names import split
+from cluster.checkers.fault_windows import merge_windows
 from cluster.checkers.numbers import counted
 from cluster.experiments.context import OBSERVER
 from cluster.experiments.nemesis.action import ActionResult
@@ -18,7 +21,7 @@ from cluster.history.run import InjectedFault, LinkCount, Proof, TimelineEvent
 from cluster.scenario.actions import ACTIONS
 from cluster.world._container_rules import OUT_OF_REACH
 from cluster.world.faults import POD
-from cluster.world.journal import DELIVER, DROP, Record
+from cluster.world.journal import _JOURNAL, DELIVER, DROP, Record
 from cluster.world.ruleset import Count, is_traffic
 
 ENDS = ("crash", "exited", "poweroff")
@@ -79,10 +82,11 @@ def confirm_faults(
     records: Sequence[Record],
 ) -> list[InjectedFault]:
     """The faults with their links, proof and effect filled in. Times of `records`: seconds since the run began."""
-    host_events = [r for r in records if r[4] in (*ENDS, "pause", "boot")]
-    drops = [r for r in records if r[4] == DROP and r[8] in UNDELIVERED]
-    any_pause = any(result.evidence == "stops" for result in results.values())
-    deliveries = [r for r in records if r[4] == DELIVER] if any_pause else []
+    rare = _JOURNAL.select(records, {*ENDS, "pause", "boot", "unreached", DROP})
+    host_events = [r for r in rare if r[4] != DROP]
+    drops = [r for r in rare if r[4] == DROP and r[8] in UNDELIVERED]
+    stops = [fault for number, fault in enumerate(faults) if number in results and results[number].evidence == "stops"]
+    deliveries = _deliveries_during(stops, records)
     found = []
     for number, fault in enumerate(faults):
         result = results.get(number)
@@ -117,7 +121,7 @@ def confirm_faults(
                 links = [LinkCount(*row) for row in result.hits] or list(fault.links)
                 effect = describe_changes(links)
         found.append(replace(fault, links=tuple(links), proof=proof_of(links), effect=effect))
-    unreached = {rule: r[5]["why"] for r in records if r[4] == "unreached" for rule in r[5]["rules"]}
+    unreached = {rule: r[5]["why"] for r in host_events if r[4] == "unreached" for rule in r[5]["rules"]}
     return [_with_unreached(fault, unreached) for fault in found]
 
 
@@ -200,6 +204,17 @@ def _undelivered_links(fault: InjectedFault, drops: Iterable[Record]) -> list[Li
         if dst in fault.targets and _during(fault, record[0]):
             counts[src, dst] = counts.get((src, dst), 0) + 1
     return [LinkCount(src, dst, hit, 0) for (src, dst), hit in counts.items()]
+
+
+def _deliveries_during(faults: Iterable[InjectedFault], records: Sequence[Record]) -> list[Record]:
+    """Returns the deliveries to the targets of these faults while one of them lasted."""
+    windows: dict[str, list[tuple[float, float]]] = {}
+    for fault in faults:
+        for host in fault.targets:
+            windows.setdefault(host, []).append((fault.since - SLACK, inf if fault.until is None else fault.until))
+    edges = {host: [edge for window in merge_windows(own) for edge in window] for host, own in windows.items()}
+    deliveries = _JOURNAL.select(records, (DELIVER,)) if edges else ()
+    return [r for r in deliveries if r[2] in edges and bisect_right(edges[r[2]], r[0]) % 2]
 
 
 def _pause_links(fault: InjectedFault, paused: Mapping[str, float], deliveries: Iterable[Record]) -> list[LinkCount]:

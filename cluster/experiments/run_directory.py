@@ -20,11 +20,13 @@ from __future__ import annotations
 import json
 import platform
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import asdict, fields, replace
 from functools import cache
+from itertools import chain
 from pathlib import Path
-from typing import Any, Literal
+from typing import IO, Any, Literal
 
 from cluster._cluster_names import check_member_name
 from cluster.checkers.checker import Verdict
@@ -32,6 +34,7 @@ from cluster.errors import UsageError
 from cluster.experiments._source import source
 from cluster.history.record import _OF_RUNS, NEVER, Operation, _read_turns, freeze
 from cluster.history.run import (
+    _EVENTS,
     InjectedFault,
     LinkCount,
     Meta,
@@ -44,7 +47,7 @@ from cluster.history.run import (
     _MemberRecord,
 )
 from cluster.report.verdict import from_data, to_data
-from cluster.world.journal import Reader, frame
+from cluster.world.journal import _JOURNAL, Reader, frame
 
 FORMAT = 1
 CHUNK = 1 << 20
@@ -101,7 +104,7 @@ def _write_observed(directory: Path, seen: Run | _MemberRecord) -> None:
     directory.mkdir(parents=True, exist_ok=True)
     objects = (("object", e.time, e.kind, e.type, e.object, e.observer) for e in seen.events)
     watches = (("store", w.time, w.watcher, w.revision, w.key, w.type, w.value, w.mode) for w in seen.watches)
-    _write_rows(directory / EVENTS, (*objects, *watches))
+    _write_rows(directory / EVENTS, chain(objects, watches))
     _write_logs(directory, seen.logs)
 
 
@@ -128,7 +131,7 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
         tuple(_operation(row, directory / HISTORY) for row in _read_rows(directory / HISTORY)),
         strikes,
         moments,
-        tuple(_read_rows(directory / JOURNAL)),
+        _JOURNAL.collect(_read_rows(directory / JOURNAL)),
         events,
         watches,
         data.get("finals") or {},
@@ -195,9 +198,23 @@ def _member_summary(member: _MemberRecord) -> dict[str, Any]:
 
 def _replace_text(path: Path, text: str) -> None:
     """Write the file atomically."""
+    _write_text(path, text + "\n")
+
+
+@contextmanager
+def _replacing(path: Path) -> Iterator[IO[bytes]]:
+    """Yields a file that takes the place of `path` when it is complete. Raises UsageError if it cannot be written."""
     temporary = path.with_name(path.name + ".aside")
-    temporary.write_text(text + "\n")
-    temporary.replace(path)
+    try:
+        with open(temporary, "wb") as file:
+            yield file
+        temporary.replace(path)
+    except OSError as error:
+        remedy = "free some space there, or choose another folder with --out"
+        raise UsageError(f"cannot be written: {error.strerror}", place=str(path), remedy=remedy) from None
+    finally:
+        with suppress(OSError):
+            temporary.unlink()
 
 
 def _plain(value: Any) -> Any:
@@ -238,11 +255,9 @@ def _strike(data: dict[str, Any]) -> InjectedFault:
 
 
 def _write_rows(path: Path, rows: Iterable[Any]) -> None:
-    temporary = path.with_name(path.name + ".aside")
-    with open(temporary, "wb") as file:
+    with _replacing(path) as file:
         for row in rows:
             file.write(frame(tuple(row)))
-    temporary.replace(path)
 
 
 def _read_rows(path: Path) -> Iterator[tuple[Any, ...]]:
@@ -276,14 +291,17 @@ def _operation(row: tuple[Any, ...], path: Path) -> Operation:
     return Operation(**{**values, "value": freeze(values["value"]), "result": freeze(values["result"])})
 
 
-def _events(path: Path) -> tuple[tuple[ObjectEvent, ...], tuple[StoreWatchEvent, ...]]:
-    objects, watches = [], []
-    for row in _read_rows(path):
-        if row[0] == "object":
-            objects.append(ObjectEvent(*row[1:]))
-        else:
-            watches.append(StoreWatchEvent(*row[1:]))
-    return tuple(objects), tuple(watches)
+def _events(path: Path) -> tuple[Sequence[ObjectEvent], tuple[StoreWatchEvent, ...]]:
+    watches = []
+
+    def objects() -> Iterator[ObjectEvent]:
+        for row in _read_rows(path):
+            if row[0] == "object":
+                yield ObjectEvent(*row[1:])
+            else:
+                watches.append(StoreWatchEvent(*row[1:]))
+
+    return _EVENTS.collect(objects()), tuple(watches)
 
 
 def _verdict(path: Path) -> Verdict | None:
@@ -324,9 +342,14 @@ def write_reports(run: Run, verdict: Verdict, directory: Path) -> None:
     from cluster.report.page import render_report
 
     journal = write_journal(run, verdict, _experiment(run), platform.platform(), platform.node())
-    (directory / TOOLKIT).write_text(json.dumps(journal, indent=1, ensure_ascii=False, default=str))
-    (directory / JUNIT).write_text(junit(run, verdict))
-    (directory / REPORT).write_text(render_report(run, verdict))
+    _write_text(directory / TOOLKIT, json.dumps(journal, indent=1, ensure_ascii=False, default=str))
+    _write_text(directory / JUNIT, junit(run, verdict))
+    _write_text(directory / REPORT, render_report(run, verdict))
+
+
+def _write_text(path: Path, text: str) -> None:
+    with _replacing(path) as file:
+        file.write(text.encode())
 
 
 def _experiment(run: Run) -> dict[str, Any] | None:

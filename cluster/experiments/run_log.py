@@ -7,8 +7,9 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any
 
+from cluster._spool import Spool
 from cluster.history.record import Recorder
-from cluster.history.run import InjectedFault, ObjectEvent, StoreWatchEvent, TimelineEvent, _Gap
+from cluster.history.run import _EVENTS, InjectedFault, ObjectEvent, StoreWatchEvent, TimelineEvent, _Gap
 
 ProgressCallback = Callable[[float, str], None]
 """Called with the time and a line of text for each event of the run."""
@@ -27,7 +28,7 @@ class RunLog:
         self.recorder = Recorder()
         self.faults: list[InjectedFault] = []
         self.timeline_events: list[TimelineEvent] = []
-        self.events: list[ObjectEvent] = []
+        self.events = Spool(_EVENTS)
         self.gaps: list[_Gap] = []
         self.watches: list[StoreWatchEvent] = []
         self.phases: dict[str, tuple[float, float]] = {}

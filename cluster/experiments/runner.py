@@ -8,10 +8,12 @@ its faults are undone.
 from __future__ import annotations
 
 import asyncio
+import gc
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from typing import Any
 
+from cluster._spool import Spool
 from cluster.errors import StatusError, UsageError
 from cluster.experiments import _container_logs, cluster_setup, final_state
 from cluster.experiments.context import SIM, RunContext, RunEnvironment, cluster_spec
@@ -25,7 +27,7 @@ from cluster.scenario.model import Condition, Scenario, Step
 from cluster.topology import _programs
 from cluster.world.host import Address
 from cluster.world.interface import World
-from cluster.world.journal import Record
+from cluster.world.journal import _JOURNAL, Record
 from cluster.world.sim import SimWorld
 
 MARGIN = 120.0
@@ -188,7 +190,11 @@ class Runner:
 
     def build_run(self, journal: Any, evidence: Mapping[str, Any], digest: str = "") -> Run:
         began = self._began
-        records = tuple(_relative(r, began) for r in journal if r[0] >= began) if began else tuple(journal)
+        if began:
+            records = _JOURNAL.derive(journal, (_relative(r, began) for r in journal if r[0] >= began))
+        else:
+            records = journal.snapshot() if isinstance(journal, Spool) else tuple(journal)
+        ends = _JOURNAL.select(records, ("exit", "exited", "standstill"))
         log = self.log
         faults = confirm_faults(log.faults, self._timeline.results, evidence, records)
         return Run(
@@ -196,9 +202,9 @@ class Runner:
             scenario=self.scenario.text,
             operations=log.recorder.history(),
             strikes=tuple(faults),
-            moments=(*log.timeline_events, *unexpected_ends(faults, records), *_data_path_outages(records)),
+            moments=(*log.timeline_events, *unexpected_ends(faults, ends), *_data_path_outages(ends)),
             records=records,
-            events=tuple(log.events),
+            events=log.events.snapshot(),
             watches=tuple(log.watches),
             finals=dict(log.finals),
             gaps=tuple(log.gaps),
@@ -216,7 +222,11 @@ class Runner:
 
     def _member_record(self, name: str) -> _MemberRecord:
         log, logs = self.context._in(name).log, self._container_logs.get(name, ())
-        return _MemberRecord(tuple(log.events), tuple(log.watches), dict(log.finals), tuple(log.gaps), tuple(logs))
+        return _MemberRecord(log.events.snapshot(), tuple(log.watches), dict(log.finals), tuple(log.gaps), tuple(logs))
+
+    def _spill_events(self) -> None:
+        for cluster in self.context._clusters():
+            cluster.log.events.spill()
 
     def _federation(self) -> dict[str, Any]:
         spec = self.context.spec
@@ -275,8 +285,16 @@ def simulate(
 ) -> Run:
     """Run a scenario in a new simulated world. An error that a component raises in a callback ends the run, which is
     then incomplete."""
+    run = _simulate(scenario, seed, environment, on_progress)
+    if isinstance(run.records, Spool):
+        gc.collect()  # checks and reports can then use the memory of the world, which consists of cycles
+    return run
+
+
+def _simulate(scenario: Scenario, seed: int, environment: RunEnvironment, on_progress: ProgressCallback) -> Run:
     with SimWorld(seed, tolerate_exits=True, schedule=environment.schedule) as world:
         runner = Runner(world, scenario, seed, environment, on_progress)
+        world._spill_more = runner._spill_events
         try:
             world.run(runner.run())
         except UsageError:

@@ -8,7 +8,7 @@ from functools import cache, partial
 
 from cluster._cluster_names import HUB, cluster_of, seen_from
 from cluster.history.run import InjectedFault, Run, _MemberRecord
-from cluster.world.journal import DELIVER, DROP, SEND, Record
+from cluster.world.journal import _JOURNAL, DELIVER, DROP, SEND, Record
 
 
 def of_cluster(run: Run, name: str) -> Run:
@@ -25,7 +25,7 @@ def of_cluster(run: Run, name: str) -> Run:
         meta=replace(run.meta, machines=machines, federation={}),
         operations=tuple(each for each in run.operations if cluster_of_client(run, each.client) == name),
         strikes=tuple(_renamed_fault(fault, run.meta.machines, rename) for fault in run.strikes),
-        records=tuple(_renamed_record(record, rename) for record in run.records if owner(record[2]) == name),
+        records=_JOURNAL.derive(run.records, (_renamed_record(r, rename) for r in run.records if owner(r[2]) == name)),
         members={},
     )
     if name == HUB:

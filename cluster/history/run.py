@@ -8,8 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from operator import attrgetter
 from typing import Any, Literal
 
+from cluster._spool import Spooling
 from cluster.history.record import Operation
 from cluster.world.journal import Record
 
@@ -159,6 +161,10 @@ class ObjectEvent:
     observer: str = "observer"
 
 
+_EVENTS: Spooling[ObjectEvent] = Spooling(attrgetter("kind"), in_memory=4096, block=512)
+"""The events of a long run are kept in a temporary file, by kind. That of a Lease takes about 2 KB in memory."""
+
+
 @dataclass(frozen=True, slots=True)
 class StoreWatchEvent:
     """One event of a watch of the store, as a client of a watch workload got it."""
@@ -179,7 +185,7 @@ class StoreWatchEvent:
 class _MemberRecord:
     """The record of one member of a federation. The fields are those of `Run`, with the member's own names."""
 
-    events: tuple[ObjectEvent, ...] = ()
+    events: Sequence[ObjectEvent] = ()
     watches: tuple[StoreWatchEvent, ...] = ()
     finals: Mapping[str, Any] = field(default_factory=dict)
     gaps: tuple[_Gap, ...] = ()
@@ -213,8 +219,9 @@ class Run:
     operations: tuple[Operation, ...] = ()
     strikes: tuple[InjectedFault, ...] = ()
     moments: tuple[TimelineEvent, ...] = ()
-    records: tuple[Record, ...] = ()
-    events: tuple[ObjectEvent, ...] = ()
+    records: Sequence[Record] = ()
+    events: Sequence[ObjectEvent] = ()
+    """Like `records`, it is a tuple if it is short. A long one reads its items from a temporary file."""
     watches: tuple[StoreWatchEvent, ...] = ()
     finals: Mapping[str, Any] = field(default_factory=dict)
     """The state after healing: "store": {member: {"revision", "hash"}}, "unanswered": {member: error}, "conflicts":

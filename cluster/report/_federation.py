@@ -13,6 +13,7 @@ from cluster.checkers.object_checks import journal_events
 from cluster.history._members import of_cluster
 from cluster.history.run import Run
 from cluster.report._beliefs import HUB_KINDS, JOURNAL_EVENTS, MEMBER_KINDS, Beliefs, Spread, readiness_word
+from cluster.world.journal import _notes
 
 STEP = 0.01
 """Changes within this many seconds count as one."""
@@ -133,6 +134,8 @@ def _note(workload: WorkloadHistory, time: float, spread: Spread, run: Run) -> N
 
 
 def clusters_of(run: Run, *, journal: bool = True) -> dict[str, Run]:
-    """Returns the run of the hub and of each member, as if it had stood alone. It is faster without the `journal`."""
-    whole = run if journal else replace(run, records=())
+    """Returns the run of the hub and of each member, as if it had stood alone.
+
+    The records of messages are left out, and without `journal` all records are."""
+    whole = replace(run, records=_notes(run.records) if journal else ())
     return {name: of_cluster(whole, name) for name in (HUB, *run.members)}

@@ -15,6 +15,7 @@ import zlib
 from array import array
 from collections.abc import Mapping, Sequence
 from itertools import chain
+from operator import sub
 from typing import Any
 
 LEVEL = 6
@@ -43,9 +44,8 @@ def pack(header: Mapping[str, Any], tables: Mapping[str, Mapping[str, Sequence[i
 
 def _planes(values: Sequence[int], differences: bool) -> tuple[bytes, int]:
     """The bytes of a column, and the number of bytes for each number (0 if all are zero)."""
-    if differences:
-        values = [value - before for value, before in zip(values, chain((0,), values), strict=False)]
-    zigzag = array("Q", [value << 1 if value >= 0 else (-value << 1) - 1 for value in values])
+    numbers = map(sub, values, chain((0,), values)) if differences else values
+    zigzag = array("Q", (value << 1 if value >= 0 else (-value << 1) - 1 for value in numbers))
     width = (max(zigzag, default=0).bit_length() + 7) // 8
     if sys.byteorder == "big":
         zigzag.byteswap()

@@ -16,10 +16,10 @@ from cluster.report import (
     failover_clocks,
     fault_bands,
     latency,
-    messages,
     templates,
     traffic,
 )
+from cluster.report._excerpt import excerpt_of
 from cluster.report.page import downgrade_incomplete, run_facts
 
 SCRIPTS = ("data.js", "compare.js")
@@ -75,7 +75,7 @@ def compare(run1: Run, verdict1: Verdict, run2: Run, verdict2: Verdict) -> str:
 
 
 def _side(name: str, run: Run, verdict: Verdict, width: float) -> ComparedRun:
-    sent = messages.match_messages(run.records)
+    excerpt = excerpt_of(run)
     return ComparedRun(
         name,
         run,
@@ -83,8 +83,8 @@ def _side(name: str, run: Run, verdict: Verdict, width: float) -> ComparedRun:
         latency.series(run.operations, run.meta.seconds, width),
         latency.overall(run.operations),
         availability.availability_rows(run),
-        failover_clocks.node_failovers(run, sent),
-        traffic.traffic(sent, run.operations),
+        failover_clocks.node_failovers(run, excerpt.renewals),
+        excerpt.traffic,
     )
 
 

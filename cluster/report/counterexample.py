@@ -16,12 +16,15 @@ from cluster.report.page_data import text_of
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """The largest number of operations, of nodes in a cycle, of rows (`lanes`) for objects, and of table rows."""
+    """The largest number of operations, of nodes in a cycle, of rows (`lanes`) for objects, and of table rows.
+
+    The page of a long simulated run draws at most so many `messages`."""
 
     operations: int = 40
     nodes: int = 16
     lanes: int = 12
     rows: int = 40
+    messages: int = 200_000
 
 
 @dataclass(slots=True)

@@ -6,16 +6,18 @@ Finds the nodes and workloads; `cluster.checkers.failover_timeline` measures and
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields, replace
 from typing import Any
 
 from cluster._cluster_names import in_world, seen_from
+from cluster._spool import Spool
 from cluster.api.meta import condition, controller_of, key_of, labels_of, name_of, uid_of
 from cluster.api.views import pod_node, pod_terminal
 from cluster.checkers.failover_timeline import STEPS, FailoverStep, FailoverTimeline
 from cluster.config import Timing
-from cluster.history.run import Run
+from cluster.history.run import _EVENTS, Run
 from cluster.report._federation import clusters_of
 from cluster.report.fault_bands import Band, fault_bands
 from cluster.report.messages import Message
@@ -98,7 +100,7 @@ def _of_member(name: str, run: Run, messages: Sequence[Message]) -> list[NodeFai
 def _nodes(band: Band, run: Run) -> list[str]:
     """Nodes among the targets of the fault; for a partition, nodes on a side without a majority of the store."""
     machines = run.meta.machines
-    nodes = {name_of(e.object) for e in run.events if e.kind == "Node"}
+    nodes = {name_of(e.object) for e in _EVENTS.select(run.events, ("Node",))}
     named = set(band.strike.targets)
     if band.strike.groups:
         members = [host for host in machines if host.rpartition("-")[0] == "store"]
@@ -138,7 +140,8 @@ def _of_node(
 
 def _follow(clock: FailoverTimeline, band: Band, run: Run, timing: Timing) -> None:
     """Until the node is back with its pods: what happens then belongs to a later fault."""
-    for event in run.events:
+    first = bisect_left(run.events, band.since, key=lambda e: e.time) if isinstance(run.events, Spool) else 0
+    for event in map(run.events.__getitem__, range(first, len(run.events))):
         if event.time < band.since:
             continue
         if event.time > band.until and "evicted" not in clock.seen:
@@ -159,8 +162,8 @@ def _is_back(node: Mapping[str, Any]) -> bool:
 def _as_of(run: Run, time: float) -> _Objects:
     """Pods by uid and Services by key, as observed until `time`."""
     found: _Objects = {"Pod": {}, "Service": {}}
-    for event in run.events:
-        if event.kind not in found or event.time > time:
+    for event in _EVENTS.select(run.events, found):
+        if event.time > time:
             continue
         key = uid_of(event.object) if event.kind == "Pod" else key_of(event.object)
         if event.type == "DELETED":

@@ -58,10 +58,11 @@ class HostTimeline:
         return total
 
 
-def host_timelines(run: Run) -> list[HostTimeline]:
+def host_timelines(run: Run, *, _peers: Iterable[str] = ()) -> list[HostTimeline]:
     """All hosts of the run: store, apiservers, controller managers, schedulers, kubelets, proxies, then clients.
 
-    In a federation they are in this order within each cluster, and the hub comes first."""
+    In a federation they are in this order within each cluster, and the hub comes first. `_peers` are hosts whose
+    messages have been taken out of the run."""
     hosts: dict[str, HostTimeline] = {}
 
     def host(name: str) -> HostTimeline:
@@ -69,7 +70,7 @@ def host_timelines(run: Run) -> list[HostTimeline]:
             hosts[name] = HostTimeline(name, run.meta.machines.get(name, name))
         return hosts[name]
 
-    for name in run.meta.machines:
+    for name in (*run.meta.machines, *_peers):
         host(name)
     for record in sorted(run.records, key=lambda r: r[0]):
         if record[4] in _MESSAGES:

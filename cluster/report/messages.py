@@ -7,7 +7,7 @@ does not contain the sender's boot, so it is assigned to the newest message with
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -85,6 +85,26 @@ def match_messages(records: Iterable[Record]) -> list[Message]:
     messages = [message for trace in traces.values() for message in _messages(trace)]
     messages.sort(key=lambda m: (m.sent, m.lamport, m.src, m.id))
     return messages
+
+
+def _match_in_parts(records: Sequence[Record], size: int) -> Iterator[list[Message]]:
+    """Yields the messages that were sent in each `size` records of a journal in the order of time, the last part first.
+
+    A message may arrive long after it was sent. Going backwards, its arrival is carried along until its part comes."""
+    later: list[Record] = []
+    for start in reversed(range(0, len(records), size)):
+        part = records[start : start + size]
+        sent = {(r[2], r[6], r[7], r[5]) for r in part if r[4] == SEND}
+        own: list[Record] = []
+        others: list[Record] = []
+        for r in (*part, *later):
+            if r[4] == DELIVER:
+                is_earlier = (r[6], r[2], r[8], r[5]) not in sent
+            else:
+                is_earlier = r[4] == DROP and sent.isdisjoint(((r[2], r[6], r[7], r[5]), (r[6], r[2], r[7], r[5])))
+            (others if is_earlier and start else own).append(r)
+        later = others
+        yield match_messages(own)
 
 
 def _assign_drops(traces: dict[Key, _MessageTrace], drops: Sequence[Record]) -> None:

@@ -1,7 +1,7 @@
 """report.html: a run and its verdict as one page that loads nothing.
 
 Texts and tables are HTML. The browser draws the diagrams from data in the page (`page_data`, `column_codec`), which
-contains all operations and messages of the run.
+contains all operations of the run, and all its messages unless they are too many (`_excerpt`).
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ from cluster.report import (
     failover_clocks,
     hosts,
     latency,
-    messages,
     page_data,
     paths,
     templates,
     traffic,
 )
 from cluster.report import fault_bands as faults
+from cluster.report._excerpt import excerpt_of, without_routine
 from cluster.report._explanation import Section, explain
 from cluster.report.counterexample import Limits
 from cluster.report.verdict import _could_not_start, _outcome_word, _reason, _runtime_text
@@ -56,16 +56,21 @@ SECTIONS = (
 )
 
 
-def render_report(run: Run, verdict: Verdict, limits: Limits | None = None) -> str:
-    """The page. `limits`: the size of the diagrams of violations."""
-    verdict = downgrade_incomplete(run, verdict)
-    sent = messages.match_messages(run.records)
-    timelines, bands = hosts.host_timelines(run), faults.fault_bands(run)
+def render_report(run: Run, verdict: Verdict, limits: Limits | None = None, *, around: float | None = None) -> str:
+    """Returns the page. If a simulated run has more messages than the `limits` allow, it draws those `around` a time,
+    or else those closest to violations and faults."""
+    verdict, limits = downgrade_incomplete(run, verdict), limits or Limits()
+    bands, explanation = faults.fault_bands(run), explain(run, verdict)
+    if around is None:
+        excerpt = excerpt_of(run, limits.messages, _troubles(run, verdict, explanation), [b.since for b in bands])
+    else:
+        excerpt = excerpt_of(run, limits.messages, [around])
+    shown = without_routine(run, excerpt.periods)
+    timelines = hosts.host_timelines(shown, _peers={host for link in excerpt.traffic.links for host in link})
     plots = latency.series(run.operations, run.meta.seconds)
-    header, tables = page_data.build_page_data(run, sent, timelines, bands, plots)
-    drawn = _counterexample_drawings(run, verdict, limits or Limits())
-    explanation = explain(run, verdict)
-    header["opens"] = _opening_time(run, explanation, bands)
+    header, tables = page_data.build_page_data(shown, excerpt.drawn, timelines, bands, plots)
+    drawn = _counterexample_drawings(run, verdict, limits)
+    header["opens"] = _opening_time(run, explanation, bands) if around is None else around
     sections = [SECTIONS[0], *([("why", "Why")] if explanation else []), *SECTIONS[1:]]
     federation = _federation.history_of(run) if run.members else None
     if federation:
@@ -103,20 +108,32 @@ def render_report(run: Run, verdict: Verdict, limits: Limits | None = None) -> s
         "plots": plots,
         "overall": latency.overall(run.operations),
         "ledger": availability.availability_rows(run),
-        "clocks": [layout_failover(clock) for clock in failover_clocks.node_failovers(run, sent)],
-        "traffic": _traffic(traffic.traffic(sent, run.operations), timelines, bool(federation)),
+        "clocks": [layout_failover(clock) for clock in failover_clocks.node_failovers(run, excerpt.renewals)],
+        "traffic": _traffic(excerpt.traffic, timelines, bool(federation)),
         "members": [host for host in timelines if host.member and (host.roles or host.life)],
         "roles": any(host.roles for host in timelines),
         "logs": any(host.logs for host in timelines),
         "terms": hosts.leaders_by_term(timelines),
         "records": len(run.records),
-        "sent": sum(not m.copy for m in sent),
+        "sent": excerpt.traffic.total.sent,
+        "excerpt": excerpt,
         "count": len(run.operations),
         "data": column_codec.pack(header, tables),
         "script": templates.script(*templates.SCRIPTS),
         "css": templates.style(),
     }
     return templates.render("page.html.j2", values)
+
+
+def _troubles(run: Run, verdict: Verdict, explanation: Sequence[Section]) -> list[float]:
+    """Returns the times of violations and outages."""
+    times = [time for section in explanation for time in (section.since, section.until)]
+    times += [moment.time for moment in run.moments if moment.outcome == "violated"]
+    for finding in (judged.finding for judged in verdict.results if judged.finding.outcome == "violated"):
+        operations = counterexample._numbers(finding.evidence.get("operations"), run.operations)
+        records = counterexample._numbers(finding.evidence.get("records"), run.records)
+        times += [*(run.operations[n].start for n in operations[-1:]), *(run.records[n][0] for n in records[-1:])]
+    return times
 
 
 def _opening_time(run: Run, explanation: Sequence[Section], bands: Sequence[faults.Band]) -> float:

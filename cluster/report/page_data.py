@@ -7,7 +7,9 @@ from __future__ import annotations
 
 import json
 import math
+from array import array
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import islice
 from typing import Any
 
 from cluster._cluster_names import HUB, cluster_of
@@ -23,11 +25,13 @@ from cluster.report.hosts import HostTimeline, leaders_by_term
 from cluster.report.latency import OUTCOMES, Series
 from cluster.report.messages import Message
 
-Tables = dict[str, dict[str, list[int]]]
+Tables = dict[str, dict[str, Sequence[int]]]
 MAX_TEXT_LENGTH = 120
 """Most characters of one value in a tooltip."""
 MESSAGE_ID_RANGE = 1 << 32
 """The higher bits of a message's id are the boot of its sender, which has a column of its own."""
+_ROWS = 16_384
+"""Rows that are turned into columns at once."""
 
 
 class StringTable:
@@ -58,7 +62,7 @@ def explain_error(operation: Operation) -> str:
     return f"{name} ({REASONS[name].doc})" if name in REASONS else name
 
 
-def operations_table(operations: Iterable[Operation], header: dict[str, Any]) -> dict[str, list[int]]:
+def operations_table(operations: Iterable[Operation], header: dict[str, Any]) -> dict[str, Sequence[int]]:
     """`took` is -1 for an operation of unknown outcome. Clients are in the order of their first operation."""
     clients, kinds, keys, modes, sites, texts = (
         StringTable(),
@@ -90,12 +94,12 @@ def operations_table(operations: Iterable[Operation], header: dict[str, Any]) ->
 
 
 def messages_table(
-    messages: Sequence[Message], hosts: Sequence[HostTimeline], header: dict[str, Any]
-) -> dict[str, list[int]]:
+    messages: Iterable[Message], hosts: Sequence[HostTimeline], header: dict[str, Any]
+) -> dict[str, Sequence[int]]:
     """`took`: time until the arrival or the drop, -1 if it is not known. `fate`: 0 for delivered messages, else an
     index into `fates`. `flags`: 1 for a repeated delivery, 2 without a `send` record."""
     names, kinds, fates = StringTable(*(host.name for host in hosts)), StringTable(), StringTable("")
-    rows = [
+    rows = (
         (
             micros(m.sent),
             -1 if m.arrived is None else max(0, micros(m.arrived) - micros(m.sent)),
@@ -113,12 +117,13 @@ def messages_table(
             m.copy | (not m.sender_logged) << 1,
         )  # fmt: skip
         for m in messages
-    ]
-    header["kinds"], header["fates"] = kinds.list, fates.list
-    header["hostNames"] = names.list
+    )
     columns = ("+sent", "took", "src", "dst", "boot", "toBoot", "+id", "+corr", "size", "kind", "fate", "+lamport",
                "+arrival", "flags")  # fmt: skip
-    return _columns(columns, rows)
+    table = _columns(columns, rows)
+    header["kinds"], header["fates"] = kinds.list, fates.list
+    header["hostNames"] = names.list
+    return table
 
 
 def api_writes(run: Run) -> list[list[Any]]:
@@ -203,7 +208,7 @@ def summarize_object(event: ObjectEvent) -> Any:
 
 
 def build_page_data(
-    run: Run, messages: Sequence[Message], hosts: Sequence[HostTimeline], bands: Sequence[Band], plots: Series
+    run: Run, messages: Iterable[Message], hosts: Sequence[HostTimeline], bands: Sequence[Band], plots: Series
 ) -> tuple[dict[str, Any], Tables]:
     """(header, tables) for `column_codec.pack`."""
     meta = run.meta
@@ -247,9 +252,20 @@ def _host(host: HostTimeline) -> dict[str, Any]:
     }
 
 
-def _columns(names: Sequence[str], rows: Sequence[tuple[int, ...]]) -> dict[str, list[int]]:
-    columns = zip(*rows, strict=True) if rows else ([] for _ in names)
-    return {name: list(column) for name, column in zip(names, columns, strict=True)}
+def _columns(names: Sequence[str], rows: Iterable[tuple[int, ...]]) -> dict[str, Sequence[int]]:
+    """Columns of few rows are lists. Long ones are arrays, which take a tenth of the memory."""
+    rest = iter(rows)
+    first = list(islice(rest, _ROWS))
+    if len(first) < _ROWS:
+        return {name: [row[at] for row in first] for at, name in enumerate(names)}
+    columns = [array("i") for _ in names]
+    while first:
+        for at, values in enumerate(zip(*first, strict=True)):
+            if columns[at].typecode == "i" and not -(1 << 31) <= min(values) <= max(values) < 1 << 31:
+                columns[at] = array("q", columns[at])
+            columns[at].extend(values)
+        first = list(islice(rest, _ROWS))
+    return dict(zip(names, columns, strict=True))
 
 
 def text_of(value: Any) -> str:

@@ -16,6 +16,7 @@ from cluster.report._printable import printable
 from cluster.report.fault_bands import fault_bands
 from cluster.report.page import downgrade_incomplete
 from cluster.report.verdict import _could_not_start, _outcome_word, _reason, _runtime_text
+from cluster.world.journal import _JOURNAL
 
 _COLOURS = {"holds": "32", "ok": "32", "violated": "31", "unknown": "33"}
 SENTENCES = 4
@@ -38,7 +39,7 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     word = painted(verdict.outcome, _outcome_word(verdict).upper())
     head = [f"{meta.world}, seed {meta.seed}, engine {meta.engine}, {meta.seconds:.1f} s, {len(run.records):,} records"]
     if meta.programs:
-        lease = max((record[5]["lease"] for record in run.records if record[4] == "program-starts"), default=0)
+        lease = max((record[5]["lease"] for record in _JOURNAL.select(run.records, ("program-starts",))), default=0)
         leases = f"; their Leases lasted up to {lease} s" if lease else ""
         head.append(f"Kubernetes' own programs: {', '.join(dict.fromkeys(meta.programs.values()))}{leases}")
     if verdict.runtime == "process":

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import math
-from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 from itertools import permutations
 
 from cluster._cluster_names import cluster_of, split
+from cluster._spool import Spool
 from cluster.checkers.clients._requests import requests_of
 from cluster.history._members import cluster_of_client
 from cluster.history.record import Operation
@@ -33,20 +33,25 @@ STATES = {"boot": "running", "resume": "running", "pause": "paused", "crash": "d
 def history_of(run: Run) -> History:
     replay, history = _Replay(run), History(math.inf)
     picture = replay.picture
-    records = defaultdict(list)
-    for record in run.records:
-        records[math.ceil(record[0] * RATE)].append(record)
+    is_long_and_sorted = isinstance(run.records, Spool) and run.meta.world == "sim"
+    records = iter(run.records if is_long_and_sorted else sorted(run.records, key=_frame_of))
+    record = next(records, None)
     happenings = sorted(replay.happenings(), key=lambda pair: pair[0])[::-1]
     for frame in range(math.ceil(run.meta.seconds * RATE) + 1):
         now = frame / RATE
         while happenings and happenings[-1][0] <= now:
             happenings.pop()[1]()
-        for record in records.pop(frame, ()):
+        while record is not None and _frame_of(record) <= frame:
             replay.record(record)
+            record = next(records, None)
         if frame % RATE == 0:
             picture.count_traffic(1.0)
         history.add(now, picture.take_changes())
     return history
+
+
+def _frame_of(record: Record) -> int:
+    return int(math.ceil(record[0] * RATE))
 
 
 class _Replay:

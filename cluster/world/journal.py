@@ -11,17 +11,29 @@ A record is an array [time, lamport, host, boot, event, data...]:
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from fnmatch import fnmatchcase
 from heapq import merge as heap_merge
+from operator import itemgetter
 from typing import Any
 
+from cluster._spool import AllBut, Spool, Spooling
 from cluster.framing import FrameBuffer, encode_frame
 from cluster.wire import WireError, pack, unpack
 
 Record = tuple[Any, ...]
 
 SEND, DELIVER, DROP = "send", "deliver", "drop"
+
+_JOURNAL: Spooling[Record] = Spooling(itemgetter(4), in_memory=131_072, block=8192)
+"""A long journal is kept in a temporary file, by event. A record takes about 220 bytes in memory, and 20 there."""
+
+
+def _notes(records: Sequence[Record]) -> Sequence[Record]:
+    """Returns the records that are not about messages."""
+    if isinstance(records, Spool):
+        return records.with_keys(AllBut((SEND, DELIVER, DROP)))
+    return tuple([record for record in records if len(record) == 6])
 
 
 class Digest:

@@ -10,12 +10,13 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Any, Final
 
+from cluster._spool import Spool
 from cluster.wire import MAX_FRAME, pack, unpack
 from cluster.world.api_faults import ApiFaultInjector
 from cluster.world.disk_faults import DiskFaultInjector
 from cluster.world.faults import Link
 from cluster.world.host import Address, Envelope, Host, Receiver, power_of
-from cluster.world.journal import DELIVER, DROP, SEND, Digest, Record
+from cluster.world.journal import _JOURNAL, DELIVER, DROP, SEND, Digest, Record
 from cluster.world.ruleset import RuleSet
 from cluster.world.sim.disk import DiskState, SimDisk
 from cluster.world.sim.loop import SimLoop
@@ -122,14 +123,17 @@ class SimNetwork:
         """What it has deferred."""
         self.schedule: Schedule | None = None
         """Decides how long messages take, instead of `latency`."""
-        self.records: list[Record] = []
+        self.records: Spool[Record] = Spool(_JOURNAL)
         """All so far, if they are kept; else those that are not in the digest yet."""
-        self.record = self.records.append
+        self._recent: list[Record] = self.records.recent
+        self.record = self._recent.append
         """Add one record. Not a method, because it is called twice for each message."""
         self._keep = keep
         self._digest = Digest()
         self._digested = 0
-        """How many of `records` are in the digest."""
+        """How many of `_recent` are in the digest."""
+        self._housekeeping: Callable[[], None] = lambda: None
+        """It is called now and then, while no host has its turn."""
         loop.carry = self._arrive
 
     def true_time(self) -> float:
@@ -139,7 +143,7 @@ class SimNetwork:
 
     def _flush(self, least: int = BATCH) -> None:
         """Add records to the digest, in batches of the same size. `least`: the size of the last batch at least."""
-        records = self.records
+        records = self._recent
         while len(records) - self._digested >= least:
             part = records[self._digested : self._digested + BATCH]
             self._digest.add(tuple(part))
@@ -222,6 +226,8 @@ class SimNetwork:
         self.record((self.loop._now, lamport, host.name, boot.number, DELIVER, kind, src, src_boot, id))
         if not delivered & EVERY:
             self._flush()
+            self._digested -= self.records.spill(self._digested)
+            self._housekeeping()
         fields = (kind, src, host.name, src_boot, id, corr, timeout, lamport, unpack(data))
         envelope = _new(Envelope, fields)  # Envelope(...) at half the cost
         receiver, run_as = boot.receiver, boot.run_as

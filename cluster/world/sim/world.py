@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
-from collections.abc import Coroutine, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from contextvars import Context, copy_context
 from dataclasses import replace
 from random import Random
@@ -23,7 +23,7 @@ from cluster.errors import InvariantViolation, UsageError
 from cluster.world.faults import Rule
 from cluster.world.host import VOLATILE, Address, Component, Host
 from cluster.world.interface import HostStatus, Spec, resolve
-from cluster.world.journal import Record, latest_peer
+from cluster.world.journal import _JOURNAL, SEND, Record, latest_peer
 from cluster.world.ruleset import Count
 from cluster.world.sim._mark_log import MarkLog
 from cluster.world.sim.disk import DiskState
@@ -38,18 +38,24 @@ T = TypeVar("T")
 RELEASE_INTERVAL = 30.0
 RELEASE_BOOTS = 6
 """Killed boots are released after so many virtual seconds, if there are so many: a collection is not cheap."""
+_LONG_RUN = 300.0
+"""After so many virtual seconds, memory counts for more than speed. A single killed boot is released then, since it
+may hold a store's whole history, and other garbage is collected at this interval."""
 
 
 class SimWorld:
     def __init__(
         self, seed: int, *, keep_records: bool = True, tolerate_exits: bool = False, schedule: str = ""
     ) -> None:
-        """`keep_records`: keep the journal in memory. `tolerate_exits`: the run goes on when a component ends with an
+        """`keep_records`: keep the journal. `tolerate_exits`: the run goes on when a component ends with an
         exception (such as a full disk). `schedule`: how long messages take (schedule.py); "": random latencies."""
         self.seed = seed
         self.loop = SimLoop()  # type: ignore[abstract]  # without sockets and threads
         self.network = SimNetwork(self.loop, seed, keep=keep_records)
         self.network.kill = self._killed_by
+        self.network._housekeeping = self._save_memory
+        self._spill_more: Callable[[], None] = lambda: None
+        """In a long run it is called now and then, so that the scenario can move its own records out of memory."""
         self.network.schedule = parse_schedule(schedule, seed)
         self.tolerate_exits = tolerate_exits
         self.exits: dict[Address, BaseException] = {}
@@ -108,7 +114,7 @@ class SimWorld:
         return self.network.hexdigest()
 
     def notes(self, event: str) -> list[Record]:
-        return [r for r in self.network.records if r[4] == event]
+        return list(_JOURNAL.select(self.network.records, (event,)))
 
     def time(self) -> float:
         return self.loop._now
@@ -127,7 +133,8 @@ class SimWorld:
 
     async def latest_peer(self, name: Address, pattern: str) -> Address:
         boot = self._host(name).boots
-        return latest_peer((r for r in self.network.records if r[2] == name and r[3] == boot), pattern)
+        sent = _JOURNAL.select(self.network.records, (SEND,))
+        return latest_peer((r for r in sent if r[2] == name and r[3] == boot), pattern)
 
     async def journal(self) -> Sequence[Record]:
         return self.network.records
@@ -286,10 +293,20 @@ class SimWorld:
 
         return replace(make_host(self.network, host, boot, rng), mark=mark)
 
+    def _save_memory(self) -> None:
+        if self.time() >= _LONG_RUN:
+            self._spill_more()
+            if self.time() >= self._released_at + _LONG_RUN:
+                self._release()
+
+    def _release(self) -> None:
+        self._released_at = self.time()
+        self.loop.free(self._releasable)
+
     def _boot(self, name: Address) -> None:
-        if len(self._releasable) >= RELEASE_BOOTS and self.time() >= self._released_at + RELEASE_INTERVAL:
-            self._released_at = self.time()
-            self.loop.free(self._releasable)
+        enough = RELEASE_BOOTS if self.time() < _LONG_RUN else 1
+        if len(self._releasable) >= enough and self.time() >= self._released_at + RELEASE_INTERVAL:
+            self._release()
         host = self._host(name)
         host.boots += 1
         boot = host.boot = Boot(name, host.boots, host.machine.drift)
