@@ -239,31 +239,32 @@ class Rpc:
     # ── receiving ────────────────────────────────────────────────────────────────────────────────────────────
 
     def _receive(self, envelope: Envelope) -> None:
-        receiver = self._cast_receivers.get(envelope.kind)
+        kind = envelope.kind
+        receiver = self._cast_receivers.get(kind)
         if receiver is not None:
             try:
                 receiver(envelope)
             except StatusError:
                 pass  # it is malformed, and a cast has no answer
             return
-        if envelope.corr:
-            if envelope.kind.endswith(ITEM):
-                reader = self._streams.readers.get(envelope.corr)
+        if corr := envelope.corr:
+            if kind.endswith(ITEM):
+                reader = self._streams.readers.get(corr)
                 if reader is not None:
                     reader.deliver(envelope.body, envelope.boot)
                 return
-            if envelope.kind.endswith(ITEMS):
+            if kind.endswith(ITEMS):
                 self._streams.deliver_shared(envelope.body, envelope.boot)
                 return
-            future = self._pending.get(envelope.corr)
+            future = self._pending.get(corr)
             if future is not None:
                 complete(future, envelope.body)
             else:
-                self._batching.receive(envelope.corr, envelope.kind, envelope.body)
+                self._batching.receive(corr, kind, envelope.body)
             return
-        if envelope.kind == PING:
+        if kind == PING:
             self._pinged(envelope)
-        elif envelope.kind == CLOSE:
+        elif kind == CLOSE:
             self._closed(envelope)
         else:
             self._dispatch(envelope)

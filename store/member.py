@@ -99,6 +99,7 @@ class Member:
         publish: Callable[[], None],
     ) -> None:
         self.host = host
+        self._bus = host.bus
         self.config = config
         self.machine = machine
         self._storage = storage
@@ -152,7 +153,7 @@ class Member:
         self._messages.append(codec.message_of(envelope.kind, envelope.src, self.host.name, envelope.body))
         if not self._turn_scheduled:
             self._turn_scheduled = True
-            self.host.bus.defer(self._turn)
+            self._bus.defer(self._turn)
 
     def propose(self, proposal: Proposal) -> None:
         """See `RaftMember`."""
@@ -185,7 +186,7 @@ class Member:
         """See `RaftMember`."""
         if not self._turn_scheduled:
             self._turn_scheduled = True
-            self.host.bus.defer(self._turn)
+            self._bus.defer(self._turn)
 
     # ── the turn ─────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -318,7 +319,7 @@ class Member:
         if ready.immediate:
             self._send(ready.immediate)
             if ready.entries:
-                self.host.bus.flush()  # the followers write their records while this member writes its own
+                self._bus.flush()  # the followers write their records while this member writes its own
         if ready.entries:
             if ready.entries[0].index <= self._last_appended:
                 self.host.mark("entries-overwritten")
@@ -347,7 +348,7 @@ class Member:
         elif self._awaiting_sync:
             self._start_sync()
         elif ready.committed:
-            self.host.bus.flush()
+            self._bus.flush()
 
     def _on_broken_duty(self, duty: str, sentence: str) -> None:
         """The member stops before the mistake is stored or sent."""
@@ -401,12 +402,11 @@ class Member:
         self.node.applied_to(self.applied)
 
     def _send(self, messages: Iterable[Message]) -> None:
-        bus = self.host.bus
         for message in messages:
             if type(message) is InstallSnapshot:
                 message.data = self._storage.snapshots.chunk(message.meta, message.offset, message.size)
             kind, body = codec.message_body(message)
-            bus.send(message.dst, kind, body)
+            self._bus.send(message.dst, kind, body)
 
     # ── durability ───────────────────────────────────────────────────────────────────────────────────────────
 
@@ -414,10 +414,10 @@ class Member:
         """Of all that was appended, if no sync is under way; within this turn if it will be brief."""
         if self._syncing is not None:
             return
-        self.host.bus.flush()
+        self._bus.flush()
         if self._storage.try_sync():
             self._on_durable()
-            self.host.bus.flush()
+            self._bus.flush()
         else:
             self._syncing = self._loop.create_task(self._sync())
 

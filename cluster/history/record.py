@@ -170,15 +170,31 @@ def freeze(value: Any) -> Any:
     return value
 
 
+@dataclass(slots=True)
+class _Call:
+    """An operation that has not ended. `head` has the fields of an `Operation` from `client` to `start`."""
+
+    head: tuple[str, int, Kind | DatatypeKind, str, Any, float]
+    mode: str
+    site: str
+    workload: str
+    service: str
+    turns: _Turns | None = None
+    answered_by: str = ""
+
+    def ended(self, outcome: Outcome, end: float, result: Any = None, error: str = "", revision: int = 0) -> Operation:
+        of_run = (self.workload, self.service, self.turns, self.answered_by)
+        return Operation(*self.head, end, outcome, result, self.mode, self.site, error, revision, *of_run)
+
+
 class Recorder:
     """Collects the operations of any number of clients: `invoke` at the call, then `ok`, `fail` or `unknown`.
 
     All times must come from one clock."""
 
     def __init__(self) -> None:
-        self._open: dict[int, Operation] = {}
+        self._open: dict[int, _Call] = {}
         self._done: list[tuple[int, Operation]] = []
-        self._turns: dict[int, _Turns] = {}
         self._process: dict[str, int] = {}
         self._count = 0
         self._processes = 0
@@ -202,19 +218,19 @@ class Recorder:
             self._processes += 1
         self._count += 1
         call = (client, self._process[client], kind, key, freeze(value), now)
-        self._open[self._count] = Operation(*call, NEVER, "unknown", None, mode, site, "", 0, workload, service)
+        self._open[self._count] = _Call(call, mode, site, workload, service)
         return self._count
 
     def _stands_for(self, number: int, turns: _Turns) -> None:
         """Notes when an open operation was due."""
-        self._turns[number] = turns
+        self._open[number].turns = turns
 
     def ok(self, number: int, now: float, result: Any = None, revision: int = 0) -> None:
         self._close(number, "ok", now, freeze(result), revision=revision)
 
     def _answered_by(self, number: int, member: str) -> None:
         """Notes which member of a federation has answered an open operation."""
-        self._open[number] = replace(self._open[number], answered_by=member)
+        self._open[number].answered_by = member
 
     def fail(self, number: int, now: float, error: str = "") -> None:
         """It certainly had no effect."""
@@ -234,16 +250,13 @@ class Recorder:
 
     def history(self) -> tuple[Operation, ...]:
         """All operations so far in the order of their calls; open ones have an unknown outcome."""
-        operations = [*self._done, *((n, replace(o, turns=self._turns.get(n))) for n, o in self._open.items())]
+        operations = [*self._done, *((n, call.ended("unknown", NEVER)) for n, call in self._open.items())]
         return tuple(operation for _, operation in sorted(operations, key=lambda pair: pair[0]))
 
     def _close(
         self, number: int, outcome: Outcome, end: float, result: Any = None, error: str = "", revision: int = 0
     ) -> Operation:
-        called = self._open.pop(number)
-        call = (called.client, called.process, called.kind, called.key, called.value, called.start)
-        of_run = (called.workload, called.service, self._turns.pop(number, None), called.answered_by)
-        operation = Operation(*call, end, outcome, result, called.mode, called.site, error, revision, *of_run)
+        operation = self._open.pop(number).ended(outcome, end, result, error, revision)
         self._done.append((number, operation))
         return operation
 

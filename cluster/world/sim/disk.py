@@ -4,12 +4,14 @@ sectors of it with zeros for the others."""
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Awaitable
 from dataclasses import dataclass, field
 from random import Random
 
 from mypy_extensions import mypyc_attr
 
 from cluster.world.disk_faults import DiskFaultEffect, DiskFaultInjector
+from cluster.world.sim.loop import SimLoop
 
 SECTOR = 512
 ROOM = 1024
@@ -71,6 +73,21 @@ class DiskState:
         return low + (high - low) * self.rng.random()
 
 
+def _after(seconds: float) -> Awaitable[None]:
+    """Waits as `asyncio.sleep` does, without the cost of its coroutine. A store syncs for nearly every write."""
+    loop = asyncio.get_running_loop()
+    if seconds <= 0 or not isinstance(loop, SimLoop):
+        return asyncio.sleep(seconds)
+    future = loop.create_future()
+    loop.call_later(seconds, _wake, future)
+    return future
+
+
+def _wake(future: asyncio.Future[None]) -> None:
+    if not future.cancelled():
+        future.set_result(None)
+
+
 @mypyc_attr(allow_interpreted_subclasses=True)
 class SimDisk:
     """`cluster.world.host.Disk` for one boot. `rules`: the disk faults in force."""
@@ -115,7 +132,7 @@ class SimDisk:
         self._check(name)
         file, size = self._file(name), len(self._file(name).data)
         effect = self._effect_on_sync(name)
-        await asyncio.sleep(self._state.latency() + effect.seconds)
+        await _after(self._state.latency() + effect.seconds)
         self._check(name)
         size = min(size, len(file.data))
         if effect.write or effect.sync:

@@ -34,7 +34,12 @@ BATCH = 512
 EVERY: Final = 0xFF
 """A mask: how often deliveries check whether a batch is complete."""
 
+# Compiled code reads a constant directly, but looks up every other global name when it needs it.
 _new: Final = tuple.__new__
+_Envelope: Final = Envelope
+_SEND: Final = SEND
+_DELIVER: Final = DELIVER
+_MAX_FRAME: Final = MAX_FRAME
 
 
 @dataclass(slots=True)
@@ -52,7 +57,7 @@ class Machine:
 
 
 InFlightMessage = tuple[Any, ...]
-"""Link, receiving host, kind, sender's boot, id, correlation id, timeout, Lamport time, packed body."""
+"""Wire, receiving host, kind, sender's boot, id, correlation id, timeout, Lamport time, packed body."""
 
 
 class Boot(Owner):
@@ -91,10 +96,11 @@ class SimHost:
 class Wire:
     """One direction between two hosts. Messages arrive in order, as on a TCP connection, unless a fault delays them."""
 
-    __slots__ = ("host", "last", "length", "link")
+    __slots__ = ("host", "last", "length", "link", "src")
 
     def __init__(self, src: SimHost, dst: SimHost) -> None:
         self.link = Link(src.name, src.machine.name, dst.name, dst.machine.name)
+        self.src = src.name
         self.host = dst
         self.length = 0.0 if src.is_client or dst.is_client else 0.2 if src.machine is dst.machine else 1.0
         """The factor for the network's latency."""
@@ -198,9 +204,9 @@ class SimNetwork:
         return (low + (high - low) * self.random()) * wire.length
 
     def _arrive(self, message: InFlightMessage) -> None:
-        host: SimHost
-        lamport: int
-        link, host, kind, src_boot, id, corr, timeout, lamport, data = message
+        wire: Wire = message[0]
+        host: SimHost = message[1]
+        kind, src_boot, id, link = message[2], message[3], message[4], wire.link
         boot = host.boot
         if boot is None:
             if self.rng.random() < OUTLIVE and len(host.waiting) < KEPT_EARLY:
@@ -220,16 +226,18 @@ class SimNetwork:
             if rule:
                 self._lost(host, link, kind, id, rule)
                 return
-        boot.lamport = lamport = (lamport if lamport > boot.lamport else boot.lamport) + 1
+        sent: int = message[7]
+        boot.lamport = (sent if sent > boot.lamport else boot.lamport) + 1
+        lamport = boot.lamport
         self.delivered = delivered = self.delivered + 1
-        src = link.src
-        self.record((self.loop._now, lamport, host.name, boot.number, DELIVER, kind, src, src_boot, id))
+        src = wire.src
+        self.record((self.loop._now, lamport, host.name, boot.number, _DELIVER, kind, src, src_boot, id))
         if not delivered & EVERY:
             self._flush()
             self._digested -= self.records.spill(self._digested)
             self._housekeeping()
-        fields = (kind, src, host.name, src_boot, id, corr, timeout, lamport, unpack(data))
-        envelope = _new(Envelope, fields)  # Envelope(...) at half the cost
+        fields = (kind, src, host.name, src_boot, id, message[5], message[6], lamport, unpack(message[8]))
+        envelope = _new(_Envelope, fields)  # Envelope(...) at half the cost
         receiver, run_as = boot.receiver, boot.run_as
         if receiver is None:
             if len(boot.early) < KEPT_EARLY:
@@ -279,13 +287,13 @@ class SimBus:
         boot.ids = id = boot.ids + 1
         boot.lamport = lamport = boot.lamport + 1
         now, name, number = self._loop._now, host.name, boot.number
-        network.record((now, lamport, name, number, SEND, kind, dst, id, corr, len(data)))
+        network.record((now, lamport, name, number, _SEND, kind, dst, id, corr, len(data)))
         wire = host.links.get(dst) or network.wire(host, dst)
-        if wire is None or len(data) > MAX_FRAME:
+        if wire is None or len(data) > _MAX_FRAME:
             why = "no such host" if wire is None else "too large"
             network.record((now, lamport, name, number, DROP, kind, dst, id, why))
             return id
-        message = (wire.link, wire.host, kind, number, id, corr, timeout, lamport, data)
+        message = (wire, wire.host, kind, number, id, corr, timeout, lamport, data)
         if network.rules.rules:
             killer = network.send_with_faults(wire, message, len(data), (name, number, lamport))
             if killer:

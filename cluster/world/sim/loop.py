@@ -17,13 +17,22 @@ from contextlib import suppress
 from contextvars import Context, copy_context
 from heapq import heapify, heappop, heappush
 from math import inf, nextafter
-from typing import Any
+from typing import Any, Final
 
 from cluster.world.sim.owner import OWNER, Owner
 from cluster.world.sim.task import SimTask
 
 LIVELOCK = 2_000_000
 """Callbacks at one instant after which the run is stopped, because something never lets time pass."""
+
+# Compiled code reads a constant directly, but looks up every other global name and every method when it needs them.
+_Future: Final[Any] = asyncio.Future
+_new_task: Final[Any] = asyncio.Task.__new__
+_init_task: Final[Any] = asyncio.Task.__init__
+_copy_context: Final = copy_context
+_get_owner: Final = OWNER.get
+_run_in: Final[Any] = Context.run
+_push: Final[Any] = heappush
 
 
 class Deadlock(Exception):
@@ -101,6 +110,7 @@ class SimLoop(asyncio.AbstractEventLoop):
     def __init__(self) -> None:
         self._now = 0.0
         self._ready: deque[SimHandle] = deque()
+        self._make_ready: Callable[[SimHandle], None] = self._ready.append
         self._heap: list[tuple[float, int, Any]] = []
         """Time, order, and a handle or a message."""
         self._tie = 0
@@ -129,7 +139,7 @@ class SimLoop(asyncio.AbstractEventLoop):
         """The clock of the owner whose turn it is; outside of every host: true time."""
         if not self.drifting:
             return self._now
-        owner = OWNER.get()
+        owner = _get_owner()
         return self._now if owner is None else owner.offset + self._now * owner.rate
 
     def call_soon(self, callback: Any, *args: Any, context: Context | None = None) -> Any:  # type: ignore[override]
@@ -137,21 +147,21 @@ class SimLoop(asyncio.AbstractEventLoop):
         handle.callback = callback
         handle.args = args
         if context is None:
-            handle.context = copy_context()
-            handle.owner = OWNER.get()
+            handle.context = _copy_context()
+            handle.owner = _get_owner()
         else:
             handle.context = context
             handle.owner = context.get(OWNER)
         handle.is_cancelled = False
         handle._when = self._now
-        self._ready.append(handle)
+        self._make_ready(handle)
         return handle
 
     def call_later(self, delay: float, callback: Any, *args: Any, context: Context | None = None) -> Any:  # type: ignore[override]
         """After `delay` seconds on the clock of the callback's owner."""
         now = self._now
         if self.drifting:
-            owner = OWNER.get() if context is None else context.get(OWNER)
+            owner = _get_owner() if context is None else context.get(OWNER)
             now = now if owner is None else owner.offset + now * owner.rate
         return self._set_timer(now + delay, callback, args, context)
 
@@ -164,8 +174,8 @@ class SimLoop(asyncio.AbstractEventLoop):
         handle.callback = callback
         handle.args = args
         if context is None:
-            handle.context = copy_context()
-            handle.owner = OWNER.get()
+            handle.context = _copy_context()
+            handle.owner = _get_owner()
         else:
             handle.context = context
             handle.owner = context.get(OWNER)
@@ -174,14 +184,14 @@ class SimLoop(asyncio.AbstractEventLoop):
             when = _true_time(handle.owner, when)
         handle._when = when
         self._tie += 1
-        heappush(self._heap, (when, self._tie, handle))
+        _push(self._heap, (when, self._tie, handle))
         return handle
 
     def post(self, when: float, message: tuple[Any, ...]) -> None:
         """Pass `message` to `carry` at `when`, true time. It has no owner and cannot be cancelled. (A callback for each
         would cost as much as everything else that the network does.)"""
         self._tie += 1
-        heappush(self._heap, (when, self._tie, message))
+        _push(self._heap, (when, self._tie, message))
 
     def release(self, owner: Owner) -> None:
         """Run the callbacks that were parked while `owner` was paused, in their order."""
@@ -197,12 +207,18 @@ class SimLoop(asyncio.AbstractEventLoop):
     # ── tasks and futures ────────────────────────────────────────────────────────────────────────────────────
 
     def create_future(self) -> asyncio.Future[Any]:
-        return asyncio.Future(loop=self)
+        future: asyncio.Future[Any] = _Future(loop=self)
+        return future
 
     def create_task(  # type: ignore[override]
         self, coro: Coroutine[Any, Any, Any], *, name: str | None = None, context: Context | None = None
     ) -> Any:
-        return SimTask(coro, loop=self, name=name, context=context)
+        task: Any = _new_task(SimTask)
+        self.serial += 1
+        task.serial = self.serial  # before asyncio puts the task into a set
+        task.owner = _get_owner() if context is None else context.get(OWNER)
+        _init_task(task, coro, loop=self, name=name, context=context)
+        return task
 
     def tasks_of(self, owner: Owner) -> list[SimTask]:
         return [t for t in asyncio.all_tasks(self) if isinstance(t, SimTask) and t.owner is owner]
@@ -271,10 +287,13 @@ class SimLoop(asyncio.AbstractEventLoop):
                     if owner.parked is not None:
                         owner.parked.append(handle)
                         continue
-                if handle.args:
-                    handle.context.run(handle.callback, *handle.args)
+                args = handle.args
+                if not args:
+                    _run_in(handle.context, handle.callback)
+                elif len(args) == 1:
+                    _run_in(handle.context, handle.callback, args[0])
                 else:
-                    handle.context.run(handle.callback)
+                    _run_in(handle.context, handle.callback, *args)
             except (SystemExit, KeyboardInterrupt, Deadlock, Livelock):
                 raise
             except BaseException as error:

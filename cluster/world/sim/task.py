@@ -3,30 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-from contextvars import Context
+from operator import attrgetter
 from typing import Any
 
-from cluster.world.sim.owner import OWNER, Owner
+from cluster.world.sim.owner import Owner
 
 
 class SimTask(asyncio.Task[Any]):
     """Its hash is a serial number of the loop: asyncio keeps tasks in sets, and an order by address is not
-    repeatable."""
+    repeatable. `SimLoop.create_task` sets its attributes."""
 
     serial: int
     owner: Owner | None
 
-    def __new__(
-        cls, coro: Any, *, loop: asyncio.AbstractEventLoop, name: str | None, context: Context | None
-    ) -> SimTask:
-        task = super().__new__(cls)
-        loop.serial += 1  # type: ignore[attr-defined]
-        task.serial = loop.serial  # type: ignore[attr-defined]
-        task.owner = OWNER.get() if context is None else context.get(OWNER)
-        return task
-
-    def __hash__(self) -> int:
-        return self.serial
-
-    def __eq__(self, other: object) -> bool:
-        return self is other
+    # asyncio hashes each task several times. In this form no Python code runs for it, which is faster.
+    __hash__ = property(attrgetter("serial.__hash__"))  # type: ignore[assignment]
