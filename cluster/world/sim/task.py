@@ -17,4 +17,4 @@ class SimTask(asyncio.Task[Any]):
     owner: Owner | None
 
     # asyncio hashes each task several times. In this form no Python code runs for it, which is faster.
-    __hash__ = property(attrgetter("serial.__hash__"))  # type: ignore[assignment]
+    __hash__ = property(attrgetter("serial.__hash__"))
