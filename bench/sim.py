@@ -1,5 +1,8 @@
-"""How fast the simulated world is: the whole cluster against real time, runs of a store a second on every core, and
-whether failing seeds repeat to the byte."""
+"""How fast the simulated world is: the whole cluster against real time, runs of a store a second on every core,
+whether failing seeds repeat to the byte, and the memory of a long run.
+
+`--only` takes cluster, runs, compiled, large, replays, memory and longest. The last takes minutes, and runs only if it
+is named."""
 
 from __future__ import annotations
 
@@ -12,6 +15,7 @@ from dataclasses import dataclass
 
 from bench.rows import Options, Row, missing, row
 from bench.sim_cores import play_on_both
+from bench.sim_memory import peak_of
 from cluster import compiled
 from cluster.campaign import scenario_job
 from cluster.campaign.job import Task, TaskResult
@@ -30,6 +34,8 @@ RUNS = 80
 LIGHT = Plan(clients=2, seconds=3.0)
 """A smaller run, about as large as the one whose rate simloop publishes: without a bar."""
 FAILING, REPLAYS = 20, 100
+LONG, LONGEST = 1000, 10_000
+"""Virtual seconds of the runs whose memory is measured."""
 EVENTUAL = """
 capstan: 1
 name: not-linearizable
@@ -146,7 +152,17 @@ def run(options: Options) -> list[Row]:
         found, same = replays(FAILING, REPLAYS, cores)
         what = f"failing seeds of {FAILING} whose {REPLAYS} replays have one digest"
         rows.append(row("sim", what, [float(same)], "seeds", f"{found} failing seeds found, engine eventual"))
+    if not options.only or "memory" in options.only:
+        rows.append(_memory_row(LONG, rounds))
+    if "longest" in options.only:
+        rows.append(_memory_row(LONGEST, options.times(1)))
     return rows
+
+
+def _memory_row(seconds: int, rounds: int) -> Row:
+    peaks = [peak_of(seconds, seed) for seed in range(rounds)]
+    detail = f"{peaks[0].records:,} records, {peaks[0].operations:,} operations"
+    return row("sim", f"memory of a simulated run of {seconds:,} s", [peak.megabytes for peak in peaks], "MB", detail)
 
 
 def compiled_rows(rounds: int) -> list[Row]:

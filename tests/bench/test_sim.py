@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 import bench.sim
+import bench.sim_memory
 from bench.rows import Options
 
 
@@ -33,3 +34,12 @@ def test_failing_seeds_repeat_and_rows_say_so(monkeypatch: pytest.MonkeyPatch) -
     assert rows["store runs, per core"].bar == ">= 60"
     assert rows["problems found in them"].value == 0
     assert rows["failing seeds of 1 whose 2 replays have one digest"].value == 1
+
+
+@pytest.mark.proc
+def test_the_memory_of_a_whole_command_is_measured(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(bench.sim, "LONG", 10)
+    monkeypatch.setattr(bench.sim_memory, "ROUND", 10)
+    (row,) = bench.sim.run(Options(rounds=1, only=("memory",)))
+    assert row.what == "memory of a simulated run of 10 s"
+    assert 30 < row.value < 150
