@@ -122,6 +122,7 @@ class Spool(Sequence[T]):
 
     def __init__(self, spooling: Spooling[T]) -> None:
         self.recent: list[T] = []
+        self.in_memory = spooling.in_memory
         self._spooling = spooling
         self._file: _File | None = None
         self._blocks: list[_Block] = []
@@ -142,7 +143,7 @@ class Spool(Sequence[T]):
         Returns how many have moved, which are at most `most`. Raises UsageError if the file cannot be written; no item
         is lost then."""
         size, before = self._spooling.block, self._spilled
-        if len(self) > self._spooling.in_memory:
+        if len(self) > self.in_memory:
             for _ in range((len(self.recent) if most is None else most) // size):
                 block = self._write(self.recent[:size])
                 # These lines call nothing, so Ctrl-C cannot come between them and leave items here and there.

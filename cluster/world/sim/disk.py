@@ -4,6 +4,7 @@ sectors of it with zeros for the others."""
 from __future__ import annotations
 
 import asyncio
+import zlib
 from collections.abc import Awaitable
 from dataclasses import dataclass, field
 from random import Random
@@ -11,11 +12,11 @@ from random import Random
 from mypy_extensions import mypyc_attr
 
 from cluster.world.disk_faults import DiskFaultEffect, DiskFaultInjector
-from cluster.world.sim.loop import SimLoop
 
 SECTOR = 512
 ROOM = 1024
 """Bytes that are reserved after the end at most: enough for a tail of zeros, and few enough for thousands of runs."""
+_SHELF = 256 * SECTOR
 
 
 @dataclass(slots=True)
@@ -25,6 +26,33 @@ class SimFile:
     durable: int = 0
     reserved: int = 0
     """After a crash there are zeros up to here."""
+    _shelves: tuple[bytes, ...] = ()
+    """In a long run these hold the beginning of the file, compressed. The fields above describe only the rest then."""
+
+    def _start(self) -> int:
+        """Returns the position in the file at which `data` begins."""
+        return len(self._shelves) * _SHELF
+
+    def _shelve(self) -> None:
+        while self.durable >= _SHELF:
+            self._shelves += (zlib.compress(self.data[:_SHELF], 1),)
+            self.data = self.data[_SHELF:]  # a new array, because a shortened one may keep its memory
+            self.durable, self.reserved = self.durable - _SHELF, max(0, self.reserved - _SHELF)
+
+    def _unshelve(self, position: int) -> None:
+        """Makes `data` begin at this position or before it."""
+        while self._start() > position:
+            self.data = bytearray(zlib.decompress(self._shelves[-1])) + self.data
+            self._shelves = self._shelves[:-1]
+            self.durable, self.reserved = self.durable + _SHELF, self.reserved + _SHELF
+
+    def _read(self, offset: int, size: int) -> bytes:
+        first = min(offset // _SHELF, len(self._shelves))
+        parts = [zlib.decompress(shelf) for shelf in self._shelves[first : (offset + size) // _SHELF + 1]]
+        if not parts:
+            return bytes(self.data[offset - self._start() : offset - self._start() + size])
+        parts.append(bytes(self.data))
+        return b"".join(parts)[offset - first * _SHELF : offset - first * _SHELF + size]
 
 
 @mypyc_attr(serializable=True)
@@ -60,6 +88,11 @@ class DiskState:
         for name in [name for name in self.files if name.startswith(prefix)]:
             del self.files[name]
 
+    def _shelve(self) -> None:
+        """Compresses what is durable."""
+        for file in self.files.values():
+            file._shelve()
+
     def _lose_sectors(self, file: SimFile) -> None:
         at = file.durable
         while at < len(file.data):
@@ -75,10 +108,10 @@ class DiskState:
 
 def _after(seconds: float) -> Awaitable[None]:
     """Waits as `asyncio.sleep` does, without the cost of its coroutine. A store syncs for nearly every write."""
+    if seconds <= 0:
+        return asyncio.sleep(0)
     loop = asyncio.get_running_loop()
-    if seconds <= 0 or not isinstance(loop, SimLoop):
-        return asyncio.sleep(seconds)
-    future = loop.create_future()
+    future: asyncio.Future[None] = loop.create_future()
     loop.call_later(seconds, _wake, future)
     return future
 
@@ -99,14 +132,16 @@ class SimDisk:
 
     def read(self, name: str) -> bytes:
         self._check(name, reading=True)
-        return bytes(self._file(name).data)
+        file = self._file(name)
+        return file._read(0, file._start() + len(file.data))
 
     def read_at(self, name: str, offset: int, size: int) -> bytes:
         self._check(name, reading=True)
-        return bytes(self._file(name).data[offset : offset + size])
+        return self._file(name)._read(offset, size)
 
     def size(self, name: str) -> int:
-        return len(self._file(name).data)
+        file = self._file(name)
+        return file._start() + len(file.data)
 
     def names(self, prefix: str = "") -> list[str]:
         return sorted(name for name in self._state.files if name.startswith(prefix))
@@ -130,11 +165,12 @@ class SimDisk:
 
     async def sync(self, name: str) -> None:
         self._check(name)
-        file, size = self._file(name), len(self._file(name).data)
+        file = self._file(name)
+        size = file._start() + len(file.data)
         effect = self._effect_on_sync(name)
         await _after(self._state.latency() + effect.seconds)
         self._check(name)
-        size = min(size, len(file.data))
+        size = min(size - file._start(), len(file.data))
         if effect.write or effect.sync:
             if effect.tear and size > file.durable:
                 # Up to the end of a sector: sectors are written whole, and a crash may keep later ones.
@@ -150,7 +186,7 @@ class SimDisk:
     def reserve(self, name: str, size: int) -> None:
         self._check(name)
         file = self._state.files.setdefault(name, SimFile())
-        file.reserved = max(file.reserved, min(size, len(file.data) + ROOM))
+        file.reserved = max(file.reserved, min(size - file._start(), len(file.data) + ROOM))
 
     async def rename(self, old: str, new: str) -> None:
         self._check(old)
@@ -175,10 +211,12 @@ class SimDisk:
         file = self._file(name)
         await asyncio.sleep(self._state.latency())
         self._check(name)
-        if len(file.data) < size:
-            raise OSError(f"{name} has {len(file.data)} bytes, cannot be cut to {size}")
-        del file.data[size:]
-        file.durable, file.reserved = size, 0
+        file._unshelve(size)
+        rest = size - file._start()
+        if len(file.data) < rest:
+            raise OSError(f"{name} has {file._start() + len(file.data)} bytes, cannot be cut to {size}")
+        del file.data[rest:]
+        file.durable, file.reserved = rest, 0
 
     async def remove(self, name: str) -> None:
         await asyncio.sleep(self._state.latency())
@@ -188,7 +226,9 @@ class SimDisk:
     def detach(self) -> None:
         """Its host was killed in the middle of a turn: what the rest of the turn writes is lost."""
         mine, self._state = self._state, DiskState(Random(0))
-        self._state.files = {name: SimFile(bytearray(f.data), f.durable) for name, f in mine.files.items()}
+        self._state.files = {
+            name: SimFile(bytearray(f.data), f.durable, 0, f._shelves) for name, f in mine.files.items()
+        }
         self._rules = None
 
     def _file(self, name: str) -> SimFile:

@@ -15,7 +15,7 @@ from cluster.wire import MAX_FRAME, pack, unpack
 from cluster.world.api_faults import ApiFaultInjector
 from cluster.world.disk_faults import DiskFaultInjector
 from cluster.world.faults import Link
-from cluster.world.host import Address, Envelope, Host, Receiver, power_of
+from cluster.world.host import Address, Envelope, Host, Receiver, _ignore_mark, power_of
 from cluster.world.journal import _JOURNAL, DELIVER, DROP, SEND, Digest, Record
 from cluster.world.ruleset import RuleSet
 from cluster.world.sim.disk import DiskState, SimDisk
@@ -359,7 +359,9 @@ class SimLinks:
         self._host.watching.append(callback if run_as is None else lambda: run_as(callback))
 
 
-def make_host(network: SimNetwork, host: SimHost, boot: Boot, rng: Random) -> Host:
+def make_host(
+    network: SimNetwork, host: SimHost, boot: Boot, rng: Random, *, _mark: Callable[[str], None] = _ignore_mark
+) -> Host:
     host.watching.clear()
 
     def note(event: str, data: Mapping[str, Any]) -> None:
@@ -381,5 +383,6 @@ def make_host(network: SimNetwork, host: SimHost, boot: Boot, rng: Random) -> Ho
         links=SimLinks(network, host, boot),
         note=note,
         power=power,
+        mark=_mark,
         faults=ApiFaultInjector(*mine, Random(f"{network.seed}/faults/{host.name}/{boot.number}")),
     )

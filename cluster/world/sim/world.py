@@ -39,8 +39,9 @@ RELEASE_INTERVAL = 30.0
 RELEASE_BOOTS = 6
 """Killed boots are released after so many virtual seconds, if there are so many: a collection is not cheap."""
 _LONG_RUN = 300.0
-"""After so many virtual seconds, memory counts for more than speed. A single killed boot is released then, since it
-may hold a store's whole history, and other garbage is collected at this interval."""
+"""After so many virtual seconds, memory counts for more than speed. The journal leaves the memory, and even a single
+killed boot is released, since it may hold a store's whole history. Other garbage is collected at this interval, and the
+disks are compressed."""
 
 
 class SimWorld:
@@ -291,17 +292,22 @@ class SimWorld:
             if not boot.dead:
                 self.marks.add(self.time(), host.name, name)
 
-        return replace(make_host(self.network, host, boot, rng), mark=mark)
+        return make_host(self.network, host, boot, rng, _mark=mark)
 
     def _save_memory(self) -> None:
-        if self.time() >= _LONG_RUN:
-            self._spill_more()
-            if self.time() >= self._released_at + _LONG_RUN:
-                self._release()
+        if self.time() < _LONG_RUN:
+            return
+        self._spill_more()
+        # Records that were in memory at the same time leave holes, which only small objects can fill.
+        self.network.records.in_memory = _JOURNAL.block
+        if self.time() >= self._released_at + _LONG_RUN:
+            self._release()
 
     def _release(self) -> None:
         self._released_at = self.time()
         self.loop.free(self._releasable)
+        for host in self.network.hosts.values() if self.time() >= _LONG_RUN else ():
+            host.disk_state._shelve()
 
     def _boot(self, name: Address) -> None:
         enough = RELEASE_BOOTS if self.time() < _LONG_RUN else 1
