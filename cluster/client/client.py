@@ -152,12 +152,8 @@ class Client:
     async def list(self, kind: str, namespace: str = "", **options: Unpack[ListOptions]) -> Object:
         """{"kind": "PodList", "metadata": {"resourceVersion", "continue"?, "remainingItemCount"?}, "items": [...]}.
         `namespace`: "" for all."""
-        answer = await self._read(kind, "list", namespace=namespace, **_list_body(options))
-        items = answer["items"]
-        while not options.get("limit") and (token := answer["metadata"].get("continue")):  # too long for one message
-            answer = await self._read(kind, "list", namespace=namespace, **{**_list_body(options), "continue": token})
-            items += answer["items"]
-        answer["items"] = [unpack(item) for item in items]
+        answer = await self._read_whole(kind, "list", ("items",), namespace=namespace, **_list_body(options))
+        answer["items"] = [unpack(item) for item in answer["items"]]
         return answer
 
     async def table(
@@ -166,7 +162,9 @@ class Client:
         """The server's printer columns: {"columns": [str], "rows": [[str]], "objects": [{kind, name, namespace, labels,
         uid}], "metadata": {...}}, one row for each object. `name`: this object only, or NotFound."""
         body = _list_body(options)
-        return await self._read(kind, "table", namespace=namespace, name=name, wide=wide, **body)
+        return await self._read_whole(
+            kind, "table", ("rows", "objects"), namespace=namespace, name=name, wide=wide, **body
+        )
 
     def watch(self, kind: str, namespace: str = "", **options: Unpack[WatchOptions]) -> Watch:
         """`async with client.watch(...) as events: async for event in events`; event is {"type": ADDED, MODIFIED,
@@ -304,6 +302,14 @@ class Client:
 
     async def _read(self, kind: str, verb: str, **body: Any) -> Object:
         answer: Object = await self._call(*_bus_request(kind, verb, _request_body(**body)), read=True)
+        return answer
+
+    async def _read_whole(self, kind: str, verb: str, parts: Sequence[str], **body: Any) -> Object:
+        """Reads a list that may be too long for one message, and joins the `parts` of the answers."""
+        answer = await self._read(kind, verb, **body)
+        while not body["limit"] and (token := answer["metadata"].get("continue")):
+            more = await self._read(kind, verb, **{**body, "continue": token})
+            answer = more | {part: answer[part] + more[part] for part in parts}
         return answer
 
     async def _write(self, kind: str, verb: str, **body: Any) -> Object:

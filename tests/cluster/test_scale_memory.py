@@ -101,6 +101,9 @@ def test_a_list_that_is_too_long_for_one_message_arrives_whole(monkeypatch):
         assert await client.list("Pod") == whole
         assert whole["items"] == made
         assert len(lists) == 3
+        table = await client.table("Pod")
+        assert [row[0] for row in table["rows"]] == [each["name"] for each in table["objects"]]
+        assert [row[0] for row in table["rows"]] == [meta.name_of(each) for each in made]
         assert (await client.list("Pod", limit=5))["items"] == made[:5]
 
     simulate(scenario)

@@ -44,8 +44,9 @@ from cluster.world.host import Host
 
 CHUNK = 500
 """Events per message of a watch that starts with all there is."""
-_MESSAGE_BYTES = 16 << 20
-"""A longer list on the bus comes in several messages, which `Client.list` puts together. One message has 64 MB."""
+_MESSAGE_BYTES = 8 << 20
+"""A list or table of more stored bytes comes in several messages on the bus, which `Client` puts together. Larger
+messages would keep the apiserver from Leases for too long."""
 PARTLY_COMPUTED = ("APIService", "ServiceCIDR", "IPAddress")
 """Users' objects of these kinds are stored; the server's own are computed."""
 INITIAL_END = "k8s.io/initial-events-end"
@@ -140,9 +141,7 @@ class ReadVerbs:
         return scale_of(kind, await self.get(kind, call))
 
     async def list(self, kind: Kind, call: Call) -> dict[str, Any]:
-        page = await self.page(kind, call)
-        if not call.args.number("limit"):
-            page = _within_bytes(page, _MESSAGE_BYTES)
+        page = await self._page_for_one_message(kind, call)
         return {
             "kind": kind.kind + "List",
             "apiVersion": kind.api_version,
@@ -155,7 +154,7 @@ class ReadVerbs:
             objects = [await self.get(kind, call)]
             metadata = {"resourceVersion": objects[0]["metadata"]["resourceVersion"]}
         else:
-            page = await self.page(kind, call)
+            page = await self._page_for_one_message(kind, call)
             objects, metadata = [stored.obj for stored in page.items], list_metadata(page)
         columns, rows = table(kind, objects, self._host.clock.now(), call.args.flag("wide"))
         return {
@@ -164,6 +163,11 @@ class ReadVerbs:
             "rows": [list(row) for row in rows],
             "objects": [_partial(kind, obj) for obj in objects],
         }
+
+    async def _page_for_one_message(self, kind: Kind, call: Call) -> ListPage:
+        page = await self.page(kind, call)
+        is_whole = call.args.number("limit") or kind.read_only or kind.key in PARTLY_COMPUTED
+        return page if is_whole else _within_bytes(page, _MESSAGE_BYTES)
 
     def count(self, kind: Kind) -> int:
         """How many objects the cache has."""
