@@ -114,6 +114,8 @@ _ACTION_EFFECTS = {
     "delay": "had a delayed network",
     "loss": "lost messages",
     "disk": "had a faulty disk",
+    "loseDisk": "had lost its disk",
+    "ambush": "was ambushed",
     "clockJump": "had a wrong clock",
     "clockDrift": "had a drifting clock",
 }

@@ -117,7 +117,7 @@ def _wiped_hosts(run: Run) -> set[str]:
     return {
         name
         for fault in run.strikes
-        if fault.args.get("disk") == "wipe" or fault.action == "replaceMember"
+        if fault.args.get("disk") == "wipe" or fault.action in ("replaceMember", "loseDisk")
         for target in fault.targets
         for name in (target, *(h for h, machine in run.meta.machines.items() if machine == target))
     }

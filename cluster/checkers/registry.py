@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Protocol
 
 from cluster.api.meta import revision_of
-from cluster.checkers import _clusters, _own_clients, failover, raft, run_validity
+from cluster.checkers import _clusters, _inspection, _own_clients, failover, raft, run_validity
 from cluster.checkers._federation import cluster_failover, convergence, hub_loss, once, replicas
 from cluster.checkers._grounds import COULD_NOT_START, Grounds
 from cluster.checkers.checker import Check, CheckOutcome, CheckResult, Finding, Verdict
@@ -82,6 +82,7 @@ _MODULES = (
     watches,
     run_validity,
     raft,
+    _inspection,
     failover,
     daemonsets,
     pod_identity,

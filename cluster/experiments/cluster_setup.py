@@ -24,9 +24,10 @@ from cluster.experiments.observer import Observer, leader_of
 from cluster.experiments.workloads.objects import KIND, LABEL, NAMESPACE
 from cluster.experiments.workloads.register import PREFIX
 from cluster.rpc import Rpc
+from cluster.scenario import _inspection
 from cluster.scenario._federation import refusals
 from cluster.scenario._upstream import check_wipe, programs_of
-from cluster.scenario.actions import ACTIONS
+from cluster.scenario.actions import _RAFT_GROUPS, ACTIONS
 from cluster.scenario.model import ClusterShape, Scenario, Step
 from cluster.scenario.semantics import _NO_COMMANDS, POD_ADDONS, _misfits, _queries
 from cluster.topology import ClusterPaths, Placement, _programs, apiservers, placements
@@ -61,6 +62,8 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
         raise UsageError(_NO_COMMANDS, place=places[0], remedy=remedy)
     for _, text, remedy in refusals(scenario.shape):  # options of `run` may have changed the shape
         raise UsageError(text, place=scenario.place, remedy=remedy)
+    for place, text, remedy in _inspection.refusals(scenario, world):
+        raise UsageError(text, place=place, remedy=remedy)
     engine(scenario.shape.engine)
     if joined is not None:
         _check_fits(scenario, joined)
@@ -137,10 +140,10 @@ def _check_step(step: Step, scenario: Scenario, world: str, joined: bool) -> Non
     if joined and step.action in _RESHAPING_ACTIONS:
         text = f"{step.action} would change the members or workers that the cluster's file lists"
         raise UsageError(text, place=step.place, remedy="leave out --on to run it in a new cluster, or use `strike`")
-    if action.group == "membership" and scenario.shape.engine != "raft":
+    if action.group in _RAFT_GROUPS and scenario.shape.engine != "raft":
         text = f"{step.action} is not possible with engine {scenario.shape.engine}"
         raise UsageError(text, place=step.place, remedy="cluster: {engine: raft}")
-    if action.group == "membership" and "store" in _labs_in(scenario.shape.replace):
+    if action.group in _RAFT_GROUPS and "store" in _labs_in(scenario.shape.replace):
         text = f"{step.action} is not possible with a lab's Raft"
         raise UsageError(text, place=step.place, remedy="leave it out, or run the scenario on our Raft")
     check_wipe(step, scenario.shape)

@@ -38,6 +38,7 @@ from cluster.world.host import Address, Host
 from cluster.world.interface import HostStatus, Spec, World
 
 if TYPE_CHECKING:
+    from cluster.experiments._inspection.inspector import Inspector
     from store.engines import Store
 
 OBSERVER = "observer"
@@ -141,6 +142,8 @@ class RunContext:
     _holds: Holds = field(default_factory=Holds)
     _on_power: list[Callable[[], None]] = field(default_factory=list)
     _member_contexts: dict[str, RunContext] = field(default_factory=dict)
+    _inspector: Inspector | None = None
+    """It observes the store's members from inside, if the scenario needs that."""
 
     @property
     def _cluster(self) -> str:
@@ -214,6 +217,8 @@ class RunContext:
         """The spec of a store member with the scenario's options, and with the trace that reports need."""
         if self.spec.engine != "raft":
             return base
+        if self._inspector is not None:
+            base = Spec("cluster.experiments._inspection.member:run", base.config)
         return _configured(base, **{"trace": TRACE_INTERVAL, **self.scenario.shape.options})
 
     def __post_init__(self) -> None:

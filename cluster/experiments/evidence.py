@@ -34,6 +34,7 @@ UNDELIVERED = ("host is down", "queue is full")
 COUNTED = {
     "disk": "sync",
     "loseUnsynced": "sync",
+    "loseDisk": "sync",
     "api": "request",
     "cloud": "request",
     "reset": "connection",
@@ -140,12 +141,18 @@ def _names_pods(fault: InjectedFault) -> bool:
 
 def unexpected_ends(faults: Sequence[InjectedFault], records: Iterable[Record]) -> list[TimelineEvent]:
     """Hosts that ended by themselves although no fault was injected into their disks. Each is a violation."""
-    with_disk_faults = {name for f in faults if f.action in ("disk", "loseUnsynced") for name in f.targets}
+    with_disk_faults = _with_broken_disks(faults)
     return [
         TimelineEvent(r[0], f"{r[2]} ended by itself: {r[5].get('error') or 'it returned'}", "", "violated")
         for r in records
         if r[4] == "exit" and r[2] not in with_disk_faults
     ]
+
+
+def _with_broken_disks(faults: Iterable[InjectedFault]) -> set[str]:
+    """Returns the hosts that have a reason to stop. A slow disk is none."""
+    broken = (f for f in faults if f.action in ("disk", "loseUnsynced", "loseDisk") and f.args.get("way") != "slow")
+    return {name for fault in broken for name in fault.targets}
 
 
 def _rule_links(result: ActionResult, evidence: Mapping[str, Sequence[Count]]) -> list[LinkCount]:

@@ -23,6 +23,7 @@ from cluster.experiments.run_log import ProgressCallback, RunLog, ignore_progres
 from cluster.experiments.timeline import Timeline
 from cluster.experiments.workloads.runner import WorkloadRunner
 from cluster.history.run import Meta, Run, _ContainerLog, _Marks, _MemberRecord
+from cluster.scenario import _inspection
 from cluster.scenario.model import Condition, Scenario, Step
 from cluster.topology import _programs
 from cluster.world.host import Address
@@ -89,6 +90,8 @@ class Runner:
 
     async def _boot(self) -> None:
         self.log.start_phase("boot")
+        if any(_inspection.users(self.scenario)):
+            self._start_inspector()
         if self.context.environment.spec is None:
             await cluster_setup.boot(self.context)
         else:
@@ -102,6 +105,13 @@ class Runner:
             await cluster_setup._wait_controllers(await self.context.client(), self.context.spec)
         await cluster_setup.start_addons(self.context, self._observer)
         await cluster_setup.apply_objects(self.context)
+
+    def _start_inspector(self) -> None:
+        from cluster.experiments._inspection.inspector import CURRENT, Inspector  # it imports the whole store
+
+        assert isinstance(self.world, SimWorld)
+        self.context._inspector = Inspector(self.world, self.scenario, self.log, self.workloads._abort)
+        CURRENT.set(self.context._inspector)
 
     async def _wait_steady(self) -> None:
         """TimeoutError for the first condition that does not hold in time."""
@@ -123,6 +133,10 @@ class Runner:
         self.log.start_phase("healing")
         await self._timeline.undo_all()
         await cluster_setup.restore_cluster(self.context)
+        if self.context._inspector is not None:
+            from cluster.experiments._inspection.recovery import recover
+
+            await recover(self.context, self.context._inspector)
         if self.log.problem:
             return
         try:
@@ -143,6 +157,10 @@ class Runner:
     async def _settle(self) -> None:
         self.log.start_phase("settle")
         await asyncio.sleep(self.scenario.settle)
+        if self.context._inspector is not None:
+            from cluster.experiments._inspection.recovery import finish
+
+            await finish(self.context, self.context._inspector)
         await self.workloads.stop()
         await self.workloads._read_finally()
         for cluster in self.context._clusters():

@@ -26,7 +26,7 @@ from cluster.scenario.semantics import walk_steps
 
 NON_FAULT_GROUPS = ("objects", "control")
 """Groups of actions that are not faults: the run records them as events of the timeline. `delete` is a fault."""
-BACKGROUND_ACTIONS = ("grow", "shrink", "replaceMember", "join", "leave", "drain")
+BACKGROUND_ACTIONS = ("grow", "shrink", "replaceMember", "join", "leave", "drain", "alarm", "ambush")
 """Slow actions: the next entry begins while they are still going on."""
 
 

@@ -24,10 +24,10 @@ FAMILIES: Mapping[str, tuple[str, ...]] = {
         "dns",
         "http",
     ),
-    "process": ("kill", "pause", "resume", "restart", "crashLoop", "killAfter", "stress"),
+    "process": ("kill", "pause", "resume", "restart", "crashLoop", "killAfter", "stress", "ambush"),
     "machine": ("poweroff", "poweron", "join", "leave", "cordon", "drain"),
     "clock": ("clockJump", "clockDrift", "clockStrobe"),
-    "disk": ("disk", "loseUnsynced"),
+    "disk": ("disk", "loseUnsynced", "loseDisk", "alarm"),
     "membership": ("grow", "shrink", "replaceMember", "moveLeader"),
     "api": ("api", "cloud"),
 }

@@ -105,6 +105,14 @@ _VOLUME_CALLS = ("open", "read", "write", "sync", "stat", "list", "mkdir", "remo
 _FIRST = "(first)"
 """Stands for the name of each pod's first container."""
 _CONTAINERS = FieldSpec("words", f"of pods: only the containers with these names, or `{_FIRST}`", ())
+_DISK_AFTER_KILL = ("keep", "synced", "wipe")
+_AMBUSHES = (
+    *("vote", "leader", "rivals", "read", "lease", "transfer", "append", "commit", "overwrite", "late-append"),
+    *("older-term", "copies", "joint", "old-majority", "two-changes"),
+)
+_RAFT_GROUPS = ("membership", "store")
+"""The groups of the actions that need our own Raft."""
+_INSIDE = "it looks inside the store's members"
 API_FAULTS = ("slow", "overloaded", "stale", "error", "missed")
 
 ACTIONS: Mapping[str, ActionSpec] = {
@@ -277,7 +285,9 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "process",
         {
             "targets": _targets_field("hosts, machines with all their hosts, or pods"),
-            "disk": FieldSpec("word", "disk at the next boot", "keep", choices=("keep", "wipe")),
+            "disk": FieldSpec(
+                "word", "disk at the next boot; `synced` has lost all unsynced writes", "keep", choices=_DISK_AFTER_KILL
+            ),
             "containers": _CONTAINERS,
         },
         reversible=True,
@@ -414,6 +424,35 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "Transfer the store's leadership.",
         "membership",
         {"to": FieldSpec("targets", "new leader; default: any member", (), short=True)},
+    ),
+    # ── the store ──
+    "alarm": ActionSpec("Raise the store's alarm NOSPACE, under which it refuses writes.", "store", reversible=True),
+    "loseDisk": ActionSpec(
+        "Let a member lose its disk. At the end of `for` it is removed, and added again with the new one. It is "
+        "refused unless a majority keeps its data.",
+        "store",
+        {
+            "targets": _targets_field("one member"),
+            "way": FieldSpec(
+                "word", "`wipe`: at once; `flip`: after flipped bits and a restart", "wipe", choices=("wipe", "flip")
+            ),
+        },
+        reversible=True,
+        worlds=("sim",),
+        world_reason=_INSIDE,
+    ),
+    "ambush": ActionSpec(
+        "Wait for a worst moment in the store, such as a vote or a commit, and strike before any time passes. It ends "
+        "by itself. The ways are explained in [faults.md](faults.md#worst-moments).",
+        "store",
+        {
+            "way": FieldSpec("word", "the moment and the fault", required=True, choices=_AMBUSHES, short=True),
+            "disk": FieldSpec(
+                "word", "disk after a loss of power, as for `kill`", "synced", choices=("keep", "synced")
+            ),
+        },
+        worlds=("sim",),
+        world_reason=_INSIDE,
     ),
     # ── the API ──
     "api": ActionSpec(

@@ -252,6 +252,16 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
             **_PAST,
         },
     ),
+    "mixed": WorkloadSpec(
+        "reads in all modes, writes, transactions, leases, watches and compactions, compared with the store's inside",
+        {
+            "watchers": FieldSpec("integer", "number of clients that only watch", 1, least=0, most=1000),
+            "readers": FieldSpec(
+                "integer", "number of clients that only read, in the mode `reads`", 0, least=0, most=1000
+            ),
+        },
+        worlds=("sim",),
+    ),
     "objects": WorkloadSpec(
         "API objects created, updated and deleted, and observers of them",
         {"observers": FieldSpec("integer", "number of clients that observe", 1, most=1000)},
@@ -279,7 +289,7 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
 }
 
 CHECK_WORKLOADS: Mapping[str, tuple[str, ...]] = {
-    "linearizable": ("register", "keyspace", "lock", "lease"),
+    "linearizable": ("register", "keyspace", "lock", "lease", "mixed"),
     "serializable-sessions": ("register", "keyspace"),
     "staleness": ("register", "keyspace"),
     "list-append": ("append",),
@@ -291,5 +301,6 @@ CHECK_WORKLOADS: Mapping[str, tuple[str, ...]] = {
     "duplicated-writes": ("register", "keyspace", "append", "watch"),
     "lock-exclusive": ("lock",),
     "lease-not-early": ("lease",),
+    **dict.fromkeys(("answers-fit", "leases-fit", "watches-fit"), ("mixed",)),
 }
 """Checks that look at the operations of some types of workload only."""

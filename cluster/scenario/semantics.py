@@ -7,12 +7,13 @@ Only what follows from the file itself is judged here.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import islice
 
 from cluster._cluster_names import HUB
 from cluster.program import program
-from cluster.scenario import _federation_checks, _http_options, _limits, _own_client, target_semantics
+from cluster.scenario import _federation_checks, _http_options, _inspection, _limits, _own_client, target_semantics
 from cluster.scenario._upstream import programs_of
-from cluster.scenario.actions import _LONGEST, ACTIONS
+from cluster.scenario.actions import _LONGEST, _RAFT_GROUPS, ACTIONS
 from cluster.scenario.condition_subjects import CLUSTER_ONLY
 from cluster.scenario.model import Condition, Scenario, Step, Target, Workload, WorldName
 from cluster.scenario.parse_context import ParseContext
@@ -45,6 +46,9 @@ def validate_scenario(scenario: Scenario, part: YamlPart, reading: ParseContext)
             remedy = suggest(condition.name, names) if names else "a workload"
             reading.problems.add(where, f"there is no workload {condition.name!r}", remedy)
     _checks(scenario, given.get("checks", part), reading)
+    parts = {where.place: where for _, where in (*reading.workloads, *reading.steps, *reading.checks)}
+    for place, text, remedy in islice(_inspection.refusals(scenario, "sim" if "sim" in scenario.worlds else "proc"), 1):
+        reading.problems.add(parts.get(place, part), text, remedy)
     if scenario.real_images and "proc" not in scenario.worlds:
         reading.problems.add(given["realImages"], "the simulator runs no real images", "worlds: [proc]")
     if scenario.shape.only == "store":
@@ -87,6 +91,7 @@ def possible_worlds(scenario: Scenario) -> tuple[WorldName, ...]:
     needs += [("proc",) for name in scenario.shape.addons if name in POD_ADDONS]
     needs += [("proc",)] if scenario.real_images or programs_of(scenario.shape) else []
     needs += [("proc",) for _ in _queries(scenario)]
+    needs += [("sim",) for _ in _inspection.users(scenario)]
     return tuple(world for world in scenario.worlds if all(world in worlds for worlds in needs))
 
 
@@ -188,7 +193,7 @@ def _steps(scenario: Scenario, reading: ParseContext) -> None:
             reading.problems.add(part, text, f"worlds: [{', '.join(action.worlds)}]")
         if scenario.shape.only == "store" and step.action in OBJECTS:
             reading.problems.add(part, f"{step.action} in a cluster of the store alone", "cluster.only: cluster")
-        if scenario.shape.engine != "raft" and action.group == "membership":
+        if scenario.shape.engine != "raft" and action.group in _RAFT_GROUPS:
             reading.problems.add(part, f"{step.action} is not for engine {scenario.shape.engine}", "engine: raft")
 
 
@@ -252,6 +257,8 @@ def _workloads(scenario: Scenario, reading: ParseContext) -> None:
         for text, remedy in _shared_key_problems(workload, scenario):
             reading.problems.add(part, text, remedy)
         for text, remedy in _lock_problems(workload, scenario) if workload.type == "lock" else ():
+            reading.problems.add(part, text, remedy)
+        for text, remedy in _inspection.workload_problems(workload):
             reading.problems.add(part, text, remedy)
         worlds = WORKLOADS[workload.type].worlds
         if not set(scenario.worlds) & set(worlds):

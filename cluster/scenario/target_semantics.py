@@ -33,7 +33,7 @@ MIN_SHAPE_SIZES = {
 }
 """Ways to divide a set: the fewest that they divide."""
 ON_WORKERS = ("leave", "cordon", "drain")
-ON_MEMBERS = {"shrink": "targets", "replaceMember": "targets", "moveLeader": "to"}
+ON_MEMBERS = {"shrink": "targets", "replaceMember": "targets", "moveLeader": "to", "loseDisk": "targets"}
 LEADERLESS = ("eventual",)
 _NUMBERED = re.compile(rf"({'|'.join(COMPONENTS)}|master|worker)-(\d+)", re.ASCII)
 _MANY = 1_000_000
@@ -443,6 +443,8 @@ def _containers(step: Step) -> Iterator[Problem]:
         yield "this action is not for pods", f"name a machine (node-of:POD), or use a network fault, {possible}"
     elif not all(pods):
         yield "pods and hosts in one entry", "two entries"
+    elif args.get("disk") == "synced":
+        yield "the volumes of a pod keep their unsynced writes", "leave out `disk`"
     elif args.get("disk") == "wipe":
         yield "the volumes of a pod are not wiped", "`delete` its PersistentVolumeClaim"
     elif step.action == "stress":

@@ -7,8 +7,9 @@ from cluster.labs.raft import Ready
 from store.duties import Duties
 from store.raft.messages import AppendReply, Entry, HardState, SnapshotMeta
 from tests.store import test_leaderships_sim
-from tests.store.proof.observer import Violation
-from tests.store.proof.random_run import run_seed
+from tests.store.bugs.found import FOUND
+from tests.store.proof.random_run import Violation, run_seed
+from tests.store.proof.search import seeds_with
 from tests.store.raft import test_bugs
 from tests.store.raft.bugs import BUGS
 
@@ -26,8 +27,9 @@ from tests.store.raft.bugs import BUGS
 @pytest.mark.plain
 def test_a_random_run_of_the_store_names_the_cause(bug, duty, monkeypatch):
     BUGS[bug].install(monkeypatch)
+    _, seed, needs = FOUND[bug]
     with pytest.raises(Violation) as found:
-        list(map(run_seed, range(30)))
+        list(map(run_seed, (seed, *seeds_with(needs, range(200)))))
     assert found.value.check == duty
 
 

@@ -10,8 +10,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from tests.store.proof.observer import Violation
-from tests.store.proof.random_run import run_seed
+from tests.store.proof.random_run import Violation, run_seed
 from tests.zoo.bug import Bug
 from tests.zoo.bugs.store import PROOF
 from tests.zoo.runner import run_scenario

@@ -3,7 +3,8 @@ them out (store/client/admin.py)."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from cluster.experiments import _membership
@@ -21,13 +22,30 @@ async def membership_admin(act: ActionContext) -> AdminClient:
     return await _membership.admin_of(act.context, act.step.place)
 
 
+@contextmanager
+def _changing(act: ActionContext) -> Iterator[None]:
+    """Keeps changes of the members and `loseDisk` apart. Together they could leave the store without a majority."""
+    inspector = act.context._inspector
+    if inspector is None:
+        yield
+        return
+    if inspector.lost:
+        raise act.usage_error(f"the disk of {inspector.lost} is still being replaced", "a later time")
+    inspector.changes += 1
+    try:
+        yield
+    finally:
+        inspector.changes -= 1
+
+
 async def grow(act: ActionContext) -> ActionResult:
     context, admin = act.context, await membership_admin(act)
     joined: list[str] = []
     for _ in range(act.arg("members")):
         member = f"store-{context.next_member()}"
         machine = _membership.free_machine(context, member) or member.replace("store", "master")
-        await _membership.add_member(context, admin, member, machine, within=CATCH_UP_TIMEOUT)
+        with _changing(act):
+            await _membership.add_member(context, admin, member, machine, within=CATCH_UP_TIMEOUT)
         joined.append(member)
     hits = [(member, "votes", 1, 0) for member in joined]
     return ActionResult(
@@ -39,7 +57,8 @@ async def shrink(act: ActionContext) -> ActionResult:
     admin, members = await membership_admin(act), await act.targets("hosts")
     _check_members(act, members)
     for member in members:
-        await admin.remove(member)
+        with _changing(act):
+            await admin.remove(member)
         await _membership.discard_member(act.context, member)
     hits = [(member, "left", 1, 0) for member in members]
     return ActionResult(
@@ -54,7 +73,8 @@ async def replace(act: ActionContext) -> ActionResult:
         raise act.usage_error(f"only one member can be replaced at a time, not {join_names(old)}", "name one member")
     context = act.context
     member, machine = f"store-{context.next_member()}", store_machines(context.spec)[old[0]]
-    await _membership.add_member(context, admin, member, machine, within=CATCH_UP_TIMEOUT, instead_of=old[0])
+    with _changing(act):
+        await _membership.add_member(context, admin, member, machine, within=CATCH_UP_TIMEOUT, instead_of=old[0])
     hits = [(member, f"in the place of {old[0]}", 1, 0)]
     return ActionResult(
         f"{member} takes the place of {old[0]}", (old[0], member), (), act.plain_args(), hits=hits, evidence="done"

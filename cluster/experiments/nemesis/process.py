@@ -28,15 +28,15 @@ async def kill(act: ActionContext) -> ActionResult:
     act.context._holds.forget(host for host, _, was_up, _ in hits if was_up)
     hold = act.context._holds.take(targets)
     for host in targets:
-        await act.context.world.crash(host)
+        await act.context.world.crash(host, lose_unsynced=act.arg("disk") == "synced")
 
     async def undo() -> None:
         act.context._holds.release(hold)
         await restart_stopped(act.context, targets, wipe=wipe)
 
-    wiped = " (its disk is lost)" if wipe else ""
+    loss = {"keep": "", "synced": " (unsynced writes are lost)", "wipe": " (its disk is lost)"}[act.arg("disk")]
     return ActionResult(
-        f"kill {act._listed(targets)}{wiped}", targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo
+        f"kill {act._listed(targets)}{loss}", targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo
     )
 
 

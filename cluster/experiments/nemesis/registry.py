@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from cluster.experiments.nemesis import (
     _containers,
     _protocols,
+    _store,
     api,
     clock,
     cloud,
@@ -55,6 +56,9 @@ ACTION_FUNCTIONS: Mapping[str, ActionFunction] = {
     "shrink": membership.shrink,
     "replaceMember": membership.replace,
     "moveLeader": membership.move_leader,
+    "loseDisk": _store.lose_disk,
+    "alarm": _store.alarm,
+    "ambush": _store.ambush,
     "api": api.api,
     "cloud": cloud.cloud,
     "apply": objects.apply,

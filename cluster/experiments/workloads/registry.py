@@ -9,7 +9,7 @@ from dataclasses import replace
 from cluster.errors import UsageError
 from cluster.experiments.workloads import _past
 from cluster.experiments.workloads.append import APPEND
-from cluster.experiments.workloads.client import WorkloadType
+from cluster.experiments.workloads.client import WorkloadClient, WorkloadType
 from cluster.experiments.workloads.http import HTTP
 from cluster.experiments.workloads.keyspace import KEYSPACE
 from cluster.experiments.workloads.lease import LEASE
@@ -21,6 +21,13 @@ from cluster.program import _install_command
 from cluster.scenario import _own_client
 from cluster.scenario.model import Scenario, Workload
 
+
+async def _run_mixed(client: WorkloadClient) -> None:
+    from cluster.experiments.workloads._mixed import run_client  # it imports the whole store
+
+    await run_client(client)
+
+
 WORKLOADS: Mapping[str, WorkloadType] = {
     "register": REGISTER,
     "append": APPEND,
@@ -28,6 +35,13 @@ WORKLOADS: Mapping[str, WorkloadType] = {
     "lease": LEASE,
     "keyspace": KEYSPACE,
     "watch": WATCH,
+    "mixed": WorkloadType(
+        _run_mixed,
+        "all requests of the store at once",
+        {"watchers": 1, "readers": 0},
+        worlds=("sim",),
+        world_reason="it looks inside the store's members",
+    ),
     "objects": OBJECTS,
     "http": HTTP,
 }

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from cluster.checkers import _inspection
 from cluster.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster.history.record import NEVER
 from cluster.history.run import LinkCount, TimelineEvent, _MemberRecord
@@ -39,6 +40,11 @@ def listed(elements, start):
     return op("txn", (("r", "x", None),), start, start + 1, (("r", "x", elements),), key="")
 
 
+def inspected(check):
+    broken = {check: {"rule": "a rule", "time": 2, "text": "a sentence"}}
+    return run(finals={"inspection": {"broken": broken, "counts": {}, "finished": False}})
+
+
 OPTIONS = {
     **test_federation.OPTIONS,
     "staleness": {"atMost": "500ms"},
@@ -54,6 +60,7 @@ VIOLATIONS = {
     **test_federation.WRONG,
     **{name: (run(**parts), sentence) for name, _, parts, sentence in test_raft.CASES if sentence},
     **{name: (history(*operations), "c: after the") for name, _, operations, holds in SESSIONS if not holds},
+    **{name: (inspected(name), "a rule: a sentence (found at 2.000 s)") for name in _inspection.CHECKS},
     "policies-follow": (
         replace(
             run(

@@ -70,7 +70,8 @@ MISSES = {
 }
 """By action: arguments with which it changes nothing while worker-2 is off and empty, and what the run says."""
 CANNOT_MISS = ("restart", "crashLoop", "join", "leave", "grow", "shrink", "replaceMember", "stress")
-"""They change something or fail; test_container_faults.py has a `stress` that finds no container running."""
+CANNOT_MISS += ("alarm", "loseDisk", "ambush")
+"""They change something or fail, or miss in test_container_faults.py and test_ambush.py."""
 
 
 @pytest.fixture(scope="module")

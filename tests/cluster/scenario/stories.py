@@ -5,12 +5,13 @@ Must not make what the reader would refuse: a target that the cluster does not h
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 from hypothesis import strategies as st
 
 from cluster.config import ADDONS
-from cluster.scenario import _limits
+from cluster.scenario import _inspection, _limits
 from cluster.scenario.actions import ACTIONS, FieldSpec
 from cluster.scenario.condition import parse as condition
 from cluster.scenario.condition_subjects import SUBJECTS
@@ -130,6 +131,8 @@ def _args(draw: st.DrawFn, action: str) -> dict[str, Any]:
         args |= {"way": "full"} if args.get("way") == "error" else {}
     if action == "disk":
         args |= {"mode": "", "way": args["way"].replace("permissions", "full")}
+    if action == "loseDisk":
+        args["targets"] = (target("one of members"),)
     if action == "heal":
         args["name"] = ""
     args |= {name: max(args[name], spec.least) for name, spec in ACTIONS[action].fields.items() if spec.least}
@@ -175,6 +178,8 @@ HTTP_OPTIONS = {
 @st.composite
 def workloads(draw: st.DrawFn) -> Workload:
     kind = draw(st.sampled_from(list(WORKLOADS)))
+    if kind == "mixed":  # its fields depend on each other
+        return Workload("", kind, "", 4, reads=draw(st.sampled_from(READS)), options={"watchers": 2, "readers": 1})
     options = {
         name: draw(st.sampled_from(HTTP_OPTIONS[name]) if name in HTTP_OPTIONS else _value("", name, spec))
         for name, spec in WORKLOADS[kind].options.items()
@@ -197,7 +202,7 @@ def scenarios(draw: st.DrawFn) -> Scenario:
         "", "one-leader-per-term", {"some": 1, "list": ["a"]} if draw(st.booleans()) else {},
         draw(st.sampled_from(["ok", "violated", "unknown"])), draw(st.sampled_from(["", "because", "yes"])),
     )  # fmt: skip
-    return Scenario(
+    drawn = Scenario(
         "",
         draw(WORDS),
         draw(WORDS),
@@ -212,3 +217,4 @@ def scenarios(draw: st.DrawFn) -> Scenario:
         draw(SECONDS),
         (check,),
     )
+    return replace(drawn, worlds=("sim", "proc")) if any(_inspection.users(drawn)) else drawn

@@ -1,23 +1,23 @@
-"""Every planted bug is found again: by the random_run that found it first, or by one of a few more."""
+"""Every planted bug is found again, by its recorded seed or by one of some more."""
 
 from __future__ import annotations
 
-from itertools import chain
+from itertools import chain, count, islice
 
 import pytest
 
 from tests.store.bugs import ALL
 from tests.store.bugs.found import FOUND
-from tests.store.proof.search import find_bug
+from tests.store.proof.search import find_bug, seeds_with
 
-MORE = 60
-"""Stories that are tried besides the recorded one, for its seed may have gone stale."""
+MORE = 70
+"""So many other seeds are tried if the recorded one has gone stale."""
 
 
 @pytest.mark.parametrize("name", FOUND)
 def test_the_checks_find_it(name: str) -> None:
-    _, seed = FOUND[name]
-    found_bug = find_bug(name, chain((seed,), range(seed + 1, seed + 10), range(MORE)))
+    _, seed, needs = FOUND[name]
+    found_bug = find_bug(name, chain((seed,), islice(seeds_with(needs, count()), MORE)))
     assert found_bug is not None, f"run `python -m tests.store.proof --bugs {name}` and record what it says"
 
 

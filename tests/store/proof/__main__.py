@@ -17,8 +17,7 @@ from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass, field
 
 from tests.store.bugs import ALL
-from tests.store.proof.observer import Violation
-from tests.store.proof.random_run import run_seed
+from tests.store.proof.random_run import Violation, run_seed
 from tests.store.proof.search import Found, find_bug
 
 CHUNK = 25
@@ -53,9 +52,10 @@ def run_some(seeds: range) -> Report:
         except Exception as error:
             report.violations.append((seed, f"{type(error).__name__}: {error}"))
         else:
-            report.seconds += outcome.seconds
+            report.seconds += outcome.run.meta.seconds
             report.counts.update(outcome.counts)
             report.themes[outcome.plan.theme] += 1
+            report.counts[f"verdict {outcome.verdict.outcome}"] += 1
     return report
 
 
@@ -86,7 +86,7 @@ def table(results: list[tuple[str, Found | None]]) -> str:
 
 
 def seeds_of(parser: argparse.ArgumentParser, text: str) -> range:
-    """Exits with status 2 for none: no random_run informed is no proof."""
+    """Exits with status 2 for none: without a run there is no proof."""
     low, _, high = text.rpartition(":")
     if not (high.isdecimal() and (low or "0").isdecimal()):
         parser.error(f"--seeds: {text!r} is not FROM:TO, such as 0:1000, or a number")

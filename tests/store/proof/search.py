@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 import pytest
 
+from cluster._hunt.realizing import plan_of
 from tests.store.bugs import ALL
-from tests.store.proof.observer import Violation
-from tests.store.proof.random_run import run_seed
+from tests.store.proof.random_run import Violation, run_seed, store_hunt
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,3 +32,12 @@ def find_bug(name: str, seeds: Iterable[int]) -> Found | None:
             except Violation as violation:
                 return Found(violation.check, seed, count, str(violation))
     return None
+
+
+def seeds_with(needs: str, seeds: Iterable[int]) -> Iterator[int]:
+    """Yields the seeds whose plans have all of these faults and settings, as in "noise masters=1"."""
+    for seed in seeds:
+        plan = plan_of(store_hunt(), seed)
+        settings = {f"{path.rpartition('.')[2]}={value}" for path, value in plan.settings.items()}
+        if settings.union(move.fault for lane in plan.lanes for move in lane).issuperset(needs.split()):
+            yield seed
