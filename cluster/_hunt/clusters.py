@@ -92,6 +92,11 @@ def _answers_lost(rng: Random, stage: Stage) -> list[Entry]:
     return [{"loss": 0.5, "kinds": rng.choice(("*.create.reply", "pod.bind.reply", "*.delete.reply"))}]
 
 
+def _containers_crash(rng: Random, stage: Stage) -> list[Entry]:
+    again = {"every": rng.choice((0.5, 1.5)), "repeat": rng.randint(2, 4)}
+    return [{"restart": f"pods:{pods}", **again} for pods in edits.pods_of_one(rng, stage)]
+
+
 def _on_worker(action: str, least: int = 1) -> Callable[[Random, Stage], list[Entry]]:
     """Returns the action on one of at least so many workers. It takes one that runs a workload, if there is any."""
 
@@ -189,6 +194,7 @@ _FAULTS: Mapping[str, Fault] = {
         lambda rng, stage: [{"partition": "workers | masters"} for _ in _worker(rng, stage)],
     ),
     "drained": lasting("A worker is drained.", (1, 10), _on_worker("drain", 2)),
+    "containers-crash": Fault("The containers of a workload are killed several times in a row.", _containers_crash),
     "scaled": edits.SCALE,
     "rollout": edits.ROLLOUT,
     "pod-deleted": edits.POD_DELETED,
@@ -204,7 +210,7 @@ def _theme(doc: str, faults: str, share: float = 1.0, **more: float) -> Theme:
 
 _ALONE = "one-at-a-time"
 _MIXED = """crash freeze power-cut machine-cut-off split lossy slow copies api-errors stale-apiserver between-writes
-between-volume-writes drained scaled rollout pod-deleted"""
+between-volume-writes containers-crash drained scaled rollout pod-deleted"""
 _THEMES: Mapping[str, Theme] = {
     "mixed": Theme("Long faults of every kind overlap.", dict.fromkeys(_MIXED.split(), 1.0), 3),
     "caches": _theme(
@@ -224,7 +230,9 @@ _THEMES: Mapping[str, Theme] = {
         "between-volume-writes volumes-lag worker-lost kubelet-restarts drained",
     ),
     "rollouts": _theme(
-        "Rollouts overtake each other under faults.", "controllers-lag between-writes kubelet-restarts", rollout=3.0
+        "Rollouts overtake each other under faults.",
+        "controllers-lag between-writes kubelet-restarts containers-crash",
+        rollout=3.0,
     ),
     "network": _theme("Messages are lost, late and copied.", "split lossy slow copies answers-lost proxy-cut-off"),
     _ALONE: Theme(
@@ -344,9 +352,9 @@ def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
     # A check that has nothing to look at is unknown. The drawn application ends pods by itself, and the user's may not.
     built_in, actions = stage.has("builtIn"), set(map(action_of, walk(entries)))
     pods_end = built_in or bool(actions & _END_PODS)
-    checks += ["crash-backoff"] if built_in else []
+    checks += ["crash-backoff"] if built_in or "restart" in actions else []
     checks += ["evicted-by-the-rules"] if built_in or actions & _LOSE_NODES else []
-    checks += ["restart-policy"] if pods_end or "poweroff" in actions else []
+    checks += ["restart-policy"] if pods_end or actions & {"poweroff", "restart"} else []
     checks += ["finalizers-held", "terminating-explained"] if pods_end else []
     checks += _OF_VOLUMES if _has_claims(stage) else ()
     # A change rightly takes longer to arrive while the control plane is down or stale. One fault may follow another,

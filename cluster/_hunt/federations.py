@@ -126,7 +126,8 @@ _THEMES: Mapping[str, Theme] = {
     "one-loss": Theme(
         "One cluster is lost while all is calm, and objects change after its return.",
         {"bad-link": 2, **_EDITS},
-        first=(_MEMBER, _HUB),
+        share=2,
+        first=(_MEMBER, _MEMBER, _HUB),
         with_first=1.0,
     ),
     "links": Theme("The links between clusters are cut, slow and lossy.", {"cut": 6, "bad-link": 6, **_EDITS}),
@@ -141,7 +142,7 @@ def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
     found: dict[str, Any] = {
         "cluster.masters": 3 if rng.random() < 1 / 16 else 1,
         **{f"cluster.members.{name}.mode": rng.choice(["push", "pull"]) for name in members},
-        "cluster.failover": rng.random() < 2 / 3,
+        "cluster.failover": rng.random() < 2 / 3 or stage.theme == "one-loss",
         "cluster.journal": "events",
         "nemesis.for": 3.0 if stage.theme == "one-loss" else round(rng.uniform(8, 14), 1),
         "nemesis.lanes": rng.choice((2, 3)),

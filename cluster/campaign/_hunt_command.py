@@ -177,21 +177,16 @@ def _lines(hunt: Hunt, replay: Callable[[int], str]) -> list[str]:
 
 
 def _judged_lines(hunt: Hunt) -> list[str]:
-    """Returns one line for the checks that judged every run, and one for each other check."""
-    runs = hunt.statistics.done
-    if not hunt.checks:
-        return []
-    always = [name for name, each in hunt.checks.items() if each.judged == runs]
-    lines = ["runs that each check judged, and why it could not judge one of the others:"]
-    number = f"    {runs}  "
-    lines += textwrap.wrap(
-        ", ".join(always), 120, initial_indent=number, subsequent_indent=" " * len(number), break_on_hyphens=False
-    )
-    for name, each in sorted(hunt.checks.items(), key=lambda pair: -pair[1].judged):
-        if each.judged < runs:
-            why = f", asked for in {each.asked}" if each.asked < runs else ""
-            why += f" ({each.why_not})" if each.why_not else ""
-            lines.append(f"    {each.judged:>{len(str(runs))}}  {name}{why}")
+    """Returns the checks by the number of runs that they judged. Those with the same numbers share a paragraph."""
+    groups: dict[tuple[int, int], list[str]] = {}
+    for name, each in hunt.checks.items():
+        groups.setdefault((each.judged, each.asked), []).append(name)
+    lines = ["runs that each check judged, of those that asked for it:"] if groups else []
+    for (judged, asked), names in sorted(groups.items(), reverse=True):
+        head = f"    {judged} of {asked}: "
+        lines += textwrap.wrap(head + ", ".join(names), 120, subsequent_indent=" " * len(head), break_on_hyphens=False)
+        if judged < asked:
+            lines.append(f"{' ' * len(head)}{names[0]} once said: {hunt.checks[names[0]].why_not}")
     return lines
 
 

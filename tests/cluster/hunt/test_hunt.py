@@ -58,7 +58,8 @@ def test_it_holds_only_if_every_check_has_judged_some_run():
 
     hunt = hunted(result_of)
     assert (hunt.outcome, hunt.checks["a"].judged, hunt.checks["b"].judged) == ("holds", 20, 1)
-    assert "     1  b (no data)" in _hunt_command._lines(hunt, str)
+    said = [line.strip() for line in _hunt_command._judged_lines(hunt)[1:]]
+    assert said == ["20 of 20: a", "1 of 20: b", "b once said: no data"]
     hunt = hunted(result_of, range(5))
     assert (hunt.outcome, hunt.doubt) == ("unknown", "b judged no run: no data")
 
