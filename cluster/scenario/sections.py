@@ -156,6 +156,7 @@ STORE_OPTIONS = (
     "keepalive",
     "snapshot_entries",
     "snapshot_bytes",
+    "snapshot_share",
     "retain_entries",
     "retain_bytes",
     "commit_delay",
