@@ -49,8 +49,10 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import KW_ONLY, dataclass, replace
+from functools import partial
 from typing import Any
 
+from cluster.api import _walkers
 from cluster.api._value_cache import cached_check, cached_fill
 from cluster.api.field_errors import _SHAPE, MAX_ERRORS, UNDECODABLE, Errors, MapKey, Path, _ShapeErrors
 from cluster.api.meta import deep_copy
@@ -335,30 +337,12 @@ def _map(keys: Type, inner: Type) -> MapOf:
 
 
 def _list(inner: Type, keys: tuple[str, ...], is_set: bool, unique: bool, most: int | None) -> ListOf:
-    check_item, fill_item = inner.check, inner.fill or deep_copy
-
-    def check(value: Any, path: Path, errors: Errors) -> None:
-        if type(value) is not list:
-            errors.wrong_type(path, value, "array")
-            return
-        index = 0
-        for item in value:
-            check_item(_zero(inner) if item is None else item, (path, index), errors)
-            index += 1
-        if unique and index > 1:
-            _unique(value, keys, path, errors)
-        if most is not None and index > most:
-            errors.too_many(path, index, most)
-
-    def fill(value: Any) -> Any:
-        if type(value) is not list:
-            return deep_copy(value)
-        return [fill_item(_zero(inner) if item is None else item) for item in value]
-
-    return ListOf("array", check, fill, inner, keys, is_set)
+    zero = partial(_zero, inner)
+    check = _walkers.list_check(inner.check, zero, partial(_unique, keys) if unique else None, most)
+    return ListOf("array", check, _walkers.list_fill(inner.fill or deep_copy, zero, deep_copy), inner, keys, is_set)
 
 
-def _unique(items: list[Any], keys: tuple[str, ...], path: Path, errors: Errors) -> None:
+def _unique(keys: tuple[str, ...], items: list[Any], path: Path, errors: Errors) -> None:
     """Report repeated items of a set, and repeated combinations of keys in a list with keys."""
     seen: dict[Any, None] = {}
     for index, item in enumerate(items):
@@ -375,30 +359,22 @@ def _unique(items: list[Any], keys: tuple[str, ...], path: Path, errors: Errors)
 
 def _struct(name: str, fields: dict[str, Field], defaulter: Defaulter | None, doc: str) -> Struct:
     checks = {field.name: field.type.check for field in fields.values()}
-    required = tuple(field.name for field in fields.values() if field.required)
-    any_string = frozenset(name for name, check in checks.items() if check is SCALARS["text"].check)
-    words = {f.name: f.type.values for f in fields.values() if isinstance(f.type, Enum)}
-    skips_empty = frozenset(field.name for field in fields.values() if _skips_empty(field))
+    required = [field.name for field in fields.values() if field.required]
+    unchecked = {field.name: _unchecked_strings(field) for field in fields.values()}
 
-    def check(value: Any, path: Path, errors: Errors) -> None:
-        if type(value) is not dict:
-            errors.wrong_type(path, value, "object")
-            return
-        for key, item in value.items():
-            if type(item) is str and (
-                key in any_string or item in words.get(key, ()) or (not item and key in skips_empty)
-            ):
-                continue
-            found = checks.get(key)
-            if found is None:
-                errors.unknown(path, str(key), list(checks))
-            elif item is not None:
-                found(item, (path, key), errors)
-        for key in required:
-            if not value.get(key):
-                _report_missing(fields[key], value.get(key), (path, key), errors)
+    def report_missing(key: str, item: Any, path: Path, errors: Errors) -> None:
+        _report_missing(fields[key], item, path, errors)
 
+    check = _walkers.struct_check(checks, unchecked, required, report_missing)
     return Struct(name, check, _struct_fill(fields, defaulter), fields, doc)
+
+
+def _unchecked_strings(field: Field) -> tuple[str, ...] | None:
+    """Returns the strings that are valid in this field without a check, or None if all are."""
+    if field.type.check is SCALARS["text"].check:
+        return None
+    words = field.type.values if isinstance(field.type, Enum) else ()
+    return (*words, "") if _skips_empty(field) else words
 
 
 def _skips_empty(field: Field) -> bool:
@@ -453,35 +429,9 @@ def _struct_fill(fields: dict[str, Field], defaulter: Defaulter | None) -> Fill:
     """Always a function: even without defaults, nulls are dropped (Kubernetes: null means absent)."""
     fills = {field.name: field.type.fill for field in fields.values() if field.type.fill is not None}
     absent_if_empty = {f.name: type(_zero(f.type)) for f in fields.values() if f.empty_is_absent}
-    constants = tuple((f.name, f.default) for f in fields.values() if f.default is not None)
-    fresh = tuple(
-        (name, fields[name].type.fill or deep_copy, default)
-        for name, default in constants
-        if isinstance(default, dict | list)
-    )
-    constants = tuple((name, default) for name, default in constants if not isinstance(default, dict | list))
-
-    def fill(value: Any) -> Any:
-        if type(value) is not dict:
-            return deep_copy(value)
-        result = {}
-        for key, item in value.items():
-            if not item and (item is None or type(item) is absent_if_empty.get(key)):
-                continue
-            found = fills.get(key)
-            if found is not None:
-                item = found(item)
-            elif type(item) is dict or type(item) is list:
-                item = deep_copy(item)
-            result[key] = item
-        for key, default in constants:
-            if key not in result:
-                result[key] = default
-        for key, make, default in fresh:
-            if key not in result:
-                result[key] = make(default)
-        if defaulter is not None:
-            defaulter(result)
-        return result
-
-    return fill
+    given = [field for field in fields.values() if field.default is not None]
+    defaults: list[tuple[str, Any, Fill | None]] = [
+        *((f.name, f.default, None) for f in given if not isinstance(f.default, dict | list)),
+        *((f.name, f.default, f.type.fill or deep_copy) for f in given if isinstance(f.default, dict | list)),
+    ]
+    return _walkers.struct_fill(fills, absent_if_empty, defaults, defaulter, deep_copy)

@@ -3,20 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import cache
 from typing import Any
 
+from cluster.api._walkers import all_known
 from cluster.api.apiextensions._keywords import unknown_keywords
 from cluster.api.conversion import struct_of
 from cluster.api.meta import Object
 from cluster.api.schema import ListOf, MapOf, Struct, Type
 
-_NESTED = (dict, list)
-
 
 def unknown_fields(obj: Object) -> list[str]:
     """Their paths, such as spec.template.spec.containers[0].imagee. [] for an unknown kind."""
     struct = _struct(obj)
-    found = [] if _all_known(struct, obj) else list(_unknown(struct, obj, ""))
+    found = [] if all_known(_plan(struct), obj) else list(_unknown(struct, obj, ""))
     return [*found, *unknown_keywords(obj)] if obj.get("kind") == "CustomResourceDefinition" else found
 
 
@@ -30,20 +30,13 @@ def _struct(obj: Object) -> Struct | None:
     return struct_of(str(obj.get("kind")), str(obj.get("apiVersion")))
 
 
-def _all_known(type: Type | None, value: Any) -> bool:
-    """The usual case, without the cost of paths."""
-    if isinstance(type, Struct) and isinstance(value, dict):
-        fields = type.fields or {}
-        for name, item in value.items():
-            if name not in fields or (item.__class__ in _NESTED and not _all_known(fields[name].type, item)):
-                return False
-    elif isinstance(type, ListOf) and isinstance(value, list):
-        for item in value:
-            if not _all_known(type.item, item):
-                return False
-    elif isinstance(type, MapOf) and isinstance(value, dict):
-        return all(_all_known(type.value, item) for item in value.values() if item.__class__ in _NESTED)
-    return True
+@cache
+def _plan(type: Type | None) -> Any:
+    """Returns the plan for `all_known`, which settles the usual case without the cost of paths."""
+    if isinstance(type, Struct):
+        return {name: _plan(field.type) for name, field in (type.fields or {}).items()}
+    inner = _plan(type.item) if isinstance(type, ListOf) else _plan(type.value) if isinstance(type, MapOf) else None
+    return None if inner is None else (list if isinstance(type, ListOf) else dict, inner)
 
 
 def _unknown(type: Type | None, value: Any, path: str) -> Iterator[str]:

@@ -26,6 +26,7 @@ from cluster.compiled import LIBRARY, MANIFEST, PLAIN, ROOT, SUFFIX, VARIABLE, c
 
 CORES = {
     "cluster": "rpc rpc_batching stream wire",
+    "cluster/api": "_walkers",
     "cluster/world": "ruleset",
     "cluster/world/sim": "disk host loop owner",
     "store": "codec duties member",

@@ -10,7 +10,7 @@ from __future__ import annotations
 from functools import cache
 from typing import Any
 
-from cluster.api import quantity
+from cluster.api import _walkers, quantity
 from cluster.api.meta import Object
 from cluster.api.wire import messages
 from cluster.api.wire.messages import SCALAR_TYPES, MessageField
@@ -24,7 +24,8 @@ def without_empty(value: Object, message: str = "") -> Object:
 
     `message` names the value's type, such as "core.PodStatus". A whole object of a built-in kind needs none.
     """
-    return _prune(message or _message_of(value), value)
+    found: Object = _walkers.prune(_PLANS, message or _message_of(value), value, 0)
+    return found
 
 
 def same(one: Any, other: Any, message: str = "") -> bool:
@@ -57,45 +58,20 @@ def _class_of(field: MessageField) -> type | None:
     return None if field.pointer else _CLASSES.get(field.type)
 
 
-class _Plans(dict[str, tuple[dict[str, type | None], dict[str, MessageField]]]):
+class _Plans(dict[str, tuple[dict[str, type | None], dict[str, tuple[str, bool]]]]):
     """Each message maps to the classes of the empty values that are left out, and to the fields that hold messages."""
 
-    def __missing__(self, message: str) -> tuple[dict[str, type | None], dict[str, MessageField]]:
+    def __missing__(self, message: str) -> tuple[dict[str, type | None], dict[str, tuple[str, bool]]]:
         if message not in messages.rows():
             return {}, {}
         fields = _known_fields(message)
         empties = {name: _class_of(field) for name, field in fields.items() if field.omit_empty}
-        self[message] = empties, {name: field for name, field in fields.items() if field.type not in SCALAR_TYPES}
+        below = {name: (f.type, bool(f.map)) for name, f in fields.items() if f.type not in SCALAR_TYPES}
+        self[message] = empties, below
         return self[message]
 
 
 _PLANS = _Plans()
-
-
-def _prune(message: str, value: Object) -> Object:
-    empties, below = _PLANS[message]
-    result = value
-    for name, item in value.items():
-        if not item:
-            if type(item) is empties.get(name):
-                result = {key: kept for key, kept in result.items() if key != name}
-        elif name in below:
-            field = below[name]
-            if type(item) is list:
-                pruned: Any = item
-                for index, each in enumerate(item):
-                    if type(each) is dict and (inner := _prune(field.type, each)) is not each:
-                        pruned = item.copy() if pruned is item else pruned
-                        pruned[index] = inner
-            elif type(item) is not dict:
-                continue
-            elif field.map:
-                pruned = {key: _prune(field.type, each) if type(each) is dict else each for key, each in item.items()}
-            else:
-                pruned = _prune(field.type, item)
-            if pruned is not item:
-                result = {**result, name: pruned}
-    return result
 
 
 def _align(message: str, value: Any, model: Any) -> Any:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from functools import cache
 from typing import Any
 
+from cluster.api import _walkers
 from cluster.api.meta import Object
 from cluster.api.wire import messages
 from cluster.api.wire.messages import SCALAR_TYPES, MessageField
@@ -36,7 +37,8 @@ Python client on those that its schema requires, and `kubectl wait` on the condi
 def with_zero_values(obj: Object) -> Object:
     """An object of a built-in kind as Go writes it. Values are shared: the result must not be changed."""
     name = _message_of(obj)
-    return _add(name, obj) if name else obj
+    found: Object = _walkers.add_zeros(_nested_plan(name), obj) if name else obj
+    return found
 
 
 def without_zero_values(obj: Object, old: Object) -> Object:
@@ -82,21 +84,10 @@ def _zero(field: MessageField) -> Any:
     return (_PLAIN | _STRUCTS)[field.type] if field.type in SCALAR_TYPES else _plan(field.type)[0]
 
 
-def _add(message: str, value: Object) -> Object:
+@cache
+def _nested_plan(message: str) -> tuple[Object, Object]:
     zeros, below = _plan(message)
-    result = value.copy()
-    for name in value if below else ():
-        if name not in below:
-            continue
-        item, inner = value[name], below[name]
-        if type(item) is dict:
-            result[name] = _add(inner, item)
-        elif type(item) is list:
-            result[name] = [_add(inner, each) if type(each) is dict else each for each in item]
-    for name in zeros:
-        if name not in result:
-            result[name] = zeros[name]
-    return result
+    return zeros, {name: _nested_plan(inner) for name, inner in below.items()}
 
 
 def _remove(message: str, value: Any, old: Any) -> Any:
