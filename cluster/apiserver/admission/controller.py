@@ -81,10 +81,18 @@ class AdmissionController:
             return None
         about = obj if obj is not None else old or {"metadata": {}}
         namespace = namespace_of(about) if kind.namespaced else ""
-        user, is_dry = user_of(call), call.args.flag("dryRun")
-        name, warnings = name_of(about), call.warnings
         return Review(
-            kind, operation, obj, old, namespace, name, subresource, user, is_dry, {}, warnings, call.annotations
+            kind,
+            operation,
+            obj,
+            old,
+            namespace,
+            name_of(about),
+            subresource,
+            user_of(call),
+            call.args.flag("dryRun"),
+            annotations=call.annotations,
+            warnings=call.warnings,
         )
 
     def _has_dynamic_admission(self) -> bool:

@@ -44,7 +44,7 @@ class Review:
 
     def spec(self) -> Object:
         """{} where it is not a map, which validation refuses."""
-        found = self.current.get("spec")
+        found = (self.current if self.obj is None else self.obj).get("spec")
         return found if type(found) is dict else {}
 
     def with_spec(self, **fields: Any) -> None:

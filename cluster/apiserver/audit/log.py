@@ -53,7 +53,7 @@ class AuditLog:
     def begin(self, record: AuditRecord) -> AuditRule | None:
         """The policy's rule for the request; None: it is not logged."""
         rule = self._rule(record)
-        if rule is not None:
+        if rule is not None and audit_policy.RECEIVED not in self._policy.omit:
             self.stage(record, rule, audit_policy.RECEIVED)
         return rule
 

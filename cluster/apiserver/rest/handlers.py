@@ -190,10 +190,15 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             case _:
                 return None
         deadline = asyncio.get_running_loop().time() + SHARE * requests.parse_timeout(http.query.get("timeout", ""))
-        call = Call(Arguments(self._operation.args), deadline)  # keywords would pass the check for renamed arguments
-        call.user, call.annotations, call.verb = self.user, self.audit.annotations, self._operation.verb
-        call.client, call.size = _host_at(http.client_address) or self.user.name, len(http.body)
-        return call
+        return Call(
+            Arguments(self._operation.args),
+            deadline,
+            user=self.user,
+            annotations=self.audit.annotations,
+            verb=self._operation.verb,
+            client=_host_at(http.client_address) or self.user.name,
+            size=len(http.body),
+        )
 
     def _decode_operation(self, info: ResourceInfo) -> ResourceOperation:
         http, content_type = self._http, self._http.headers.get("content-type", "")
@@ -275,13 +280,14 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         stored = await self._server.reads.get_from_fresh_cache(kind, call)
         if self.audit._logs_response():  # else the object need not be decoded
             self.audit.set_response_object(stored.obj)
-        now = self._server.host.clock.now()
-        if self._media.media_type != negotiation.YAML:  # JSON is quick, and is kept
-            return self._response(200, responses.stored_body(kind, self._media, stored, now, self._include))
-        run = self._server.offload.run
-        return self._response(
-            200, await run(stored.size, responses.stored_body, kind, self._media, stored, now, self._include)
+        media = self._media
+        now = self._server.host.clock.now() if media.transform else 0.0  # only a table shows ages
+        if media.media_type != negotiation.YAML:  # JSON is quick, and is kept
+            return HttpResponse(200, responses.stored_body(kind, media, stored, now, self._include), media.media_type)
+        body = await self._server.offload.run(
+            stored.size, responses.stored_body, kind, media, stored, now, self._include
         )
+        return self._response(200, body)
 
     def _cached(self, kind: Kind, call: Call, created: Object) -> VersionedObject | None:
         """Returns a small new object from the cache, if it has arrived there. Its JSON then serves its readers too."""

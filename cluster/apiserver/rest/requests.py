@@ -324,8 +324,8 @@ def patch_type(content_type: str) -> str:
 
 def parse_bool_parameter(query: Query, name: str) -> bool:
     """As in Kubernetes, every word that does not say no says yes."""
-    text = query.get(name, "")
-    return text in TRUE or text.lower() not in FALSE or (name == "watch" and query.get(name) == "")
+    text = query.get(name)
+    return text is not None and (text in TRUE or text.lower() not in FALSE or (name == "watch" and not text))
 
 
 def parse_int_parameter(query: Query, name: str) -> int | None:

@@ -7,6 +7,7 @@ from random import Random
 import pytest
 
 from cluster.api.kinds import KINDS
+from cluster.api.wire._empty_values import without_empty
 from cluster.apiserver._deadlines import Deadlines
 from cluster.apiserver.arguments import Arguments
 from cluster.apiserver.call import Call
@@ -63,3 +64,11 @@ def test_remembered_labels_of_requests_are_their_own(seed):
     for method, path, query in Random(seed).sample(cases, len(cases)):
         http = HttpRequest(method, path, query, request_info=parse_path(path))
         assert handlers._labels_of(http) == labels_of(http)
+
+
+def test_a_schema_without_an_end_is_an_error_and_no_crash_of_compiled_code():
+    schema = {"type": "object"}
+    for _ in range(50_000):
+        schema = {"not": schema}
+    with pytest.raises(RecursionError):
+        without_empty(schema, "apiextensions.JSONSchemaProps")
