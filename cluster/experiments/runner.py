@@ -242,7 +242,8 @@ class Runner:
         log, logs = self.context._in(name).log, self._container_logs.get(name, ())
         return _MemberRecord(log.events.snapshot(), tuple(log.watches), dict(log.finals), tuple(log.gaps), tuple(logs))
 
-    def _spill_events(self) -> None:
+    def _spill(self) -> None:
+        self.log.recorder._spill()
         for cluster in self.context._clusters():
             cluster.log.events.spill()
 
@@ -312,7 +313,7 @@ def simulate(
 def _simulate(scenario: Scenario, seed: int, environment: RunEnvironment, on_progress: ProgressCallback) -> Run:
     with SimWorld(seed, tolerate_exits=True, schedule=environment.schedule) as world:
         runner = Runner(world, scenario, seed, environment, on_progress)
-        world._spill_more = runner._spill_events
+        world._spill_more = runner._spill
         try:
             world.run(runner.run())
         except UsageError:

@@ -9,6 +9,7 @@ from dataclasses import dataclass, fields, make_dataclass, replace
 from operator import itemgetter
 from typing import Any, Literal, NamedTuple, get_args
 
+from cluster._spool import Spool, Spooling
 from cluster.documents.encoding import lookalike, wrapping
 from cluster.errors import UsageError
 from cluster.history.text_blocks import json_parser, whole_lines
@@ -187,6 +188,10 @@ class _Call:
         return Operation(*self.head, end, outcome, result, self.mode, self.site, error, revision, *of_run)
 
 
+_ENDED: Spooling[tuple[int, Operation]] = Spooling(lambda _: "", in_memory=1024, block=512)
+"""A long simulated run keeps its ended operations in a temporary file, until the checks need them."""
+
+
 class Recorder:
     """Collects the operations of any number of clients: `invoke` at the call, then `ok`, `fail` or `unknown`.
 
@@ -194,7 +199,7 @@ class Recorder:
 
     def __init__(self) -> None:
         self._open: dict[int, _Call] = {}
-        self._done: list[tuple[int, Operation]] = []
+        self._done = Spool(_ENDED)
         self._process: dict[str, int] = {}
         self._count = 0
         self._processes = 0
@@ -248,6 +253,9 @@ class Recorder:
         else:
             self.unknown(number, error)
 
+    def _spill(self) -> None:
+        self._done.spill()
+
     def history(self) -> tuple[Operation, ...]:
         """All operations so far in the order of their calls; open ones have an unknown outcome."""
         operations = [*self._done, *((n, call.ended("unknown", NEVER)) for n, call in self._open.items())]
@@ -257,7 +265,7 @@ class Recorder:
         self, number: int, outcome: Outcome, end: float, result: Any = None, error: str = "", revision: int = 0
     ) -> Operation:
         operation = self._open.pop(number).ended(outcome, end, result, error, revision)
-        self._done.append((number, operation))
+        self._done.recent.append((number, operation))
         return operation
 
 

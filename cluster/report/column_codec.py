@@ -38,8 +38,9 @@ def pack(header: Mapping[str, Any], tables: Mapping[str, Mapping[str, Sequence[i
             blocks.append(data)
     head = json.dumps({**header, "tables": described}, ensure_ascii=False, separators=(",", ":"), allow_nan=False)
     encoded = head.encode("utf-8", "replace")
-    whole = b"".join([len(encoded).to_bytes(4, "little"), encoded, *blocks])
-    return base64.b64encode(zlib.compress(whole, LEVEL)).decode("ascii")
+    stream = zlib.compressobj(LEVEL)
+    parts = [stream.compress(part) for part in (len(encoded).to_bytes(4, "little"), encoded, *blocks)]
+    return base64.b64encode(b"".join([*parts, stream.flush()])).decode("ascii")
 
 
 def _planes(values: Sequence[int], differences: bool) -> tuple[bytes, int]:

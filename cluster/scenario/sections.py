@@ -57,7 +57,7 @@ CLUSTER: Mapping[str, FieldSpec] = {
     "options": FieldSpec("mapping", "options of the store's members, such as snapshotEntries", {}),
     "journal": FieldSpec(
         "word",
-        "what the journal records: every message, or events only",
+        "what real processes record: every message, or events only",
         ClusterShape().journal,
         choices=("messages", "events"),
     ),

@@ -11,6 +11,7 @@ import pytest
 from cluster.checkers.registry import ManualCheckRequest, evaluate
 from cluster.cli.main import main
 from cluster.experiments import run_directory
+from cluster.report import column_codec
 from tests.cluster.report.runs import store_run
 
 
@@ -94,3 +95,16 @@ def test_a_place_that_cannot_be_written_is_named(made: Path, capsys: pytest.Capt
     target = made / "missing" / "page.html"
     assert main(["report", str(made), "-o", str(target)]) == 2
     assert str(target) in capsys.readouterr().err
+
+
+def test_a_page_opens_at_the_time_that_is_asked_for(made: Path) -> None:
+    assert main(["report", str(made), "--around", "1500ms"]) == 0
+    header, _ = column_codec.unpack((made / "report.html").read_text().partition('id="data">')[2].partition("<")[0])
+    assert header["opens"] == 1.5
+
+
+@pytest.mark.parametrize(("time", "folders"), [("1h", 1), ("soon", 1), ("1s", 2)])
+def test_a_wrong_time_is_refused(made: Path, capsys: pytest.CaptureFixture[str], time: str, folders: int) -> None:
+    assert main(["report", *[str(made)] * folders, "--around", time]) == 2
+    assert "--around" in capsys.readouterr().err
+    assert not list(made.glob("*.html"))

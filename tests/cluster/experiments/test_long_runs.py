@@ -14,6 +14,7 @@ from cluster.checkers.registry import evaluate
 from cluster.errors import UsageError
 from cluster.experiments import run_directory
 from cluster.experiments.runner import simulate
+from cluster.history.record import _ENDED
 from cluster.history.run import _EVENTS, TimelineEvent
 from cluster.report import column_codec, messages, page_data
 from cluster.report.page import Limits, render_report
@@ -41,7 +42,7 @@ checks: [linearizable, one-leader-per-term, commit-never-back, leader-completene
 @contextmanager
 def small_limits():
     with pytest.MonkeyPatch.context() as patch:
-        for spooling, in_memory, block in ((_JOURNAL, 1000, 700), (_EVENTS, 10, 8)):
+        for spooling, in_memory, block in ((_JOURNAL, 1000, 700), (_EVENTS, 10, 8), (_ENDED, 10, 8)):
             patch.setattr(spooling, "in_memory", in_memory)
             patch.setattr(spooling, "block", block)
         patch.setattr(world, "_LONG_RUN", 8.0)
