@@ -9,34 +9,22 @@ bugs. Every third bug is kept out while the hunt is tuned, and the bar applies t
 
 from __future__ import annotations
 
-import gc
-import importlib
+import json
+import os
 import statistics
-import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
-from itertools import count
-from random import Random, SystemRandom
-from typing import Any
+import subprocess
+import sys
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 
 from bench.rows import Options, Row, against, row
 from cluster import compiled
-from cluster._hunt.drawing import catalogue_of, draw_in_theme, draw_move, end_of, stage_of
-from cluster._hunt.plan import Move
-from cluster._hunt.realizing import for_seed, realize
-from cluster.campaign.scenario_job import simulate_and_judge
 from cluster.errors import UsageError
-from cluster.scenario import files
-from cluster.scenario.model import Scenario
-from cluster.scenario.yaml_source import suggest
 
-CAPS = {"store": 30.0, "cluster": 120.0, "federation": 120.0}
-"""The CPU seconds after which a search gives up, for each shipped scenario of `capstan hunt`."""
+SYSTEMS = ("store", "cluster", "federation")
 KEPT_OUT, TUNING = "kept-out", "tuning"
-MIXED = "mixed"
-
-Method = Callable[[Scenario, int], Iterator[Scenario]]
-"""Yields the scenarios that a search plays, each with its seed, from a first seed on."""
+CAP = 120.0
+"""The CPU seconds after which a search gives up. A lower cap saves time, but hides how slow the slow searches are."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,105 +38,24 @@ class Search:
     """Violations that also occur without the bug, and so do not end the search."""
 
 
-# ── the methods ──────────────────────────────────────────────────────────────────────────────────────────────
-
-
-def hunt(scenario: Scenario, first: int) -> Iterator[Scenario]:
-    return (for_seed(scenario, seed) for seed in count(first))
-
-
-def fixed_plan(scenario: Scenario, first: int) -> Iterator[Scenario]:
-    """Repeats one timeline, which has each fault of the theme `mixed` once, except the ambushes.
-
-    The first seed draws its order and its settings, so that the baseline does not depend on one lucky or poor plan."""
-    assert scenario._nemesis is not None
-    fields = {**scenario._nemesis.fields, "without": ["ambush"]}
-    scenario = replace(scenario, _nemesis=replace(scenario._nemesis, fields=fields))
-    plan = draw_in_theme(scenario, MIXED, first)
-    assert plan is not None
-    catalogue, stage, rng = catalogue_of(scenario), stage_of(scenario, plan), Random(f"{first}/fixed")
-    faults = list(catalogue.themes[MIXED].faults)
-    rng.shuffle(faults)
-    lanes: list[list[Move]] = [[] for _ in plan.lanes]
-    ends = [0.0 for _ in lanes]
-    for fault in faults:
-        lane = ends.index(min(ends))
-        at = ends[lane] + rng.uniform(0, stage.seconds("nemesis.calm"))
-        if move := draw_move(catalogue, stage, {fault: 1.0}, at, rng):
-            lanes[lane].append(move)
-            ends[lane] = end_of(catalogue, stage, move)
-    fixed = realize(scenario, replace(plan, lanes=tuple(map(tuple, lanes)), first=None, start=0.0))
-    return (replace(fixed, seed=seed) for seed in count(first))
-
-
-# ── searching ────────────────────────────────────────────────────────────────────────────────────────────────
-
-
-def search(method: Method, scenario: Scenario, bug: Any, first: int, cap: float) -> Search:
-    """Counts the CPU of drawing, simulating and judging, but not that of confirming a finding."""
-    monkeypatch = importlib.import_module("pytest").MonkeyPatch
-    played, seconds, runs, false_alarms = method(scenario, first), 0.0, 0, 0
-    while seconds < cap:
-        with monkeypatch.context() as patch:
-            bug.install(patch)
-            began = time.process_time()
-            fixed = next(played)
-            is_violated = _is_violated(fixed)
-            seconds, runs = seconds + time.process_time() - began, runs + 1
-        if is_violated and not _is_violated(fixed):
-            return Search(seconds, runs, fixed.seed, false_alarms)
-        false_alarms += is_violated
-    return Search(seconds, runs, None, false_alarms)
-
-
-def _is_violated(scenario: Scenario) -> bool:
-    return simulate_and_judge(scenario, scenario.seed)[1].outcome == "violated"
-
-
-def kept_out(names: Sequence[str]) -> list[str]:
-    return sorted(names)[2::3]
-
-
-def choose_bugs(system: str, only: Sequence[str]) -> dict[str, Any]:
-    """Returns the planted bugs that `--only` names. Raises UsageError for a word that it does not know."""
-    if system == "store":
-        known: Mapping[str, Any] = importlib.import_module("tests.store.bugs").ALL
-        withheld = kept_out(list(known))
-    else:
-        zoo = importlib.import_module("tests.zoo.bugs").ALL
-        others = {name: bug for name, bug in zoo.items() if bug.component != "store"}
-        known = {name: bug for name, bug in others.items() if (bug.component == "federation") == (system != "cluster")}
-        withheld = kept_out(list(others))
-    words = [word for word in only if word != system] or [KEPT_OUT]
-    for word in words:
-        if word not in (KEPT_OUT, TUNING, *known):
-            text = f"{word!r} is no planted bug of a {system}"
-            raise UsageError(text, place="--only", remedy=suggest(word, [KEPT_OUT, TUNING, *known]))
-    return {name: known[name] for name in sorted(known) if {name, KEPT_OUT if name in withheld else TUNING} & {*words}}
-
-
 def run(options: Options) -> list[Row]:
-    compiled.require_plain()  # a planted bug patches the cores
-    system = next((word for word in options.only if word in CAPS), "store")
-    bugs, cap = choose_bugs(system, options.only), options.seconds or CAPS[system]
-    scenario = files.load(f"hunt/{system}")
-    _is_violated(for_seed(scenario, 0))  # imports and caches would count against the first search
-    gc.collect()
-    gc.freeze()
-    pairs: dict[str, list[tuple[Search, Search]]] = {name: [] for name in bugs}
-    try:
-        for _ in range(options.times(1)):
-            for name, bug in bugs.items():
-                first = SystemRandom().randrange(10**6, 10**9)
-                hunted, fixed = (search(method, scenario, bug, first, cap) for method in (hunt, fixed_plan))
-                pairs[name].append((hunted, fixed))
-    finally:
-        gc.unfreeze()
-    has_bar = system == "store" and set(options.only) <= {system, KEPT_OUT}
-    return rows_of(pairs, "the bugs kept out" if has_bar else "these bugs", cap)
+    system = next((word for word in options.only if word in SYSTEMS), "store")
+    words, cap = [word for word in options.only if word != system] or [KEPT_OUT], options.seconds or CAP
+    pairs = _measure(system, words, options.times(1), cap)
+    return rows_of(pairs, "the bugs kept out" if (system, words) == ("store", [KEPT_OUT]) else "these bugs", cap)
 
 
-# ── the rows ─────────────────────────────────────────────────────────────────────────────────────────────────
+def _measure(system: str, words: Sequence[str], rounds: int, cap: float) -> dict[str, list[tuple[Search, Search]]]:
+    """The searches run in a process of the tests, which own the bugs, and on plain Python, which they can patch."""
+    command = [sys.executable, "-m", "tests.zoo.timed_search", json.dumps([system, words, rounds, cap])]
+    environment = os.environ | {compiled.VARIABLE: compiled.PLAIN}
+    done = subprocess.run(command, cwd=compiled.ROOT, env=environment, stdout=subprocess.PIPE, text=True, check=False)
+    if done.returncode:
+        raise UsageError("the searches failed", place="bench hunt", remedy='they need `pip install ".[dev]"`')
+    answer = json.loads(done.stdout.splitlines()[-1])
+    if "refused" in answer:
+        raise UsageError(answer["refused"], place="--only", remedy=answer["remedy"])
+    return {name: [(Search(*a), Search(*b)) for a, b in each] for name, each in answer["searches"].items()}
 
 
 def rows_of(pairs: Mapping[str, Sequence[tuple[Search, Search]]], which: str, cap: float) -> list[Row]:

@@ -1,7 +1,7 @@
 """Measures how much of a cluster's behaviour a campaign has seen: the marks that it reached, and its abstract states.
 
 An abstract state is a mark, a pair of marks that followed each other on one host, or a mark with the kind of a fault
-that was in force. Runs that have no state of their own did nothing that these can tell apart from the other runs.
+that was in force. A run without a new state may still differ from all others in ways that these do not show.
 """
 
 from __future__ import annotations

@@ -6,33 +6,31 @@ from types import SimpleNamespace
 
 import pytest
 
-from bench import hunt
-from bench.hunt import Search, choose_bugs, fixed_plan, rows_of, search
+from bench.hunt import SYSTEMS, Search, rows_of
 from cluster.cli.main import main
-from cluster.errors import UsageError
 from cluster.scenario import files
 from tests.store.bugs import ALL
+from tests.zoo import timed_search
 from tests.zoo.bugs import ALL as ZOO
-
-pytestmark = pytest.mark.plain
+from tests.zoo.timed_search import choose_bugs, fixed_plan, measure, search
 
 
 def test_every_third_bug_is_kept_out_and_the_others_are_for_tuning():
-    assert list(choose_bugs("store", ())) == sorted(ALL)[2::3]
+    assert list(choose_bugs("store", ["kept-out"])) == sorted(ALL)[2::3]
     assert sorted([*choose_bugs("store", ["kept-out"]), *choose_bugs("store", ["tuning"])]) == sorted(ALL)
     others = sorted(name for name, bug in ZOO.items() if bug.component != "store")
-    of_federations = choose_bugs("federation", ["federation"])
-    assert sorted([*choose_bugs("cluster", ["cluster"]), *of_federations]) == others[2::3]
+    of_federations = choose_bugs("federation", ["kept-out"])
+    assert sorted([*choose_bugs("cluster", ["kept-out"]), *of_federations]) == others[2::3]
     assert {bug.component for bug in of_federations.values()} == {"federation"}
 
 
 def test_an_unknown_bug_is_refused_with_a_suggestion():
-    with pytest.raises(UsageError, match="'no-synk' is no planted bug of a store") as refused:
-        choose_bugs("store", ["no-synk"])
-    assert "no-sync" in refused.value.remedy
+    answer = measure("store", ["no-synk"], 1, 1.0)
+    assert answer["refused"] == "'no-synk' is no planted bug of a store"
+    assert "no-sync" in answer["remedy"]
 
 
-@pytest.mark.parametrize("system", hunt.CAPS)
+@pytest.mark.parametrize("system", SYSTEMS)
 def test_the_baseline_repeats_one_plan_without_ambushes_under_other_seeds(system):
     first, second = islice(fixed_plan(files.load(f"hunt/{system}"), 40), 2)
     assert (first.seed, second.seed) == (40, 41)
@@ -53,8 +51,8 @@ def searched(monkeypatch, with_bug, without_bug):
     def method(scenario, first):
         return (SimpleNamespace(seed=seed) for seed in count(first))
 
-    monkeypatch.setattr(hunt, "_is_violated", is_violated)
-    monkeypatch.setattr(hunt, "time", SimpleNamespace(process_time=lambda: state.now))
+    monkeypatch.setattr(timed_search, "_is_violated", is_violated)
+    monkeypatch.setattr(timed_search, "time", SimpleNamespace(process_time=lambda: state.now))
     return search(method, None, SimpleNamespace(install=lambda patch: patch.setattr(state, "violated", with_bug)), 0, 9)
 
 
@@ -76,8 +74,8 @@ def test_capped_searches_count_with_their_seconds_and_are_named():
     assert rows_of({"a": pairs["a"]}, "the bugs kept out", 30)[1].holds
 
 
-def test_the_command_measures_a_named_bug_without_a_bar(capsys, monkeypatch):
-    monkeypatch.setattr(hunt, "SystemRandom", lambda: SimpleNamespace(randrange=lambda low, high: low))
+@pytest.mark.proc
+def test_the_command_measures_a_named_bug_without_a_bar(capsys):
     assert main(["bench", "hunt", "--only", "answered-before-commit", "--seconds", "0.05", "-o", "json"]) == 0
     rows = json.loads(capsys.readouterr().out)
     assert [row["what"] for row in rows[:2]] == ["answered-before-commit", "CPU to find these bugs, sum"]

@@ -182,3 +182,5 @@ def test_the_command_runs_a_scenario_on_dask(tmp_path: Path) -> None:
         hunted = Shell(tmp_path).data("hunt", "drawn.yaml", "--seeds", "4", "--on", cluster.where)
     assert (data["outcomes"], data["determinism"]["twice"]) == ({"holds": 6}, 3)
     assert (hunted["outcome"], hunted["runs"], hunted["determinism"]["twice"]) == ("holds", 4, 1)
+    assert (data["coverage"]["runs"], hunted["coverage"]["runs"]) == (6, 4)
+    assert hunted["coverage"]["states"][-1]["states"] > 0

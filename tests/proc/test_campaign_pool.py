@@ -108,6 +108,8 @@ def test_the_command_prints_text_or_json(tmp_path: Path) -> None:
     assert "4 of 4 seeds: 4 holds" in out, err
     assert "kill: 4 strikes: 4 confirmed" in out
     assert "run twice, in other processes with another hash seed: the same to the byte" in out
+    assert "rare states were reached" in out
+    assert "With 4 runs it is too early to say" in out
     assert "\r" not in out + err
     status, out, _ = launch(tmp_path, "--seeds", "10:14", "--jobs", "1", "-o", "json").wait()
     data = json.loads(out)
