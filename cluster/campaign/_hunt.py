@@ -1,12 +1,11 @@
-"""A hunt: a campaign that takes its seeds from a source until a limit is reached, and groups what it finds by kind."""
+"""A hunt: a campaign that tries one seed after the other until a limit is reached, and groups what it finds by kind."""
 
 from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Protocol
 
 from cluster.campaign.campaign import Campaign
 from cluster.campaign.job import Task
@@ -16,33 +15,10 @@ from cluster.checkers._grounds import COULD_NOT_START
 
 _BATCH_SECONDS, _LARGEST_BATCH = 0.3, 8
 """Seeds are handed out in batches of about this much work. Larger ones would save talk, but would overrun the time
-limit and keep the latest results from the source."""
+limit."""
 _REPEAT_EVERY, _MOST_REPEATED = 50, 20
 _FALSE_STARTS = 3
 """A hunt gives up if so many runs have ended, and none of them could start."""
-
-
-class SeedSource(Protocol):
-    """Decides which seeds a hunt tries."""
-
-    def next(self) -> int | None:
-        """Returns a seed that it has not returned before, or None if there are no more."""
-
-    def add(self, result: Result) -> None:
-        """Takes the result of one of its seeds. Results come in any order."""
-
-
-class InOrder:
-    """A source that gives its seeds one after the other, whatever their results."""
-
-    def __init__(self, seeds: Iterable[int]) -> None:
-        self._seeds = iter(seeds)
-
-    def next(self) -> int | None:
-        return next(self._seeds, None)
-
-    def add(self, result: Result) -> None:
-        pass
 
 
 @dataclass(slots=True)
@@ -64,9 +40,9 @@ class Judgements:
 
 
 class Hunt(Campaign):
-    """`seeds` is the most that the source may give. No run begins after `seconds`, except to repeat an earlier one."""
+    """A search through `seeds`. No run begins after `seconds`, except to repeat an earlier one."""
 
-    def __init__(self, source: SeedSource, seeds: range, workers: int, seconds: float = math.inf) -> None:
+    def __init__(self, seeds: range, workers: int, seconds: float = math.inf) -> None:
         super().__init__(seeds, frozenset(), workers)
         self.findings: dict[str, Finding] = {}
         self.checks: dict[str, Judgements] = {}
@@ -74,7 +50,7 @@ class Hunt(Campaign):
         self.untested: list[Result] = []
         """The runs that could not start or were lost."""
         self.on_finding: Callable[[Finding], None] = lambda finding: None
-        self._source, self._seconds = source, seconds
+        self._seconds = seconds
         self._given = 0
         self._to_repeat: list[Result] = []
 
@@ -102,8 +78,7 @@ class Hunt(Campaign):
         size = min(_LARGEST_BATCH, max(1, int(_BATCH_SECONDS * tally.done / tally.cpu))) if tally.cpu else 1
         # One batch more than there are workers keeps them busy.
         while tally.seconds < self._seconds and not hopeless and self._open <= tally.workers * size:
-            wanted = range(min(size, len(tally.seeds) - self._given))
-            seeds = [seed for _ in wanted if (seed := self._source.next()) is not None]
+            seeds = tally.seeds[self._given : self._given + size]
             if not seeds:
                 break
             self._given += len(seeds)
@@ -117,7 +92,6 @@ class Hunt(Campaign):
         if self.statistics.done in range(0, _REPEAT_EVERY * _MOST_REPEATED, _REPEAT_EVERY) and result.digest:
             self._to_repeat.append(result)
         super()._first(executor, result)
-        self._source.add(result)
         self.themes.update([result.theme] if result.theme else [])
         for name in dict.fromkeys((*result.judged, *result.unjudged)):
             counts = self.checks.setdefault(name, Judgements())

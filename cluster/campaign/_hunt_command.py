@@ -14,7 +14,7 @@ from typing import Any
 
 from cluster._hunt.realizing import for_seed, validate
 from cluster.campaign import artifacts, command
-from cluster.campaign._hunt import Finding, Hunt, InOrder
+from cluster.campaign._hunt import Finding, Hunt
 from cluster.campaign.command import INTERRUPTED, CampaignOptions
 from cluster.campaign.pool import Executor
 from cluster.campaign.progress import ProgressPrinter, determinism, elapsed_text
@@ -53,7 +53,7 @@ def run(scenario: Scenario, options: HuntOptions) -> int:
     except UsageError as error:
         remedy = "a hunt is simulated: change that, or play single seeds with `run --world proc --seed N`"
         raise UsageError(error.args[0], place=order.file, remedy=remedy) from None
-    hunt = Hunt(InOrder(order.seeds), order.seeds, order.jobs, options.seconds)
+    hunt = Hunt(order.seeds, order.jobs, options.seconds)
     printer = _Printer(hunt, options)
     hunt.on_finding, hunt.on_failure, hunt.on_tick = printer.finding, printer.note_guesses, printer.bar
     shrunk: dict[str, Any] = {}

@@ -7,7 +7,7 @@ import pytest
 
 from cluster._hunt.realizing import for_seed
 from cluster.campaign import _hunt_command, scenario_job
-from cluster.campaign._hunt import Hunt, InOrder
+from cluster.campaign._hunt import Hunt
 from cluster.campaign.command import CampaignOptions
 from cluster.campaign.job import Task, run_task
 from cluster.campaign.result import Result
@@ -37,8 +37,8 @@ def violates(seed, *kinds):
     return holds(seed, outcome="violated", failed=kinds, findings=kinds)
 
 
-def hunted(result_of, seeds=range(20), source=None, **more):
-    hunt = Hunt(source or InOrder(seeds), seeds, 1, **more)
+def hunted(result_of, seeds=range(20), **more):
+    hunt = Hunt(seeds, 1, **more)
     hunt.run(Here(lambda task: (result_of(task.seed), ())))
     return hunt
 
@@ -82,21 +82,6 @@ def test_ctrl_c_keeps_what_was_found():
 
     hunt = hunted(result_of)
     assert (hunt.statistics.interrupted, hunt.findings["a"].runs) == (True, 4)
-
-
-def test_the_source_sees_results_before_it_gives_further_seeds():
-    class Following:
-        def __init__(self):
-            self.waiting = [1]
-
-        def next(self):
-            return self.waiting.pop() if self.waiting else None
-
-        def add(self, result):
-            self.waiting += [2 * result.seed] if result.seed < 8 else []
-
-    hunt = hunted(lambda seed: violates(seed, str(seed)), source=Following())
-    assert list(hunt.findings) == ["1", "2", "4", "8"]
 
 
 def test_a_run_that_raises_is_a_finding():
@@ -152,7 +137,7 @@ def test_a_guess_about_the_users_image_is_said_at_once(capsys):
     given = scenario(text + "nemesis: {themes: [one-at-a-time], without: [worker-lost, drained], for: 1s}\nsettle: 0s")
     result = scenario_job.summarize_run(*scenario_job.simulate_and_judge(given, 0))
     options = _hunt_command.HuntOptions(CampaignOptions("x.yaml", range(1), 1), 1.0, 0.0, None)
-    _hunt_command._Printer(Hunt(InOrder([]), range(1), 1), options).note_guesses(result)
+    _hunt_command._Printer(Hunt(range(1), 1), options).note_guesses(result)
     assert "--stand-in mine:1 accepts that" in capsys.readouterr().out
     assert "availability" in result.unjudged
 
