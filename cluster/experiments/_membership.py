@@ -81,6 +81,7 @@ async def add_member(
             await context._save()
         if known.state != "running":
             await context.world.restart(member)
+    context._joining.add(member)
     try:
         if not learner:
             await admin.join(member, within=within, instead_of=instead_of)
@@ -90,6 +91,8 @@ async def add_member(
         if known is None and error.definite and not (await admin.members()).role(member):
             await discard_member(context, member)
         raise
+    finally:
+        context._joining.discard(member)
     if instead_of:
         await discard_member(context, instead_of)
 

@@ -139,6 +139,8 @@ class RunContext:
     """By kind: the revision of the run's latest own write. Conditions are not judged on an older view."""
     _switched_off: set[str] = field(default_factory=set)
     """Machines without power. The clients on them do not run."""
+    _joining: set[Address] = field(default_factory=set)
+    """New members of the store that an action is still adding."""
     _holds: Holds = field(default_factory=Holds)
     _on_power: list[Callable[[], None]] = field(default_factory=list)
     _member_contexts: dict[str, RunContext] = field(default_factory=dict)

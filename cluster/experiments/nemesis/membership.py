@@ -85,6 +85,9 @@ def _check_members(act: ActionContext, hosts: Sequence[str]) -> None:
     other = next((host for host in hosts if host not in act.context.members), "")
     if other:
         raise act.usage_error(f"{other} is not a member of the store", f"one of {join_names(act.context.members)}")
+    # If it were removed now, `grow` might take that for a lost request, and add it again without its process.
+    if joining := next((host for host in hosts if host in act.context._joining), ""):
+        raise act.usage_error(f"{joining} is still joining the store", "a later time, or another member")
 
 
 async def move_leader(act: ActionContext) -> ActionResult:

@@ -85,6 +85,13 @@ def test_a_majority_keeps_its_disks(second, error):
     assert verdict.outcome == "unknown"
 
 
+def test_a_member_is_not_removed_while_it_joins():
+    run, _ = play("kill: leader:store, for: 1s", "grow: 1", "shrink: store-3, after: 20ms")
+    errors = {strike.action: strike.error for strike in run.strikes}
+    assert "store-3 is still joining" in errors["shrink"]
+    assert (errors["grow"], run.finals["inspection"]["broken"]) == ("", {})
+
+
 def test_writes_are_refused_under_the_alarm():
     run, verdict = play("alarm: {}, for: 1s")
     (strike,) = run.strikes
