@@ -191,6 +191,7 @@ _NOT_IN_LAB_RAFT = (
     "snapshot_bytes",
     "snapshot_chunk_bytes",
     "snapshot_entries",
+    "snapshot_share",
 )
 _ETCD_OPTIONS = ("heartbeat", "election", "snapshot_entries", "quota_bytes", "max_request_bytes")
 """The options of the store's members that etcd has too."""
