@@ -50,6 +50,7 @@ def unready_endpoints_served(patch: Patch) -> None:
         return right({**entry, "conditions": {}}, port)
 
     patch.setattr(table, "_states", states)
+    patch.setattr(table, "_is_ready", lambda entry: True)
 
 
 @planted(
