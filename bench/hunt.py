@@ -1,4 +1,4 @@
-"""CPU seconds until a planted bug is found: by a hunt, and by a campaign that repeats one plan of mixed faults.
+"""Measures the CPU until a planted bug is found, by a hunt and by a campaign that repeats one plan of mixed faults.
 
 Both get the same fresh seeds, clients and checks, and take turns bug by bug. A search ends at its first violation, or
 after `--seconds` of CPU. Such a capped search counts with the seconds that it has spent, although it needs more.
@@ -59,7 +59,7 @@ def _measure(system: str, words: Sequence[str], rounds: int, cap: float) -> dict
 
 
 def rows_of(pairs: Mapping[str, Sequence[tuple[Search, Search]]], which: str, cap: float) -> list[Row]:
-    """`pairs` has for each bug and round the hunt's search and the fixed plan's. A bug counts with its mean."""
+    """Returns the rows for the searches of the hunt and of the fixed plan. A bug counts with its mean over rounds."""
     rows = [_row_of_bug(name, rounds) for name, rounds in pairs.items()]
     hunts, fixed = zip(*(pair for rounds in pairs.values() for pair in rounds), strict=True)
     capped = f"{_capped(hunts)} of {len(hunts)} hunts and {_capped(fixed)} fixed plans gave up after {cap:g} s"

@@ -87,7 +87,7 @@ class _Group(NamedTuple):
 
 
 class _Block(NamedTuple):
-    """`order` holds the number of each item's group. A selection has only some of the groups that it names."""
+    """A stretch of items in the file. `order` has each item's group, and a selection keeps only some of the groups."""
 
     start: int
     order: _Extent

@@ -157,7 +157,7 @@ def _entry(entry: Entry) -> Entries:
 
 
 def _ambush(way: str, doc: str, seconds: float, *, three: bool = False) -> dict[str, Fault]:
-    """`seconds` is about as long as it takes. With `three` it needs a store of three voters."""
+    """Returns the fault of an ambush that takes about `seconds`. With `three` it needs a store of three voters."""
 
     def entries(rng: Random, stage: Stage) -> list[Entry]:
         masters = stage["cluster.masters"]

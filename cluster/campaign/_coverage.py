@@ -22,7 +22,7 @@ from cluster.history.run import Run
 AFTERMATH = 1.0
 """A mark counts for a fault until this many seconds after the fault's end, since many effects show at healing."""
 TOO_FEW = 20
-"""With fewer runs than this a campaign gives no advice."""
+"""A campaign gives advice only after this many runs."""
 POINTS = 5
 """The growth of the states is reported at this many numbers of runs, each twice the one before."""
 

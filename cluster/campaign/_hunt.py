@@ -32,7 +32,7 @@ class Finding:
 
 @dataclass(slots=True)
 class Judgements:
-    """How often one check was asked for, and how often it came to a judgement. `why_not` is one run's reason."""
+    """Counts the runs that asked for a check, and those that it judged. `why_not` says why it did not judge one."""
 
     asked: int = 0
     judged: int = 0
@@ -63,7 +63,7 @@ class Hunt(Campaign):
 
     @property
     def doubt(self) -> str:
-        """Why finding nothing shows nothing, or "" if it does show something."""
+        """The reason why a hunt without findings is no evidence, or "" if it is."""
         if self.statistics.interrupted or not self.statistics.done:
             return "the hunt was interrupted"
         if self.untested:

@@ -33,8 +33,9 @@ _STATUS = {"holds": 0, "violated": 1, "unknown": 2}
 
 @dataclass(frozen=True, slots=True)
 class HuntOptions:
-    """`seconds` limits the search, and `shrink_seconds` the shrinking of each finding. `new_folder` makes a folder for
-    the findings if `campaign.out` names none."""
+    """The options of a hunt. `seconds` limits the search, and `shrink_seconds` the shrinking of each finding.
+
+    `new_folder` makes a folder for the findings if `campaign.out` names none."""
 
     campaign: CampaignOptions
     seconds: float

@@ -84,8 +84,9 @@ class Shrinker:
         return self.runs >= self.limit or time.monotonic() >= self._deadline
 
     def shrink(self, failing: FailingCase, run: Run | None) -> ShrinkResult:
-        """`run`: what it recorded, or None for a scenario that a nemesis drew, whose times are fixed already.
-        KeyboardInterrupt ends it early, with the smallest so far."""
+        """Returns the smallest failing case, or after a KeyboardInterrupt the smallest so far.
+
+        `run` is the case's record, or None for a scenario that a nemesis drew, whose times are fixed already."""
         self._best, self._drawn = failing, run is None
         self._deadline = time.monotonic() + self.seconds
         pinned = False

@@ -1,4 +1,4 @@
-"""hunt: search the seeds of a scenario's nemesis for runs that break a promise."""
+"""The command `hunt`, which searches the seeds of a scenario's nemesis for runs that break a promise."""
 
 from __future__ import annotations
 

@@ -30,7 +30,7 @@ Callback = Callable[[Object | None, Object | None], None]
 IndexFunc = Callable[[Object], Iterable[Hashable]]
 """The values under which an object is found. The function is the index's name too: define it once."""
 _SHARE_FROM = 200
-"""With fewer objects of a kind, the memory that sharing saves is not worth its time."""
+"""Objects share their equal parts from this many of a kind on. Below it, the saved memory is not worth the time."""
 
 
 def is_removed(obj: Object) -> bool:

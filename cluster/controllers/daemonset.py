@@ -43,7 +43,7 @@ class FailedPodBackoff:
 
 @dataclass(slots=True)
 class _Memory(FailedPodBackoff):
-    """`censuses` has those of the sets that this manager has reconciled, by uid. They are kept only if `observed`."""
+    """The controller's memory. If `observed` is set, it keeps a census of each reconciled DaemonSet, by its uid."""
 
     censuses: dict[str, Census] = field(default_factory=dict)
     observed: bool = False

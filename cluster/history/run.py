@@ -236,7 +236,7 @@ class Run:
     """The members of a federation, by name. The fields above are then the hub's, but the journal, the faults and the
     operations are those of all clusters."""
     marks: _Marks = field(default_factory=_Marks, compare=False)
-    """Only campaigns use the marks, so a run's folder does not keep them."""
+    """The rare states that the run reached. Only campaigns use them, so a run's folder does not keep them."""
 
     def __repr__(self) -> str:
         """Returns a short text, because `asyncio.run` of Python 3.11 formats its result twice and discards that."""

@@ -31,8 +31,9 @@ VIOLATIONS_FIRST = 10.0
 
 @dataclass(frozen=True, slots=True)
 class Excerpt:
-    """`traffic` counts all messages, and `renewals` are those that the clocks of a failover may need.
+    """The messages that a report needs of a run.
 
+    `traffic` counts all messages, and `renewals` are those that the clocks of a failover may need.
     `drawn` can be read once. It has the `length` messages of the `periods`, or all messages if there is no period."""
 
     traffic: Traffic
@@ -53,7 +54,7 @@ class _Part(NamedTuple):
 
 
 def excerpt_of(run: Run, most: int = 0, violations: Sequence[float] = (), faults: Sequence[float] = ()) -> Excerpt:
-    """Of a long simulated run, `most` messages are drawn at most. They are those closest to the given times."""
+    """Returns a run's messages. For a long simulated run, only the `most` closest to the given times are drawn."""
     if not isinstance(run.records, Spool) or run.meta.world != "sim":
         messages = match_messages(run.records)
         return Excerpt(traffic(messages, run.operations), messages, messages, sum(not m.copy for m in messages))

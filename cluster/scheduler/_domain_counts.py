@@ -127,7 +127,7 @@ class QueryCounts:
 
 
 class TermCounts:
-    """For each distinct term of the pods on nodes, how often it occurs in each domain."""
+    """Counts how often each distinct term of the pods on nodes occurs in each domain."""
 
     def __init__(self) -> None:
         self._domains: dict[Term, dict[str, int]] = {}

@@ -24,7 +24,7 @@ Domain = tuple[str, str]
 
 @dataclass(slots=True)
 class Constraints:
-    """What the pods on all nodes mean for one pod, until the snapshot changes."""
+    """The constraints that the pods on all nodes put on one pod. They hold until the snapshot changes."""
 
     spreads: list[Spread]
     affinity_counts: list[tuple[str, dict[str, int]]]

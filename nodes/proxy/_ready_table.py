@@ -33,9 +33,9 @@ _ABSENT = _Service()
 class ReadyTable:
     def __init__(self) -> None:
         self.revisions = dict.fromkeys(KINDS, 0)
-        """For each kind, the revision up to which the table has all changes; 0 before the first list."""
+        """Maps each kind to the revision up to which the table has all changes, or to 0 before the first list."""
         self.changed_at = dict(self.revisions)
-        """The same without the progress that bookmarks report."""
+        """Maps each kind to the revision of its last change. Bookmarks do not advance it."""
         self.on_change: Callable[[str, list[str]], None] = lambda service, before: None
         """It is called with a Service whose ready addresses have changed, and with the earlier ones."""
         self._services: ChainMap[str, _Service] = ChainMap()

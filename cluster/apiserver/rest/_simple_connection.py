@@ -24,12 +24,12 @@ BODY_WAIT = 0.1
 """Seconds to wait for the rest of a body, which some clients send apart from its head. Then aiohttp waits for it."""
 
 Outcome = HttpAnswer | Exception
-"""What the handlers have made of a request."""
+"""The handlers' answer to a request, or the error that they raised."""
 
 
 @dataclass(slots=True)
 class SimpleServer:
-    """What the simple connections of one server share.
+    """The state that the simple connections of one server share.
 
     `general` makes aiohttp's protocol, which is to answer its first request with the given outcome if there is one. A
     connection is closed after `first_timeout` seconds without any request, or `idle_timeout` after its last answer."""

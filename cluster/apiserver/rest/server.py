@@ -107,7 +107,7 @@ class _ConnectionHandler(web.RequestHandler):
     __slots__ = ("_body", "_head_bytes", "header_timer", "outcome", "stream", "user")
 
     outcome: Outcome | None
-    """What the handlers have made of the first request, if a simple connection has read it already."""
+    """The outcome of the first request, if a simple connection has read and handled it already."""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         super().connection_made(transport)

@@ -83,7 +83,7 @@ class Inspector:
         self._is_founded = False
         self._leaders: dict[int, tuple[str, int]] = {}
         self._logged: dict[tuple[int, int], tuple[int | None, Entry]] = {}
-        """For each index and term, the term of the previous entry and the entry. They are equal in all logs."""
+        """Maps an index and a term to the previous entry's term and the entry, which must be equal in all logs."""
         self._applied: dict[int, _Applied] = {}
         self._awaited: dict[str, list[asyncio.Future[tuple[str, str]]]] = {}
 
@@ -176,7 +176,7 @@ class Inspector:
             before = entry.term
 
     def on_applied(self, member: InspectedMember, index: int, revision: int, committed: Sequence[Entry]) -> None:
-        """`index` and `revision` are those that the member had before it applied the entries."""
+        """Checks entries that a member has applied. `index` and `revision` are those that it had before."""
         name = member.host.name
         for expected, entry in enumerate(committed, index + 1):
             if entry.index != expected:

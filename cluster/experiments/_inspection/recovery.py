@@ -20,7 +20,7 @@ WRITABLE_WITHIN, WRITABLE_TIMEOUTS = 6.0, 7.5
 CAUGHT_UP_WITHIN = 20.0
 """Seconds within which leases have to end, and members and watchers to catch up."""
 BUSY_FOR = 2.0
-"""After so many of those seconds the clients stop, since they would only make a failing run costly."""
+"""The clients stop this many seconds into the recovery, since they would only make a failing run costly."""
 POLL_INTERVAL = 0.05
 KEY = b"/inspected/healed"
 

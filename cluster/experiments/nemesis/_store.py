@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 RETRY_INTERVAL = 0.1
 TAKE_IN_WITHIN = 5.0
-"""If other faults keep a member with a new disk out of the store for so many seconds, it is taken in after healing."""
+"""A member with a new disk is taken in only after healing if other faults keep it out for this many seconds."""
 FLIPPED_SYNCS = 0.3
 """The share of syncs in which a failing disk flips a bit."""
 
@@ -56,7 +56,7 @@ async def alarm(act: ActionContext) -> ActionResult:
 
 
 async def lose_disk(act: ActionContext) -> ActionResult:
-    """Only one disk is lost at a time, and only of three or more voters, because a majority has to keep its data."""
+    """Replaces a member's disk. It takes one at a time, and of three or more voters, so a majority keeps its data."""
     inspector, targets, flips = inspector_of(act), await act.targets("hosts"), act.arg("way") == "flip"
     _check_members(act, targets)
     if len(targets) != 1:

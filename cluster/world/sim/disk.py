@@ -27,7 +27,7 @@ class SimFile:
     reserved: int = 0
     """After a crash there are zeros up to here."""
     _shelves: tuple[bytes, ...] = ()
-    """In a long run these hold the beginning of the file, compressed. The fields above describe only the rest then."""
+    """The compressed beginning of the file, in a long run. The fields above then describe only the rest."""
 
     def _start(self) -> int:
         """Returns the position in the file at which `data` begins."""

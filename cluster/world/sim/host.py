@@ -137,7 +137,7 @@ class SimNetwork:
         self._keep = keep
         self._digest = Digest()
         self._digested = 0
-        """How many of `_recent` are in the digest."""
+        """The number of records in `_recent` that are in the digest."""
         self._housekeeping: Callable[[], None] = lambda: None
         """It is called now and then, while no host has its turn."""
         loop.carry = self._arrive

@@ -56,7 +56,7 @@ class SimWorld:
         self.network.kill = self._killed_by
         self.network._housekeeping = self._save_memory
         self._spill_more: Callable[[], None] = lambda: None
-        """In a long run it is called now and then, so that the scenario can move its own records out of memory."""
+        """A long run calls this now and then, so that the scenario can move its own records out of memory."""
         self.network.schedule = parse_schedule(schedule, seed)
         self.tolerate_exits = tolerate_exits
         self.exits: dict[Address, BaseException] = {}

@@ -1,4 +1,4 @@
-"""What commands print of a large cluster."""
+"""Commands sum up what they print of a large cluster."""
 
 from pathlib import Path
 from random import Random

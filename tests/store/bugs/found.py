@@ -1,4 +1,4 @@
-"""For each planted bug: the rule that it breaks, a seed of `capstan hunt store` that shows it, and the faults and
+"""Lists for each planted bug the rule that it breaks, a seed of `capstan hunt store` that shows it, and the faults and
 settings that it needs.
 
 A seed goes stale when the store sends its messages in another order, or when the themes change. The test then tries
