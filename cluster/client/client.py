@@ -35,6 +35,7 @@ FAILOVER_REASONS = frozenset({"Timeout", "StreamBroken", "ServiceUnavailable"})
 MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0
 """Seconds between rounds of attempts."""
 BACKOFF = Backoff(MIN_BACKOFF, MAX_BACKOFF)
+_MAX_LIST_RESTARTS = 2
 
 
 class ListOptions(TypedDict, total=False):
@@ -305,11 +306,19 @@ class Client:
         return answer
 
     async def _read_whole(self, kind: str, verb: str, parts: Sequence[str], **body: Any) -> Object:
-        """Reads a list that may be too long for one message, and joins the `parts` of the answers."""
-        answer = await self._read(kind, verb, **body)
+        """Reads a list that may be too long for one message, and joins the `parts` of the answers.
+
+        It begins again if the list's revision expires on the way, as after a failover to a restarted apiserver."""
+        answer, restarts = await self._read(kind, verb, **body), 0
         while not body["limit"] and (token := answer["metadata"].get("continue")):
-            more = await self._read(kind, verb, **{**body, "continue": token})
-            answer = more | {part: answer[part] + more[part] for part in parts}
+            try:
+                more = await self._read(kind, verb, **{**body, "continue": token})
+            except StatusError as error:
+                if error.reason != "Expired" or restarts == _MAX_LIST_RESTARTS:
+                    raise
+                answer, restarts = await self._read(kind, verb, **body), restarts + 1
+            else:
+                answer = more | {part: answer[part] + more[part] for part in parts}
         return answer
 
     async def _write(self, kind: str, verb: str, **body: Any) -> Object:

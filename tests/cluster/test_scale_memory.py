@@ -9,20 +9,25 @@ import pytest
 
 from cluster.api import meta, views
 from cluster.api.selectors import parse_field_selector, parse_label_selector
+from cluster.apiserver.errors import page_expired
+from cluster.apiserver.offload import Offload
 from cluster.apiserver.registry import reads
+from cluster.apiserver.rest.http_messages import HttpRequest
+from cluster.apiserver.rest.serialization.negotiation import YAML
 from cluster.apiserver.storage import watch_cache
 from cluster.apiserver.storage.watch_cache import Selection, StoreEvent, WatchCache
 from cluster.client import cache as client_cache
 from cluster.client.cache import Cache, Scope
 from cluster.config import PROFILES, ClusterSpec
 from cluster.controllers import manager
-from cluster.errors import UsageError
+from cluster.errors import StatusError, UsageError
 from cluster.scheduler import component as scheduler
 from cluster.topology import ClusterPaths, master_hosts, worker_hosts
 from cluster.wire import pack, unpack
 from cluster.world.interface import eventually
 from cluster.world.journal import SEND
 from tests.cluster.apiserver.cluster import TIMING, deployment, pod, simulate
+from tests.cluster.apiserver.rest.counter import ADMIN, standing
 from tests.cluster.controllers.test_manager import Scene, _rollout
 from tests.cluster.scheduler.objects import node
 from tests.nodes.kubelet.test_component import play
@@ -107,6 +112,57 @@ def test_a_list_that_is_too_long_for_one_message_arrives_whole(monkeypatch):
         assert (await client.list("Pod", limit=5))["items"] == made[:5]
 
     simulate(scenario)
+
+
+def test_a_list_in_several_messages_begins_again_if_its_revision_has_expired(monkeypatch):
+    async def scenario(cluster):
+        client = await cluster.client()
+        made = [await client.create(pod(f"web-{i}")) for i in range(5)]
+        monkeypatch.setattr(reads, "_MESSAGE_BYTES", 2 * len(pack(made[0])))
+        read, expirations = client._read, 1
+
+        async def expiring(*args, **body):
+            nonlocal expirations
+            if body["continue"] and expirations:
+                expirations -= 1
+                raise page_expired()
+            return await read(*args, **body)
+
+        monkeypatch.setattr(client, "_read", expiring)
+        assert (await client.list("Pod"))["items"] == made
+        expirations = 100
+        with pytest.raises(StatusError, match="too old"):
+            await client.list("Pod")
+
+    simulate(scenario)
+
+
+def test_the_thread_for_large_objects_decodes_nothing_in_the_cache(monkeypatch):
+    """Decoding one object drops another, which the loop may be reading at that moment."""
+    is_offloaded, decoded = False, []
+
+    async def run(offload, size, work, *args):
+        nonlocal is_offloaded
+        is_offloaded = True
+        try:
+            return work(*args)
+        finally:
+            is_offloaded = False
+
+    async def story(counter):
+        for name in ("a", "b"):
+            await counter.client.create(node(name))
+            await counter.client.create(pod(name))
+        as_yaml = HttpRequest("GET", "/api/v1/namespaces/default/pods/a", {}, {"accept": YAML}, user=ADMIN)
+        assert b"name: a" in (await counter.handlers.handle(as_yaml)).body
+        assert views.pod_node(await counter.client.bind("default", "a", "a", "")) == "a"
+
+    monkeypatch.setattr(watch_cache, "_DECODED", 1)
+    monkeypatch.setattr(watch_cache, "unpack", lambda data: decoded.append(is_offloaded) or unpack(data))
+    monkeypatch.setattr(Offload, "run", run)
+    standing(story)
+    assert decoded
+    assert not any(decoded), decoded
 
 
 def test_the_pods_of_a_large_cache_share_their_equal_parts_and_keep_their_values():

@@ -200,13 +200,15 @@ class WriteVerbs:
         node, uid, now = call.args.text("node"), call.args.text("uid"), self._host.clock.now()
         key, given = call.args.key(kind), dict_or_empty(call.args.any("metadata"))
         passed_on = subresources._binding_metadata(kind, given) if given else {}
+        stored = self._cache.get("Node", node)
+        target = stored.obj if stored else None  # not in `change`, which may run beside the loop
 
         def change(old: Object) -> PreparedWrite:
             strategy.check_preconditions(kind, old, "", str(given.get("resourceVersion") or ""))
-            bound, target = subresources.bind(kind, old, node=node, uid=uid, now=now), self._cache.get("Node", node)
+            bound = subresources.bind(kind, old, node=node, uid=uid, now=now)
             for name, more in passed_on.items():
                 bound = subresources._with_metadata(bound, name, more)
-            return bound if target is None else subresources.with_topology_labels(bound, target.obj)
+            return bound if target is None else subresources.with_topology_labels(bound, target)
 
         return await self._modify(kind, key, call, change, operation=(CREATE, "binding"))
 

@@ -43,7 +43,12 @@ def read_request(data: bytes, user: UserInfo, address: str) -> tuple[HttpRequest
     Requests share their headers and queries, which must not be changed."""
     end = data.find(b"\r\n\r\n", 0, MAX_HEAD)
     line = _REQUEST_LINE.match(data) if end > 0 else None
-    if line is None or (found := _read_headers(data[line.end() : end])) is None:
+    if line is None:
+        return None
+    block = data[line.end() : end]
+    has_token = b"authorization" in block.lower()  # it must not stay in the cache
+    found = _read_headers.__wrapped__(block) if has_token else _read_headers(block)
+    if found is None:
         return None
     method, uri, path, text = line.groups()
     query, values = _read_query(text) if text else _NO_QUERY

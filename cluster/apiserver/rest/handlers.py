@@ -285,7 +285,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         if media.media_type != negotiation.YAML:  # JSON is quick, and is kept
             return HttpResponse(200, responses.stored_body(kind, media, stored, now, self._include), media.media_type)
         body = await self._server.offload.run(
-            stored.size, responses.stored_body, kind, media, stored, now, self._include
+            stored.size, responses.object_body, kind, media, stored.obj, now, self._include
         )
         return self._response(200, body)
 

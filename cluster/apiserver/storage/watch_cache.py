@@ -55,6 +55,7 @@ class VersionedObject:
 
     @property
     def obj(self) -> Object:
+        """The decoded object. Only the loop's thread may read this, because decoding one object drops another."""
         obj = self._obj
         if obj is None:
             assert self._recent is not None

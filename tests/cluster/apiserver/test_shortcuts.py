@@ -10,8 +10,10 @@ from cluster.api.kinds import KINDS
 from cluster.api.wire._empty_values import without_empty
 from cluster.apiserver._deadlines import Deadlines
 from cluster.apiserver.arguments import Arguments
+from cluster.apiserver.auth.attributes import ANONYMOUS
 from cluster.apiserver.call import Call
 from cluster.apiserver.registry import field_manager
+from cluster.apiserver.rest import _simple_http
 from cluster.apiserver.rest.http_messages import HttpRequest
 from cluster.apiserver.rest.request_info import parse_path
 from cluster.apiserver.rest.request_metrics import InstrumentedHandlers, RequestMetrics, labels_of
@@ -72,3 +74,14 @@ def test_a_schema_without_an_end_is_an_error_and_no_crash_of_compiled_code():
         schema = {"not": schema}
     with pytest.raises(RecursionError):
         without_empty(schema, "apiextensions.JSONSchemaProps")
+
+
+@pytest.mark.parametrize(
+    "line", ["Authorization: Bearer secret", "Sec-WebSocket-Protocol: base64url.bearer.authorization.k8s.io.c2VjcmV0"]
+)
+def test_headers_with_a_token_are_read_but_not_remembered(line):
+    _simple_http._read_headers.cache_clear()
+    request, _ = _simple_http.read_request(f"GET /api HTTP/1.1\r\nHost: a\r\n{line}\r\n\r\n".encode(), ANONYMOUS, "")
+    name, value = line.split(": ")
+    assert request.headers == {"host": "a", name.lower(): value}
+    assert _simple_http._read_headers.cache_info().currsize == 0
