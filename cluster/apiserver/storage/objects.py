@@ -158,8 +158,13 @@ class ObjectStorage:
         unchanged = Compare(kv.key, "mod", "=", kv.mod_revision)
         return (await self.store.txn([unchanged], [Delete(kv.key)], [], timeout=timeout)).succeeded
 
-    async def load(self, timeout: float) -> tuple[int, Iterator[StoreEvent]]:
-        """Returns a revision and all objects as of that, linearizable. Each object is decoded when it is taken."""
+    async def load(self, timeout: float) -> tuple[int, list[StoreEvent]]:
+        """Returns a revision and all objects as of that, linearizable."""
+        revision, objects = await self._load_lazily(timeout)
+        return revision, list(objects)
+
+    async def _load_lazily(self, timeout: float) -> tuple[int, Iterator[StoreEvent]]:
+        """Does what `load` does, but decodes each object only when it is taken."""
         start, end = REGISTRY, prefix_end(REGISTRY)
         revision, kvs = 0, list[KeyValue]()
         try:
