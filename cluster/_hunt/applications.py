@@ -6,6 +6,8 @@ from collections.abc import Iterator, Sequence
 from random import Random
 from typing import Any
 
+from cluster._hunt.catalogue import Entry, Stage
+
 Object = dict[str, Any]
 _POLICIES = "policy.karmada.io/v1alpha1"
 
@@ -37,6 +39,13 @@ def _service(name: str, **spec: Any) -> Object:
 def _claim(storage: str) -> Object:
     size = {"requests": {"storage": "1Gi"}}
     return {"storageClassName": storage, "accessModes": ["ReadWriteOnce"], "resources": size}
+
+
+def closing(stage: Stage) -> list[Entry]:
+    """Returns the entries that wait, after healing, for the Job `sums` and for answers to the drawn clients."""
+    awaited = ["job sums is complete"] if stage.allows("apply") else []
+    awaited += [] if stage.has("workloads") else ["operations answering >= 2"]
+    return [{"await": condition, "within": 120} for condition in awaited]
 
 
 # ── one cluster ──

@@ -6,7 +6,7 @@ All of it is written as in a scenario file, as plain data. Times are numbers of 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from random import Random
 from typing import Any
 
@@ -51,6 +51,14 @@ class Stage:
         if (value := self.get(path)) is not None:
             return value
         return CLUSTER[path.removeprefix("cluster.")].default
+
+    def allows(self, *names: str) -> bool:
+        """Returns whether `without` has none of these faults and actions."""
+        return not any(name in self.get("nemesis.without", ()) for name in names)
+
+    def adds_checks(self) -> bool:
+        """Returns whether a plan gets the checks that fit it."""
+        return bool(self.get("nemesis.addChecks", not self.get("checks")))
 
     def seconds(self, path: str) -> float:
         """Returns a duration, which the file may have written as "1m30s"."""
@@ -100,6 +108,16 @@ class Theme:
 
 
 @dataclass(frozen=True, slots=True)
+class Scope:
+    """The limits of a hunt on the user's objects, which follow from the file alone."""
+
+    notes: Sequence[str] = ()
+    """Sentences on what no run will look at, each with a remedy."""
+    due: Mapping[str, str] = field(default_factory=dict)
+    """Maps the checks without which the hunt does not hold to the reason why no plan may have had them."""
+
+
+@dataclass(frozen=True, slots=True)
 class Catalogue:
     """The themes of stores, of clusters or of federations."""
 
@@ -113,6 +131,10 @@ class Catalogue:
     after all faults are healed. "rest" is the least time between two moves of a lane."""
     checks: Callable[[Stage, Sequence[Entry]], Sequence[str | Entry]]
     """Returns the checks that fit a stage with these drawn entries."""
+    scope: Callable[[Stage], Scope] = lambda stage: Scope()
+    """Returns the limits of a hunt, for a stage that has only the file."""
+    opening_faults: Mapping[str, str] = field(default_factory=dict)
+    """Maps the actions of "opening" that are faults to a sentence about each."""
 
 
 def lasting(doc: str, seconds: tuple[float, float], entries: Callable[[Random, Stage], Sequence[Entry]]) -> Fault:

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from random import Random
 from typing import Any
 
-from cluster._hunt import applications, edits
-from cluster._hunt.catalogue import Catalogue, Entry, Fault, Stage, Theme, action_of, lasting, walk
-from cluster._hunt.edits import Object, field, objects
-from cluster.api.meta import dict_or_empty, list_or_empty, name_of
+from cluster._hunt import applications, edits, services
+from cluster._hunt.catalogue import Catalogue, Entry, Fault, Scope, Stage, Theme, action_of, lasting, walk
+from cluster._hunt.edits import field, objects
+from cluster.api.meta import dict_or_empty
 from cluster.scenario.target_semantics import LEADERLESS
 
 _MANAGER = "leader:controller-manager"
@@ -19,8 +19,6 @@ _WRITES = (
 )
 _VOLUME_WRITES = ("persistentvolume*", "volumeattachment.*")
 _WATCHES = ("pod", "pod", "replicaset", "job", "statefulset", "persistentvolume*", "node", "object")
-_HTTP_PORTS = (80, 3000, 5000, 8000, 8080)
-_MOST_SERVICES = 4
 _SILENCE = 3.0
 """Seconds for which a Service may answer no request at all while one worker or pod is lost."""
 
@@ -269,54 +267,27 @@ def _with_application(rng: Random, stage: Stage) -> dict[str, Any]:
     all_objects = list(applications.of_cluster(rng, cloud))
     workloads = [obj for obj in all_objects if obj["kind"] in edits.ROLLED_OUT]
     client = {"type": "http", "clients": 1, "rate": 1, "at": "worker-0", "options": {"service": "web"}}
-    awaited = ["job sums is complete", *([] if stage.has("workloads") else ["operations answering >= 2"])]
     return {
         **({"cluster.addons": ["cloud"]} if cloud else {}),
         **({"cluster.pack": 2} if simulated and rng.random() < 0.25 else {}),
         "builtIn": True,
         "unscaled": ["web"],
         "cluster.objects": all_objects,
-        "workloads": [_client("web", {"service": "web"}) if stage.theme == _ALONE else client],
+        "workloads": [services.client("web", {"service": "web"}) if stage.theme == _ALONE else client],
         "steadyState.conditions": ["all nodes are Ready", *edits.rolled_out(workloads)],
         "opening": [{"apply": applications.job_of_cluster(rng)}],
-        "closing": [{"await": condition, "within": 120} for condition in awaited],
+        "closing": applications.closing(stage),
     }
 
 
 def _for_own_objects(stage: Stage) -> dict[str, Any]:
-    clients = list(_clients(stage))[:_MOST_SERVICES] if stage.theme == _ALONE else []
+    clients = services.clients(stage) if stage.theme == _ALONE else []
     nodes = "all nodes are Ready" if stage["cluster.workers"] else "store is writable"
     return {
         **({"workloads": clients} if clients else {}),
         "steadyState.conditions": [nodes, *edits.rolled_out(objects(stage, *edits.ROLLED_OUT))],
         "closing": edits.replicas_restored(stage) if "scaled" in _THEMES[stage.theme].faults else [],
     }
-
-
-def _client(name: str, options: Mapping[str, str]) -> Entry:
-    return {"type": "http", "name": name, "clients": 2, "rate": 4, "timeout": 0.25, "options": dict(options)}
-
-
-def _clients(stage: Stage) -> Iterator[Entry]:
-    """Yields clients for the Services that seem to speak HTTP. A NetworkPolicy might rightly shut them out."""
-    for service in () if objects(stage, "NetworkPolicy") else objects(stage, "Service"):
-        ports = [port for port in map(dict_or_empty, list_or_empty(field(service, "spec.ports"))) if _is_http(port)]
-        if ports and field(service, "spec.clusterIP") != "None" and _has_pods(service, stage):
-            name, where = name_of(service), edits.namespace(service)
-            options = {"service": name, "namespace": where, "port": str(ports[0].get("port"))}
-            yield _client(name if where == "default" else f"{name}.{where}", options)
-
-
-def _is_http(port: Object) -> bool:
-    named = "http" in (port.get("appProtocol"), str(port.get("name")).partition("-")[0])
-    return port.get("protocol", "TCP") == "TCP" and (named or port.get("port") in _HTTP_PORTS)
-
-
-def _has_pods(service: Object, stage: Stage) -> bool:
-    selector = dict_or_empty(field(service, "spec.selector"))
-    near = (obj for obj in objects(stage, *edits.ROLLED_OUT) if edits.namespace(obj) == edits.namespace(service))
-    labels = (dict_or_empty(field(obj, "spec.template.metadata.labels")) for obj in near)
-    return bool(selector) and any(all(each.get(key) == value for key, value in selector.items()) for each in labels)
 
 
 def _time_to_recover(stage: Stage) -> float:
@@ -378,4 +349,18 @@ def _makes_stale(entry: Entry) -> bool:
     return (action == "api" and entry["api"]["way"] == "stale") or (action == "delay" and "kinds" in entry)
 
 
-CATALOGUE = Catalogue("cluster", _FAULTS, _THEMES, _settings, _checks)
+def _scope(stage: Stage) -> Scope:
+    if not stage.adds_checks() or not services.of(stage):
+        return Scope()
+    themes = stage.get("nemesis.themes", _THEMES)
+    if _ALONE not in themes or stage.get("nemesis.lanes", 1) != 1 or stage.has("timeline"):
+        remedy = f"allow the theme {_ALONE}, without a `timeline` or several `lanes`"
+        return Scope([f"the availability of Services is not judged; for that, {remedy}"])
+    if any(each["type"] == "http" for each in stage.get("workloads") or services.clients(stage)):
+        why = f"no seed drew the theme {_ALONE}; try more seeds"
+    else:
+        why = f"no client asks any Service; see the notes, or leave {_ALONE} out of `nemesis.themes`"
+    return Scope(services.unasked(stage), {"availability": why})
+
+
+CATALOGUE = Catalogue("cluster", _FAULTS, _THEMES, _settings, _checks, _scope)

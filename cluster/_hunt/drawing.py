@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from random import Random
+from typing import Any
 
 from cluster._hunt.catalogue import Catalogue, Entry, Stage, action_of, length, walk
 from cluster._hunt.plan import Move, Plan
@@ -22,6 +23,8 @@ _FACTORS = (0.5, 1.0, 1.0, 2.0)
 """A plan multiplies the frequency of each fault by one of these."""
 _TRIES = 6
 """A fault is taken not to fit if it gives no usable entries for so many keys."""
+SAMPLES = 8
+"""A theme or a fault that fits with the settings of none of so many seeds is taken not to fit at all."""
 _LEAST_STEP, _AFTER_FIRST = 0.02, 2.0
 
 
@@ -50,7 +53,7 @@ def draw_in_theme(scenario: Scenario, name: str, seed: int, world: str = "sim") 
     """Returns the seed's plan with this theme, or None if none of the theme's faults fits."""
     catalogue, stage, rng = catalogue_of(scenario), Stage(scenario, world, name), Random(f"{seed}/{name}")
     theme = catalogue.themes[name]
-    settings = stage.fill(catalogue.settings(rng, stage))
+    settings = _draw_settings(catalogue, stage, rng)
     rates = _rates(catalogue, stage, rng)
     if not rates:
         return None
@@ -63,6 +66,22 @@ def draw_in_theme(scenario: Scenario, name: str, seed: int, world: str = "sim") 
         text, remedy = f"nemesis: a run would have over {MAX_MOVES:,} faults", "a shorter `for`, or a longer `calm`"
         raise UsageError(text, place=place_of(scenario, "for"), remedy=remedy)
     return Plan(seed, name, rates, settings, lanes, first, start, world)
+
+
+def possible_faults(scenario: Scenario) -> dict[str, list[str]]:
+    """Returns the themes that fit the scenario in the simulator, each with the faults that a seed can draw for it."""
+    catalogue, found = catalogue_of(scenario), {}
+    for name, theme in catalogue.themes.items():
+        fitting, opening = set[str](), set[str]()
+        for seed in range(SAMPLES):
+            stage = Stage(scenario, "sim", name)
+            _draw_settings(catalogue, stage, Random(f"{seed}/{name}"))
+            fitting.update(_fitting(catalogue, stage, [*theme.faults, *theme.first]))
+            opening.update(map(action_of, stage.get("opening", ())))
+        if fitting & theme.faults.keys():
+            names = dict.fromkeys([*theme.faults, *theme.first, *catalogue.opening_faults])
+            found[name] = [each for each in names if each in fitting | opening]
+    return found
 
 
 def stage_of(scenario: Scenario, plan: Plan) -> Stage:
@@ -83,11 +102,10 @@ def draw_move(catalogue: Catalogue, stage: Stage, rates: Mapping[str, float], at
 
 def entries_of(catalogue: Catalogue, stage: Stage, move: Move) -> list[Entry]:
     """Returns the move's entries with their times in the timeline. There are none if the stage rules out one."""
-    without = stage.get("nemesis.without", ())
-    entries = () if move.fault in without else catalogue.faults[move.fault].entries(Random(move.key), stage)
+    entries = catalogue.faults[move.fault].entries(Random(move.key), stage) if stage.allows(move.fault) else ()
     for name in map(action_of, walk(entries)):
         action = ACTIONS[name]
-        if name in without or stage.world not in action.worlds:
+        if not stage.allows(name) or stage.world not in action.worlds:
             return []
         if action.group == "membership" and stage["cluster.engine"] != "raft":
             return []
@@ -118,13 +136,41 @@ def _check_names(scenario: Scenario, field: str, text: str, known: Sequence[str]
     for name in scenario._nemesis.fields.get(field, ()) if scenario._nemesis else ():
         if name not in known:
             place = place_of(scenario, field)
-            raise UsageError(f"nemesis.{field}: {text} {name!r}", place=place, remedy=suggest(name, known))
+            raise UsageError(f"nemesis.{field}: {text} {name!r}", place=place, remedy=_hint(field, name, known))
+
+
+def _hint(field: str, name: str, known: Sequence[str]) -> str:
+    """Returns a remedy for an unknown name, which says so if it belongs to another kind of system."""
+    from cluster._hunt import clusters, federations, store
+
+    kinds = {
+        "a whole cluster": clusters.CATALOGUE,
+        "a federation": federations.CATALOGUE,
+        "a store that runs alone (`only: store`)": store.CATALOGUE,
+    }
+    owners = [kind for kind, each in kinds.items() if name in (each.themes if field == "themes" else each.faults)]
+    if not owners:
+        return suggest(name, known)
+    what = "theme" if field == "themes" else "fault"
+    return f"it is a {what} of {' or '.join(owners)}; `hunt --list` has those that fit"
+
+
+def _draw_settings(catalogue: Catalogue, stage: Stage, rng: Random) -> dict[str, Any]:
+    """Fills the stage with drawn settings, and returns those that the file left open."""
+    settings = dict(catalogue.settings(rng, stage))
+    if "opening" in settings:
+        settings["opening"] = [each for each in settings["opening"] if stage.allows(action_of(each))]
+    return stage.fill(settings)
+
+
+def _fitting(catalogue: Catalogue, stage: Stage, names: Iterable[str]) -> list[str]:
+    return [name for name in names if any(entries_of(catalogue, stage, Move(name, k, 0)) for k in range(_TRIES))]
 
 
 def _rates(catalogue: Catalogue, stage: Stage, rng: Random) -> dict[str, float]:
     """Returns some of the theme's faults that fit the stage, each with a frequency near the theme's."""
     weights = catalogue.themes[stage.theme].faults
-    fitting = [name for name in weights if any(entries_of(catalogue, stage, Move(name, k, 0)) for k in range(_TRIES))]
+    fitting = _fitting(catalogue, stage, weights)
     share = rng.choice(_KEPT)
     kept = [name for name in fitting if rng.random() < share] or fitting
     return {name: weights[name] * rng.choice(_FACTORS) for name in kept}

@@ -43,7 +43,7 @@ def rolled_out(workloads: Sequence[Object]) -> list[str]:
 def replicas_restored(stage: Stage) -> list[Entry]:
     """Returns the entries that undo all scaling, since the user's steady state may count the replicas."""
     entries = [{"scale": {**_named(obj), "replicas": _replicas(obj)}} for obj in _scalable(stage)]
-    return [{"parallel": entries, "mayMiss": True}] if entries else []
+    return [{"parallel": entries, "mayMiss": True}] if entries and stage.allows("scale") else []
 
 
 def _named(obj: Object) -> Entry:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from random import Random
 from typing import Any
 
-from cluster._hunt import applications, edits
-from cluster._hunt.catalogue import Catalogue, Entry, Fault, Stage, Theme, lasting
+from cluster._hunt import applications, edits, services
+from cluster._hunt.catalogue import Catalogue, Entry, Fault, Scope, Stage, Theme, action_of, lasting
 from cluster._hunt.edits import objects
+from cluster.api.meta import list_or_empty
 
 _MANAGERS = "kind:federation-manager"
 
@@ -137,8 +138,29 @@ _THEMES: Mapping[str, Theme] = {
 # ── settings and checks ──
 
 
+def _cluster_names(value: object) -> Iterator[str]:
+    """Yields the names in every list `clusterNames` within a part of a policy."""
+    if isinstance(value, list):
+        for each in value:
+            yield from _cluster_names(each)
+    elif isinstance(value, Mapping):
+        yield from (name for name in list_or_empty(value.get("clusterNames")) if isinstance(name, str))
+        yield from _cluster_names(list(value.values()))
+
+
+def _named_by_policies(stage: Stage) -> list[str]:
+    policies = objects(stage, "PropagationPolicy", "ClusterPropagationPolicy")
+    return list(dict.fromkeys(_cluster_names([each.get("spec") for each in policies])))
+
+
+def _drawn_members(rng: Random, stage: Stage) -> list[str]:
+    """Returns the clusters that the user's policies name, and further ones until there are two or three."""
+    named, count = _named_by_policies(stage), 3 if rng.random() < 0.2 else 2
+    return list(dict.fromkeys([*named, "east", "west", "north"]))[: max(count, len(named))]
+
+
 def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
-    members = list(stage.get("cluster.members") or ["east", "west", "north"][: 3 if rng.random() < 0.2 else 2])
+    members = list(stage.get("cluster.members") or _drawn_members(rng, stage))
     found: dict[str, Any] = {
         "cluster.masters": 3 if rng.random() < 1 / 16 else 1,
         **{f"cluster.members.{name}.mode": rng.choice(["push", "pull"]) for name in members},
@@ -158,7 +180,6 @@ def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
     all_objects = list(applications.of_federation(rng, members))
     staying = [obj for obj in all_objects if obj["kind"] in edits.ROLLED_OUT and obj["metadata"]["name"] != "extra"]
     asked = {"service": "db.default.svc.clusterset.local"}
-    awaited = ["job sums is complete", *([] if stage.has("workloads") else ["operations answering >= 2"])]
     return found | {
         **{f"cluster.members.{name}.workers": 1 for name in members},
         "builtIn": True,
@@ -167,7 +188,7 @@ def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
         "workloads": [{"type": "http", "cluster": members[0], "clients": 1, "rate": 2, "options": asked}],
         "steadyState.conditions": [*ready, *edits.rolled_out(staying)],
         "opening": [{"apply": each} for each in applications.job_of_federation(rng, members)],
-        "closing": [{"await": condition, "within": 120} for condition in awaited],
+        "closing": applications.closing(stage),
     }
 
 
@@ -175,17 +196,51 @@ _IN_EVERY_CLUSTER = """created-once finalizers-held status-apart one-holder-per-
 replicas-reached steady-state""".split()
 
 
+def _taken_away(stage: Stage, entry: Entry) -> set[str]:
+    """Returns the clusters that a drawn entry stops or cuts off. The hub is one if it is cut off from all members."""
+    action = action_of(entry)
+    if action not in ("partition", "isolate", "poweroff", "kill", "pause"):
+        return set()
+    target = entry[action]
+    if action == "partition":
+        sides = {side.removeprefix("cluster:") for side in target.split(" | ")}
+        return set() if "hub" not in sides else sides if len(_members(stage)) == 1 else sides - {"hub"}
+    if target.startswith("cluster:"):
+        return {target.removeprefix("cluster:")}
+    member, _, host = target.partition(".")
+    if host:
+        return set() if host.startswith(("worker", "controller-manager")) else {member}
+    return {"hub"} if target == _MANAGERS or stage["cluster.masters"] == 1 else set()
+
+
 def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
-    checks: list[str | Entry] = ["clusters-converge", "hub-loss-harmless"]
+    # A check that has nothing to look at is unknown, so that of a loss is only for a plan with such a loss.
+    lost = {name for entry in entries for name in _taken_away(stage, entry)}
+    checks: list[str | Entry] = ["clusters-converge", *(["hub-loss-harmless"] if "hub" in lost else [])]
     built_in = stage.has("builtIn")
     if stage["cluster.failover"]:
-        checks.append({"cluster-failover": {"workload": "web"}} if built_in else "cluster-failover")
+        if lost - {"hub"} and len(_members(stage)) > 1 and objects(stage, "Deployment", "StatefulSet"):
+            checks.append({"cluster-failover": {"workload": "web"}} if built_in else "cluster-failover")
     elif built_in:  # with failover, a member that is cut off rightly goes on running its copy
-        checks += ({"runs-once": {"pods": "app=billing"}}, {"runs-once": {"job": "sums"}})
+        checks.append({"runs-once": {"pods": "app=billing"}})
+        checks += [{"runs-once": {"job": "sums"}}] if objects(stage, "Job") else []
     if built_in:
         checks.append({"replicas-over-clusters": {"pods": "app=db", "atMost": len(_members(stage))}})
     by_kind = {"DaemonSet": "daemonset-coverage", "Job": "job-pods-counted-once"}
     return [*checks, *_IN_EVERY_CLUSTER, *(name for kind, name in by_kind.items() if objects(stage, kind))]
 
 
-CATALOGUE = Catalogue("federation", _FAULTS, _THEMES, _settings, _checks)
+def _scope(stage: Stage) -> Scope:
+    members = list(stage.get("cluster.members", ()))
+    notes = [
+        f"a policy names the cluster {name}, and the members are {', '.join(members)}; add it to `cluster.members`"
+        for name in _named_by_policies(stage)
+        if members and name not in members
+    ]
+    if not stage.has("workloads"):
+        remedy = "give a scenario a workload of type http with `cluster: MEMBER`, and the check `availability`"
+        notes += services.unasked(stage, f"a federation gets no drawn clients; {remedy}")
+    return Scope(notes)
+
+
+CATALOGUE = Catalogue("federation", _FAULTS, _THEMES, _settings, _checks, _scope)

@@ -8,17 +8,14 @@ from typing import Any
 
 import yaml
 
-from cluster._hunt.catalogue import Catalogue, Entry, Stage
-from cluster._hunt.drawing import catalogue_of, draw, draw_in_theme, end_of, entries_of, place_of, stage_of
+from cluster._hunt.catalogue import Catalogue, Entry, Scope, Stage
+from cluster._hunt.drawing import SAMPLES, catalogue_of, draw, draw_in_theme, end_of, entries_of, place_of, stage_of
 from cluster._hunt.plan import Plan
 from cluster.checkers.registry import CHECKS
 from cluster.errors import UsageError
 from cluster.scenario import reader
 from cluster.scenario.model import Scenario
 from cluster.scenario.semantics import minimum_duration
-
-_SAMPLES = 8
-"""A theme that fits with none of so many seeds is taken not to fit at all."""
 
 
 class _Dumper(getattr(yaml, "CSafeDumper", yaml.SafeDumper)):  # type: ignore[misc]
@@ -47,7 +44,7 @@ def realize(scenario: Scenario, plan: Plan) -> Scenario:
     text = yaml.dump(document, Dumper=_Dumper, sort_keys=False, default_flow_style=None, allow_unicode=True, width=160)
     folder = next((each.client.folder for each in scenario.workloads if each.client), None)
     try:
-        fixed = reader.read(text, f"{scenario.name}-{plan.seed}.yaml", folder or None, CHECKS)
+        fixed = reader.read(text, f"<plan of seed {plan.seed}>", folder or None, CHECKS)
     except UsageError as error:
         first = error.problems[0] if isinstance(error, reader.FileError) else error
         text = f"with the plan of seed {plan.seed}: {first.args[0]}"
@@ -86,10 +83,15 @@ def validate(scenario: Scenario, world: str = "sim") -> None:
         return
     for_seed(scenario, scenario.seed, world)
     for theme in scenario._nemesis.fields.get("themes", ()):
-        if not any(draw_in_theme(scenario, theme, seed, world) for seed in range(_SAMPLES)):
+        if not any(draw_in_theme(scenario, theme, seed, world) for seed in range(SAMPLES)):
             text = f"nemesis.themes: no fault of {theme} is possible here"
             remedy = "leave it out, or give the cluster what its faults strike (`hunt --list`)"
             raise UsageError(text, place=place_of(scenario, "themes"), remedy=remedy)
+
+
+def scope_of(scenario: Scenario) -> Scope:
+    """Returns what a hunt leaves out of the scenario's own objects, and the checks that some run has to have."""
+    return catalogue_of(scenario).scope(Stage(scenario, "sim"))
 
 
 def _side_by_side(entries: Sequence[Entry]) -> list[Entry]:
@@ -99,7 +101,7 @@ def _side_by_side(entries: Sequence[Entry]) -> list[Entry]:
 
 def _checks(catalogue: Catalogue, stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
     own = list(stage.get("checks", ()))
-    if not stage.get("nemesis.addChecks", not own):
+    if not stage.adds_checks():
         return own
     stated = set(map(_name, own))
     return [*own, *(check for check in catalogue.checks(stage, entries) if _name(check) not in stated)]

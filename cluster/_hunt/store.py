@@ -366,4 +366,5 @@ def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
     return [*dict.fromkeys(names), *(["converged"] if _has_peers(stage) else [])]
 
 
-CATALOGUE = Catalogue("store", _FAULTS, _THEMES, _settings, _checks)
+_DRIFT = {"clockDrift": "Some clocks run fast from the start, within the error that the store allows."}
+CATALOGUE = Catalogue("store", _FAULTS, _THEMES, _settings, _checks, opening_faults=_DRIFT)

@@ -101,8 +101,10 @@ class Coverage:
         fruitful = len({number for number in discoveries if number > runs - recent})
         return f"{fruitful} of the last {recent} runs reached a new state, so further seeds may still show more."
 
-    def lines(self) -> list[str]:
-        """Returns the part of a campaign's summary that is about marks and states. It is empty if no mark applies."""
+    def lines(self, *, brief: bool = False) -> list[str]:
+        """Returns the part of a campaign's summary that is about marks and states. It is empty if no mark applies.
+
+        With `brief`, the marks that were never reached share one line."""
         sentences = self._sentences()
         if not sentences:
             return []
@@ -110,7 +112,10 @@ class Coverage:
         width = max(len(str(len(self._seeds))), len("never"))
         found = [f"{len(reached)} of {len(sentences)} rare states were reached, in this many runs:"]
         found += [f"    {self.runs_with[name]:>{width}}  {sentences[name]}" for name in reached]
-        found += [f"    {'never':>{width}}  {text}" for name, text in sentences.items() if name not in self.runs_with]
+        missed = [text for name, text in sentences.items() if name not in self.runs_with]
+        if brief and len(missed) > 1:
+            missed = [f"{len(missed)} states of Capstan's own components, which -o json lists"]
+        found += [f"    {'never':>{width}}  {text}" for text in missed]
         growth = ", ".join(f"{states} after {counted(runs, 'run')}" for runs, states in self.growth())
         return [*found, f"states, counting their order and the faults in force: {growth}", self.advice()]
 

@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from cluster._hunt.catalogue import Scope
 from cluster.campaign.campaign import Campaign
 from cluster.campaign.job import Task
 from cluster.campaign.pool import Executor
@@ -32,11 +33,13 @@ class Finding:
 
 @dataclass(slots=True)
 class Judgements:
-    """Counts the runs that asked for a check, and those that it judged. `why_not` says why it did not judge one."""
+    """Counts the runs that asked for a check, and those that it judged. `why_not` says why it did not judge the
+    run of `seed`."""
 
     asked: int = 0
     judged: int = 0
     why_not: str = ""
+    seed: int = 0
 
 
 class Hunt(Campaign):
@@ -49,6 +52,7 @@ class Hunt(Campaign):
         self.themes: Counter[str] = Counter()
         self.untested: list[Result] = []
         """The runs that could not start or were lost."""
+        self.scope = Scope()
         self.on_finding: Callable[[Finding], None] = lambda finding: None
         self._seconds = seconds
         self._given = 0
@@ -68,9 +72,19 @@ class Hunt(Campaign):
             return "the hunt was interrupted"
         if self.untested:
             return f"seed {self.untested[0].seed}: {self.untested[0].reason}"
-        idle = [name for name, each in self.checks.items() if not each.judged]
+        idle = [(name, why) for name, why in self.scope.due.items() if name not in self.checks]
+        idle += [(name, each.why_not) for name, each in self.checks.items() if not each.judged]
         more = f" (nor did {len(idle) - 1} more)" if len(idle) > 1 else ""
-        return f"{idle[0]} judged no run{more}: {self.checks[idle[0]].why_not}" if idle else ""
+        return f"{idle[0][0]} judged no run{more}: {idle[0][1]}" if idle else ""
+
+    @property
+    def doubtful_seed(self) -> int | None:
+        """The seed of a run that shows the reason in `doubt`, or None if no run does."""
+        if self.untested:
+            return self.untested[0].seed
+        if self.scope.due.keys() - self.checks.keys():
+            return None
+        return next((each.seed for each in self.checks.values() if not each.judged), None)
 
     def _feed(self, executor: Executor) -> None:
         tally = self.statistics
@@ -97,7 +111,8 @@ class Hunt(Campaign):
             counts = self.checks.setdefault(name, Judgements())
             counts.asked += 1
             counts.judged += name not in result.unjudged
-            counts.why_not = counts.why_not or result.unjudged.get(name, "")
+            if name in result.unjudged and not counts.why_not:
+                counts.why_not, counts.seed = result.unjudged[name], result.seed
         if result.findings:
             self._found(result)
         elif not result.digest or result.reason.startswith(COULD_NOT_START):

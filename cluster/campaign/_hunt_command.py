@@ -7,12 +7,13 @@ import math
 import re
 import shlex
 import textwrap
-from collections.abc import Callable
+from collections import Counter
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from cluster._hunt.realizing import for_seed, validate
+from cluster._hunt.realizing import for_seed, scope_of, validate
 from cluster.campaign import artifacts, command
 from cluster.campaign._hunt import Finding, Hunt
 from cluster.campaign.command import INTERRUPTED, CampaignOptions
@@ -55,7 +56,10 @@ def run(scenario: Scenario, options: HuntOptions) -> int:
         remedy = "a hunt is simulated: change that, or play single seeds with `run --world proc --seed N`"
         raise UsageError(error.args[0], place=order.file, remedy=remedy) from None
     hunt = Hunt(order.seeds, order.jobs, options.seconds)
-    printer = _Printer(hunt, options)
+    hunt.scope = scope_of(scenario)
+    printer = _Printer(hunt, options, brief=bool(scenario.shape.objects))
+    for line in _notes(hunt):  # before any time is spent, and again beside the verdict
+        printer.say(line)
     hunt.on_finding, hunt.on_failure, hunt.on_tick = printer.finding, printer.note_guesses, printer.bar
     shrunk: dict[str, Any] = {}
     try:
@@ -97,7 +101,7 @@ def _shrink_all(
         printer.say(f"\nshrinking {number} of {len(hunt.findings)}: {finding.kind}, seed {finding.first.seed}")
         drawn = for_seed(scenario, finding.first.seed)
         shrinker = Shrinker(executor, finding.first, order.file, command._folder(order))
-        shrinker.seconds = options.shrink_seconds
+        shrinker.seconds, shrinker._batch = options.shrink_seconds, hunt.statistics.workers
         shrinker.on_progress = lambda runs, best: printer.shrinking(runs, artifacts.size(best.scenario))
         result = shrinker.shrink(FailingCase(drawn, drawn.seed, order.schedule), None)
         place = base / f"{number}-{'-'.join(re.findall('[a-z0-9]+', finding.kind.lower()))[:48]}"
@@ -111,9 +115,11 @@ def _shrink_all(
 
 
 class _Printer(ProgressPrinter):
-    def __init__(self, hunt: Hunt, options: HuntOptions) -> None:
+    """With `brief`, the summary only counts the rare states of Capstan's own components that were not reached."""
+
+    def __init__(self, hunt: Hunt, options: HuntOptions, *, brief: bool = False) -> None:
         super().__init__(hunt.statistics, options.campaign.replay, quiet=options.campaign.as_json)
-        self._hunt, self._seconds = hunt, options.seconds
+        self._hunt, self._seconds, self._brief = hunt, options.seconds, brief
         self._summarized = False
         self._guessed: set[str] = set()
 
@@ -145,23 +151,24 @@ class _Printer(ProgressPrinter):
     def summary(self) -> None:
         if not self._summarized:
             self._summarized = True
-            self.say("\n".join(_lines(self._hunt, self._replay)))
+            self.say("\n".join(_lines(self._hunt, self._replay, brief=self._brief)))
 
 
-def _lines(hunt: Hunt, replay: Callable[[int], str]) -> list[str]:
+def _notes(hunt: Hunt) -> list[str]:
+    return [f"note: {each}" for each in hunt.scope.notes]
+
+
+def _lines(hunt: Hunt, replay: Callable[[int], str], *, brief: bool = False) -> list[str]:
     tally = hunt.statistics
     if tally.done and len(hunt.untested) == tally.done:
         first = hunt.untested[0]
         return [f"unknown: no run tested anything; seed {first.seed}: {first.reason}", f"    {replay(first.seed)}"]
-    lines = [*tally.coverage.lines(), *_judged_lines(hunt)]
+    lines = [*tally.coverage.lines(brief=brief), *_judged_lines(hunt)]
     if hunt.themes:
         lines.append("themes: " + ", ".join(f"{count} {name}" for name, count in hunt.themes.most_common()))
-    total = sum(sum(proofs.values()) for proofs in tally.strikes.values())
-    hit = sum(proofs["confirmed"] for proofs in tally.strikes.values())
-    idle = ", ".join(action for action, proofs in sorted(tally.strikes.items()) if not proofs["confirmed"])
-    lines.append(f"{hit} of {counted(total, 'fault')} hit something" + (f"; never: {idle}" if idle else ""))
-    lines += [determinism(tally), *(each.sentence() for each in tally.divergences)]
+    lines += [_hits(tally.strikes), determinism(tally), *(each.sentence() for each in tally.divergences)]
     lines += (f"lost: {line}" for line in tally.lost)
+    lines += _notes(hunt)
     stopped = ", interrupted" if tally.interrupted else ""
     where = f"{elapsed_text(tally.seconds)} on {counted(tally.workers, 'worker')}{stopped}"
     found = counted(len(hunt.findings), "finding") if hunt.findings else "nothing found"
@@ -174,7 +181,18 @@ def _lines(hunt: Hunt, replay: Callable[[int], str]) -> list[str]:
         lines.append(f"    {replay(first.seed)}")
     elif hunt.outcome == "unknown":
         lines.append(f"unknown: {hunt.doubt}")
+        if hunt.doubtful_seed is not None and not tally.interrupted:
+            lines.append(f"    {replay(hunt.doubtful_seed)}")
     return lines
+
+
+def _hits(strikes: Mapping[str, Counter[str]]) -> str:
+    total = sum(proofs.total() for proofs in strikes.values())
+    if not total:
+        return "no run had a fault; a rollout or another change of an object does not count as one"
+    hit = sum(proofs["confirmed"] for proofs in strikes.values())
+    idle = ", ".join(f"{proofs.total()} {name}" for name, proofs in sorted(strikes.items()) if not proofs["confirmed"])
+    return f"{hit} of {counted(total, 'fault')} hit something" + (f"; without any hit: {idle}" if idle else "")
 
 
 def _judged_lines(hunt: Hunt) -> list[str]:
@@ -192,7 +210,7 @@ def _judged_lines(hunt: Hunt) -> list[str]:
 
 
 def _data(hunt: Hunt, options: CampaignOptions, shrunk: dict[str, Any]) -> dict[str, Any]:
-    tally = hunt.statistics
+    tally, seed = hunt.statistics, hunt.doubtful_seed
     findings = [
         {
             "kind": each.kind,
@@ -208,6 +226,8 @@ def _data(hunt: Hunt, options: CampaignOptions, shrunk: dict[str, Any]) -> dict[
     return common | {
         "outcome": hunt.outcome,
         "reason": hunt.doubt if hunt.outcome == "unknown" else "",
+        "replay": options.replay(seed) if hunt.outcome == "unknown" and seed is not None else "",
+        "notes": list(hunt.scope.notes),
         "runs": tally.done,
         "findings": findings,
         "checks": {name: {"asked": each.asked, "judged": each.judged} for name, each in hunt.checks.items()},

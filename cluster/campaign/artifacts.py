@@ -59,8 +59,7 @@ def write_minimal(before: Scenario, shrunk: ShrinkResult, place: Path) -> list[s
         raise UsageError(str(error.strerror), place=str(file), remedy="another --out") from None
     replay = files._run_command(str(file), "sim", failing.seed, failing.schedule)
     scenario = replace(files.parse(failing.scenario.text, str(file), place), _own_images=before._own_images)
-    smallest = f"smallest: {size(scenario)} (it was {size(before)}), after {shrunk.runs} runs"
-    smallest += "" if shrunk.complete else "; it could be smaller: the search was ended"
+    smallest = _progress(size(before), size(scenario), shrunk)
     if shrunk.reason.startswith(_A_BUG):  # its run would raise here too, so there is none to record
         return [smallest, shrunk.reason, f"file: {file}", f"again: {replay}"]
     verdict = _write(scenario, failing.seed, failing.schedule, replay, place / "run")
@@ -77,6 +76,12 @@ def write_minimal(before: Scenario, shrunk: ShrinkResult, place: Path) -> list[s
             f"warning: as a file it does not fail in {shrunk.check or 'the same way'}; its run says how it ends"
         )
     return lines
+
+
+def _progress(before: str, after: str, shrunk: ShrinkResult) -> str:
+    head = f"not shrunk: {after}" if after == before else f"smallest: {after} (it was {before})"
+    ended = "" if shrunk.complete else "; it could be smaller: the search was ended"
+    return f"{head}, after {pluralize(shrunk.runs, 'run')}{ended}"
 
 
 def size(scenario: Scenario) -> str:

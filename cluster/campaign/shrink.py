@@ -1,7 +1,8 @@
 """From a failing seed to the smallest scenario that fails the same check, and the seed and schedule that show it.
 
 A slightly different scenario is another run altogether, so each candidate is tried with a few seeds, and with
-schedules by priority besides random latency, before it counts as one that does not fail.
+schedules by priority besides random latency, before it counts as one that does not fail. A plan that a nemesis drew
+gets no schedule that the user did not ask for, so that its smallest file fails by itself.
 """
 
 from __future__ import annotations
@@ -59,7 +60,9 @@ class Shrinker:
         self.runs = 0
         self.limit = RUNS
         self.seconds = math.inf
-        """No further candidate is tried after so long."""
+        """The search ends after so long, without waiting for the runs that are under way."""
+        self._batch = SEEDS
+        """So many runs are begun at once. Those that outlast the search keep their workers from the next one."""
         self.interrupted = False
         self._deadline = math.inf
         self._drawn = False
@@ -107,6 +110,8 @@ class Shrinker:
         best = self._best
         scenario = replace(best.scenario, seed=best.seed, text="")
         text = dump(scenario)
+        if best.schedule:
+            text = f"# Run this with --schedule {best.schedule}, or it may not fail.\n{text}"
         final = replace(best, scenario=replace(scenario, text=text))
         return ShrinkResult(final, self.check, self.runs, complete, pinned, self._reason)
 
@@ -131,7 +136,8 @@ class Shrinker:
         if text in self._passed:
             return None
         rounds = [[(candidate.seed + n, candidate.schedule) for n in range(SEEDS)]]
-        rounds.append([(candidate.seed + n, schedule) for schedule in SCHEDULES for n in range(2)])
+        if not self._drawn:
+            rounds.append([(candidate.seed + n, schedule) for schedule in SCHEDULES for n in range(2)])
         for attempts in [rounds[0][:1]] if self._one_seed else rounds:
             if self._exhausted:
                 return None
@@ -143,13 +149,16 @@ class Shrinker:
         return None
 
     def _first_of(self, candidate: FailingCase, text: str, attempts: Sequence[tuple[int, str]]) -> FailingCase | None:
-        results = self._try(text, attempts)
-        for (seed, schedule), result in zip(attempts, results, strict=True):
-            if result is not None and self._same(result):
-                self._reason = result.reason
-                self._best = replace(candidate, seed=seed, schedule=schedule)
-                self.on_progress(self.runs, self._best)
-                return self._best
+        for start in range(0, len(attempts), self._batch):
+            batch = attempts[start : start + self._batch]
+            for (seed, schedule), result in zip(batch, self._try(text, batch), strict=True):
+                if result is not None and self._same(result):
+                    self._reason = result.reason
+                    self._best = replace(candidate, seed=seed, schedule=schedule)
+                    self.on_progress(self.runs, self._best)
+                    return self._best
+            if self._exhausted:
+                break
         return None
 
     def _same(self, result: Result) -> bool:
@@ -160,17 +169,16 @@ class Shrinker:
         return result.outcome == self._first.outcome and not result.failed
 
     def _try(self, text: str, attempts: Sequence[tuple[int, str]]) -> list[Result | None]:
-        """A result for each; None where its worker was lost."""
+        """A result for each; None where its worker was lost, or the time was over."""
         base = {"text": text, "place": self._place, "folder": self._folder}
         tasks = [Task(seed, variant={**base, "schedule": schedule}) for seed, schedule in attempts]
         self._executor.put(tasks)
-        self.runs += len(tasks)
-        results: dict[tuple[int, str], Result] = {}
-        missing = len(tasks)
-        while missing:
-            for event in self._executor.take(1.0):
-                missing -= 1
-                variant = event.task.variant
-                if isinstance(event, TaskResult) and variant is not None:
-                    results[event.task.seed, variant["schedule"]] = event.result
+        results: dict[tuple[int, str], Result | None] = {}
+        while len(results) < len(set(attempts)) and (left := self._deadline - time.monotonic()) > 0:
+            for event in self._executor.take(min(1.0, left)):
+                variant = event.task.variant or {}
+                attempt = event.task.seed, variant.get("schedule", "")
+                if variant.get("text") == text and attempt in attempts:  # others are left over from an earlier search
+                    results[attempt] = event.result if isinstance(event, TaskResult) else None
+                    self.runs += 1
         return [results.get(attempt) for attempt in attempts]

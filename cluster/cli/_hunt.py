@@ -12,7 +12,7 @@ import click
 
 from cluster._admin.run_folders import new_folder
 from cluster._admin.session import STATE
-from cluster._hunt.drawing import catalogue_of
+from cluster._hunt.drawing import catalogue_of, possible_faults
 from cluster.campaign import _hunt_command, seeds
 from cluster.campaign.command import CampaignOptions, processes
 from cluster.cli import output as out
@@ -41,7 +41,7 @@ _DEFAULT_SECONDS = 60.0
 @click.option("--schedule", default="", help="Order of messages: pct:3 for priorities.")
 @click.option("--shrink-for", "shrink", default="1m", show_default=True, help="Time to shrink each finding; 0: none.")
 @click.option("--out", "directory", default="", help="New folder for the findings.  [default: one in .capstan/runs]")
-@click.option("--list", "listing", is_flag=True, help="Print the scenario's themes and faults, and search nothing.")
+@click.option("--list", "listing", is_flag=True, help="Print the themes and faults that fit, and search nothing.")
 @out.as_json
 def hunt_command(file: str, output: str, **flags: Any) -> int:
     """Search for runs that break a promise, with faults and settings that each seed draws anew.
@@ -105,8 +105,9 @@ def _folder_name(scenario: Scenario) -> str:
 
 def _list(scenario: Scenario, output: str) -> int:
     catalogue = catalogue_of(scenario)
-    themes = {name: [*dict.fromkeys([*each.faults, *each.first])] for name, each in catalogue.themes.items()}
-    faults = {name: each.doc for name, each in catalogue.faults.items()}
+    themes = possible_faults(scenario)
+    docs = {name: each.doc for name, each in catalogue.faults.items()} | dict(catalogue.opening_faults)
+    faults = {name: doc for name, doc in docs.items() if any(name in names for names in themes.values())}
     if output == "json":
         described = {name: {"doc": catalogue.themes[name].doc, "faults": names} for name, names in themes.items()}
         print(out.to_json({"themes": described, "faults": faults}))

@@ -159,7 +159,9 @@ def _load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path,
     if notes:
         cluster_spec(changed, RunEnvironment())  # UsageError before anything is written
     if changed.shape.masters != scenario.shape.masters:
-        notes.append(f"this run has {changed.shape.masters} masters, and not the scenario's {scenario.shape.masters}")
+        is_stated = scenario.shape.stated is None or "masters" in scenario.shape.stated
+        instead = f"and not the scenario's {scenario.shape.masters}" if is_stated else "as a lab's solution needs"
+        notes.append(f"this run has {changed.shape.masters} masters, {instead}")
     for note in notes:
         print(printable(f"note: {note.strip()}"), file=sys.stderr)
     return with_own_images(changed), (*words, *(word for lab in labs for word in ("--lab", Path(lab))))

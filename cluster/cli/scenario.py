@@ -65,14 +65,21 @@ def _row(scenario: Scenario) -> dict[str, Any]:
     "--seed", type=int, default=None, help="Print the ordinary scenario that its nemesis draws for this seed."
 )
 @click.option("--world", default="", help="With --seed: draw for sim or for proc.")
-def show_command(name: str, output: str, seed: int | None, world: str) -> int:
+@click.option("-f", "--filename", "manifests", multiple=True, help="Add these manifests, as `run` does; repeatable.")
+@click.option("--url", default="", help="Add clients that ask this Service, as `run` does.")
+def show_command(
+    name: str, output: str, seed: int | None, world: str, manifests: tuple[str, ...] = (), url: str = ""
+) -> int:
     """Print the file of a scenario: a shipped one by its name, or any other."""
     if world and seed is None:
         raise UsageError("is for the plan of a seed", place="--world", remedy="add --seed N")
-    if output == "yaml" and seed is None:
+    if output == "yaml" and seed is None and not manifests and not url:
         print(read_text(files.find(name)), end="")
         return 0
-    scenario = files.load(name, CHECKS)
+    if manifests or url:
+        scenario = files._load_with_application(name, CHECKS, manifests, url, None, own_cluster=True)
+    else:
+        scenario = files.load(name, CHECKS)
     if seed is not None:
         from cluster._admin import runs
 

@@ -51,7 +51,12 @@ def _load_with_application(
         return scenario
     scenario = replace(scenario, stand_ins=(*scenario.stand_ins, *stand_ins))
     if scenario.shape.only == "store":
-        raise UsageError("an application in a cluster of the store alone", place=path, remedy="cluster.only: cluster")
+        option = "-f" if objects else "--url" if url else "--stand-in"
+        text, remedy = (
+            f"{path} runs the store alone, without pods",
+            "leave it out, or take a scenario of a whole cluster",
+        )
+        raise UsageError(text, place=option, remedy=remedy)
     if url:
         scenario = _application.with_clients(scenario, url, at_least, complete=own_cluster)
     from cluster.scenario import writer

@@ -128,22 +128,24 @@ async def drain(act: ActionContext) -> ActionResult:
     await _cordon(act, machines)
     hits = []
     for machine in machines:
-        gone, left = await _evict(act, client, machine)
-        effect = "lost a pod" if gone else "kept its pods" if left else "had no pod to evict"
+        gone, left, refusal = await _evict(act, client, machine)
+        kept = f"kept its pods ({refusal})" if refusal else "kept its pods"
+        effect = "lost a pod" if gone else kept if left else "had no pod to evict"
         hits.append((machine, effect, gone, left))
     name = f"drain {join_names(machines)}"
     return ActionResult(name, machines, (), act.plain_args(), hits=hits, evidence="done", undo=_uncordon(act, machines))
 
 
-async def _evict(act: ActionContext, client: Client, machine: str) -> tuple[int, int]:
-    """Evict the pods of a machine. Returns how many have gone, and how many are left after EVICTION_TIMEOUT."""
+async def _evict(act: ActionContext, client: Client, machine: str) -> tuple[int, int, str]:
+    """Evicts the pods of a machine. Returns how many have gone, how many are left after EVICTION_TIMEOUT, and the
+    reason of the last refusal, which names the budget."""
     loop = asyncio.get_running_loop()
-    end, seen = loop.time() + EVICTION_TIMEOUT, dict[str, None]()
+    end, seen, refusal = loop.time() + EVICTION_TIMEOUT, dict[str, None](), ""
     while True:
         pods = (await client.list("Pod", fields=f"spec.nodeName={machine}"))["items"]
         pods = [p for p in pods if (controller_of(p) or {}).get("kind") != "DaemonSet"]
         if not pods or loop.time() >= end:
-            return len(seen.keys() - {str(pod["metadata"]["uid"]) for pod in pods}), len(pods)
+            return len(seen.keys() - {str(pod["metadata"]["uid"]) for pod in pods}), len(pods), refusal
         for pod in pods:
             uid = str(pod["metadata"]["uid"])
             if uid not in seen:
@@ -153,4 +155,7 @@ async def _evict(act: ActionContext, client: Client, machine: str) -> tuple[int,
                 except StatusError as error:
                     if error.reason == "NotFound":
                         seen[uid] = None
+                    else:
+                        causes = error.details.get("causes")
+                        refusal = causes[0].get("message", error.message) if causes else error.message
         await act.observer.wait_change(POLL_INTERVAL)
