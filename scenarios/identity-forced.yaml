@@ -17,7 +17,8 @@ timeline:
   within: 30s
 - isolate: node-of:web-0
   name: lost
-- await: nodes notready = 1
+# Until the node has this taint, the scheduler would put the second pod on it too.
+- await: node node-of:web-0 has taint node.kubernetes.io/unreachable:NoSchedule
   within: 10s
 - delete: {kind: Pod, name: web-0, grace: 0s}
 - await: pod web-0 is gone
