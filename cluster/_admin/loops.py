@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 H = TypeVar("H", bound=AbstractAsyncContextManager[Any, None])
+_SIGNAL_DELAY = 0.2
 
 
 class _Call(Generic[T]):
@@ -44,6 +45,9 @@ def _wait(future: concurrent.futures.Future[T], call: _Call[T], in_loop: Callabl
     """Returns the call's result. On Ctrl-C the call is cancelled, and has cleaned up when this raises."""
     __tracebackhide__ = True
     try:
+        # A signal that arrives just before a wait does not end it, so no wait is long.
+        while not concurrent.futures.wait([future], _SIGNAL_DELAY).done:
+            pass
         return future.result()
     finally:
         if not future.done():
