@@ -49,6 +49,7 @@ class Bench:
         node = Fake(role=Role.LEADER, term=TERM, leader="store-0")
         self._host = cast(Host, Fake(bus=Fake(defer=self._deferred.append, send=self._send), name="store-0"))
         rpc = Fake(serve_batch=self._handlers.__setitem__, serve=self._ignore, serve_stream=self._ignore)
+        rpc.host = Fake(mark=self._ignore)
         member = Fake(
             machine=self.machines[0],
             node=node,

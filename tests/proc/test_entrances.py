@@ -292,8 +292,36 @@ def changes(rig):
 
 def test_the_table_has_every_action():
     text = changes.__code__.co_consts
-    assert set(FAULTS) | {"clockDrift"} == {name for name in ACTION_FUNCTIONS if ACTIONS[name].reversible}
-    assert [name for name in ACTION_FUNCTIONS if not ACTIONS[name].reversible and name not in text] == []
+    reversible = {name for name in ACTION_FUNCTIONS if ACTIONS[name].reversible}
+    assert set(FAULTS) | {"alarm", "clockDrift", "loseDisk"} == reversible
+    assert [name for name in ACTION_FUNCTIONS if name not in reversible and name not in text] == ["ambush"]
+
+
+def test_the_alarm_is_the_same_through_every_entrance(rig):
+    """It stands apart from the other faults, since it stops all writes."""
+
+    def raised():
+        async def ask():
+            return await (await gym.context_of(rig.cluster._async._session, 0).store()).alarm()
+
+        return bool(rig.cluster.run(ask()))
+
+    with rig.cluster.fault("alarm"):
+        assert raised()
+    assert not raised()
+    with interrupted(rig.shell.start("strike", "alarm: {}", "--for", "1h")) as still_runs:
+        until(lambda: still_runs() and raised())
+    assert not raised()
+
+
+@pytest.mark.parametrize("entry", [{"loseDisk": {"targets": "store-0"}}, {"ambush": {"way": "vote"}}])
+def test_faults_of_the_simulator_are_refused_alike(rig, entry):
+    with pytest.raises(UsageError, match="simulat"):
+        rig.cluster.strike(entry)
+    with pytest.raises(UsageError, match="simulat"):
+        rig.gym_injects(entry)
+    assert "simulat" in rig.shell.run("strike", json.dumps(entry), status=2)
+    assert rig.in_force() == set()
 
 
 def test_a_drift_is_refused_alike_and_leaves_the_clock_alone(rig):

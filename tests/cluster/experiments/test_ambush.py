@@ -105,9 +105,12 @@ def test_a_kill_can_lose_all_unsynced_writes():
     def recovered(disk, seed):
         slow = "disk: {targets: store-1, way: slow, by: 5s}, for: 600ms"
         run, _ = play(slow, f"kill: {{targets: store-1, disk: {disk}}}, after: 300ms, for: 10ms", seed=seed)
-        return [r[5]["entries"] for r in run.records if r[2:5] == ("store-1", 2, "recovered")]
+        [found] = [r[5] for r in run.records if r[2:5] == ("store-1", 2, "recovered")]
+        return found["entries"], found["torn"]
 
-    assert any(recovered("synced", seed) < recovered("keep", seed) for seed in range(6))
+    pairs = [(recovered("synced", seed), recovered("keep", seed)) for seed in range(6)]
+    assert all(synced <= kept and synced[1] == 0 for synced, kept in pairs)
+    assert any(synced < kept for synced, kept in pairs)
 
 
 def test_a_store_that_has_lost_its_majority_does_not_recover():

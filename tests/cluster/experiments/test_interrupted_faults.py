@@ -60,12 +60,13 @@ def test_parallel_entries_all_end_before_the_timeline_does():
         try:
             await asyncio.Event().wait()
         finally:
-            for _ in range(steps[0]):
+            for _ in range(steps[0].turns):
                 await asyncio.sleep(0)
-            ended.append(steps[0])
+            ended.append(steps[0].turns)
 
     async def body():
-        task = asyncio.create_task(Timeline._run_parallel(SimpleNamespace(_run_sequence=entry), (0, 20), ""))
+        steps = [SimpleNamespace(at=None, turns=turns) for turns in (0, 20)]
+        task = asyncio.create_task(Timeline._run_parallel(SimpleNamespace(_run_sequence=entry), steps, ""))
         await asyncio.sleep(0)
         await asyncio.sleep(0)
         task.cancel()

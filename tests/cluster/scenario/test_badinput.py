@@ -76,7 +76,7 @@ WRONG = [
     (
         "capstan: 1\nchecks:\n- linearizable\n",
         "f.yaml:3: checks[0]: linearizable has nothing to look at; a workload of type register or "
-        "keyspace or lock or lease",
+        "keyspace or lock or lease or mixed",
     ),
     (
         "capstan: 1\nchecks: [bound-once]\ncluster: {only: store}\n",
