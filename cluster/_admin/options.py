@@ -137,7 +137,12 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
 @click.command("up", add_help_option=False)
 @click.option("--masters", type=int, default=3, show_default=True, help="Number of master machines.")
 @click.option("--workers", type=int, default=3, show_default=True, help="Number of worker machines.")
-@click.option("--pack", type=int, default=0, help="Workers in one process.  [default: 0, none; over 200 workers: 250]")
+@click.option(
+    "--pack",
+    type=int,
+    default=0,
+    help="Run so many workers in one process; 0 turns that off.  [default: 0; beyond 200 workers: 250]",
+)
 @click.option("--store", "engine", default="raft", show_default=True, help=f"Store engine: {', '.join(ENGINES)}.")
 @click.option(
     "--profile", default="fast", help="Timing profile: fast or kubernetes.  [default: fast; raftos: kubernetes]"

@@ -33,21 +33,24 @@ _DEFAULT_SECONDS = 60.0
 @click.option("--url", default="", help="Let clients ask this Service, and not those that seem to speak HTTP.")
 @click.option("--stand-in", "stand_ins", multiple=True, help="Accept the simulator's guess for this image; repeatable.")
 @click.option("--lab", "labs", multiple=True, help="Run the solution in this folder of a lab; repeatable.")
-@click.option("--for", "seconds", default="", help="Search for so long.  [default: 1m, or no limit with --seeds]")
+@click.option("--for", "seconds", default="", help="How long to search.  [default: 1m, or no limit with --seeds]")
 @click.option("--seeds", "count", default="", help="Try at most this many seeds, or those from A to B-1: A:B.")
 @click.option("--seed", type=click.IntRange(0, 10**14), default=None, help="Begin with this seed.")
 @click.option("--jobs", default="auto", show_default=True, help="Processes that share the seeds.")
 @click.option("--on", default="", help="Use this Dask cluster: dask://HOST:PORT.")
-@click.option("--schedule", default="", help="Order of messages: pct:3 for priorities.")
-@click.option("--shrink-for", "shrink", default="1m", show_default=True, help="Time to shrink each finding; 0: none.")
+@click.option("--schedule", default="", help="Order messages by random priorities, as in pct:3.")
+@click.option(
+    "--shrink-for", "shrink", default="1m", show_default=True, help="Time to shrink each finding; 0 skips that."
+)
 @click.option("--out", "directory", default="", help="New folder for the findings.  [default: one in .capstan/runs]")
 @click.option("--list", "listing", is_flag=True, help="Print the themes and faults that fit, and search nothing.")
 @out.as_json
 def hunt_command(file: str, output: str, **flags: Any) -> int:
     """Search for runs that break a promise, with faults and settings that each seed draws anew.
 
-    SCENARIO is a file with `nemesis`. With -f alone, it is `cluster` with your objects. Each kind of finding is printed
-    with the command that replays it, and shrunk to an ordinary scenario (docs/campaigns.md).
+    SCENARIO is a file with the field `nemesis`. The words store, cluster and federation name the shipped hunts in
+    Capstan itself. With -f alone, it hunts in a cluster that runs your manifests. Each kind of finding is printed with
+    the command that replays it, and shrunk to an ordinary scenario (docs/campaigns.md).
 
     Exit status: 0 nothing was found, 1 something was, 2 unknown, 130 Ctrl-C."""
     if not file and not flags["manifests"]:

@@ -35,12 +35,14 @@ def _key(context: click.Context, option: click.Parameter, file: Path) -> bytes:
     return key
 
 
-student_option = click.option("--student", default="", callback=_name, help="The name that parameters are drawn from.")
+student_option = click.option(
+    "--student", default="", callback=_name, help="The student's name, from which the lab's parameters are drawn."
+)
 lab_option = click.option("--lab", "name", default="", help=f"Number or folder; by default the one in {IDENTITY}.")
 key_option = click.option("--key", type=INPUT, required=True, callback=_key, help="A file with the teacher's secret.")
 junit_option = click.option("--junit", type=OUTPUT, help="Write JUnit XML.")
 challenge_option = click.option(
-    "--challenge", type=click.Choice(list(CHALLENGES)), help="Grade programs in any language on this one."
+    "--challenge", type=click.Choice(list(CHALLENGES)), help="Grade programs in any language on this challenge."
 )
 run_option = click.option(
     "--run", "start", default="", metavar="CMD", help="With --challenge: start a node in a hand-in with it."

@@ -21,9 +21,13 @@ from cluster.labs.verify import verify
 
 @click.command("verify")
 @click.argument("names", metavar="[LAB]...", nargs=-1)
-@click.option("--seeds", type=COUNT, default=1000, show_default=True, help="For the reference.")
-@click.option("--sets", type=COUNT, default=100, show_default=True, help="Of hidden seeds, for each wrong solution.")
-@click.option("--mutant-seeds", type=COUNT, default=SEEDS, show_default=True, help="Until a mutant has survived.")
+@click.option("--seeds", type=COUNT, default=1000, show_default=True, help="Seeds to play with the reference.")
+@click.option(
+    "--sets", type=COUNT, default=100, show_default=True, help="Sets of hidden seeds for each wrong solution."
+)
+@click.option(
+    "--mutant-seeds", type=COUNT, default=SEEDS, show_default=True, help="Seeds that a mutant must pass to survive."
+)
 @click.option("--mutants-only", is_flag=True, help="Leave out the reference, the skeleton and wrong.yaml.")
 @click.option("--no-mutants", is_flag=True, help="Leave out the mutants.")
 @click.option("--only", multiple=True, metavar="TEXT", help="Play the mutants whose file or function has this text.")

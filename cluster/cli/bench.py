@@ -73,7 +73,7 @@ def bench_command(name: str, output: str, **chosen: Any) -> int:
     """Measure NAME: boot, failover, links, traffic, containers, sim, store, api, workloads, dns, ui, memory, check,
     federation, or all of these; or scale, hunt, soak, idle or day, which take longer.
 
-    Exit status 1 if a bar is missed."""
+    Exit status 1 if a figure misses its target (docs/benchmarks.md)."""
     if name != "all" and name not in NAMES:
         raise UsageError(f"no benchmark {name!r}", place="bench", remedy=f"one of {', '.join(NAMES)}, all")
     try:

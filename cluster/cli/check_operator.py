@@ -30,7 +30,7 @@ from cluster.units import parse_duration
 @click.argument("argv", nargs=-1, required=True, metavar="-- COMMAND...")
 @click.option("--steps", required=True, metavar="FILE", help="Objects that are applied or deleted, one by one.")
 @click.option("--setup", multiple=True, metavar="FILE", help="Manifests that it needs, such as its definitions.")
-@click.option("--fault", "faults", multiple=True, help=f"Only this one: {', '.join(NAMES)}.")
+@click.option("--fault", "faults", multiple=True, help=f"Try only this fault: {', '.join(NAMES)}.")
 @click.option("--lag", default="2s", show_default=True, help="How long a cache stays behind.")
 @click.option("--quiet", default="1s", show_default=True, help="Time without a write that ends a step.")
 @click.option("--within", default="60s", show_default=True, help="Time to finish a step.")

@@ -55,16 +55,16 @@ def in_session(function: Callable[..., Coroutine[Any, Any, int | None]]) -> Call
 
 @click.group("container")
 def container_command() -> None:
-    """docker's words. A container is a pod of the namespace default; --cluster names the cluster."""
+    """Manage containers with docker's commands. Each is a pod of the namespace default; --cluster names the cluster."""
 
 
 @container_command.command("run", context_settings=REST_IS_THE_COMMAND)
 @click.option("--name", default="", help="Name of the pod; --cluster names the cluster.")
 @click.option("-d", "--detach", is_flag=True, help="Return once it runs.")
 @click.option("--rm", "remove", is_flag=True, help="Remove it when it ends.")
-@click.option("-e", "--env", multiple=True, help="NAME=VALUE.")
-@click.option("-p", "--publish", multiple=True, help="PORT:CONTAINER_PORT of a Service.")
-@click.option("--restart", type=click.Choice(list(RESTART)), default="no")
+@click.option("-e", "--env", multiple=True, help="Set a variable: NAME=VALUE.")
+@click.option("-p", "--publish", multiple=True, help="Publish a port through a Service: PORT:CONTAINER_PORT.")
+@click.option("--restart", type=click.Choice(list(RESTART)), default="no", help="When to restart it.  [default: no]")
 @click.option("--dry-run", is_flag=True, help="Only print the manifests.")
 @click.argument("image")
 @click.argument("args", nargs=-1, type=click.UNPROCESSED)
@@ -174,7 +174,7 @@ async def _remove(client: Client, pod: Object) -> None:
 
 
 @container_command.command("ps")
-@click.option("-a", "--all", "everything", is_flag=True, help="Also those that do not run.")
+@click.option("-a", "--all", "everything", is_flag=True, help="Also list those that do not run.")
 @in_session
 async def ps_command(session: Session, everything: bool) -> None:
     """List containers."""
@@ -218,7 +218,7 @@ async def port_command(session: Session, name: str) -> None:
 
 
 @container_command.command("rm")
-@click.option("-f", "--force", is_flag=True, help="Also if it runs.")
+@click.option("-f", "--force", is_flag=True, help="Remove a container even if it runs.")
 @click.argument("names", nargs=-1, required=True)
 @in_session
 async def rm_command(session: Session, names: tuple[str, ...], force: bool) -> None:
@@ -234,12 +234,12 @@ async def rm_command(session: Session, names: tuple[str, ...], force: bool) -> N
 
 
 @container_command.command("logs")
-@click.option("-f", "--follow", is_flag=True)
-@click.option("-n", "--tail", type=click.IntRange(min=-1), default=-1)
+@click.option("-f", "--follow", is_flag=True, help="Go on printing until the container ends.")
+@click.option("-n", "--tail", type=click.IntRange(min=-1), default=-1, help="Number of last lines; -1 for all.")
 @click.argument("pod", metavar="NAME")
 @cluster_option
 def container_logs_command(**options: Any) -> Any:
-    """As `logs`."""
+    """Print the log of a container, as `logs` does."""
     return click.get_current_context().invoke(logs_command, **options)
 
 
@@ -250,7 +250,7 @@ def container_logs_command(**options: Any) -> Any:
 @click.argument("argv", nargs=-1, required=True, type=click.UNPROCESSED, metavar="COMMAND...")
 @cluster_option
 def container_exec_command(argv: tuple[str, ...], **options: Any) -> Any:
-    """As `exec`."""
+    """Run a command in a container, as `exec` does."""
     return click.get_current_context().invoke(exec_command, argv=argv[1:] if argv[0] == "--" else argv, **options)
 
 
@@ -259,5 +259,5 @@ def container_exec_command(argv: tuple[str, ...], **options: Any) -> Any:
 @click.argument("name", required=False)
 @cluster_option
 def stats_command(name: str | None, cluster: str) -> Any:
-    """As `top pods`."""
+    """Show the CPU and memory that containers use now, as `top pods` does."""
     return click.get_current_context().invoke(top_command, words=("pod", name) if name else ("pod",), cluster=cluster)

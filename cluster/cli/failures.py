@@ -27,12 +27,16 @@ from cluster.units import parse_duration
 
 @click.command("failures")
 @click.argument("words", nargs=-1, metavar="[LOSS[+LOSS]]...")
-@click.option("--masters", type=click.IntRange(1, 9), default=3, show_default=True)
+@click.option("--masters", type=click.IntRange(1, 9), default=3, show_default=True, help="Number of master machines.")
 @click.option("--for", "lasting", default="7m", show_default=True, help="Time until the repair: 5s to 1h.")
-@click.option("--seed", default=0, show_default=True)
-@click.option("--jobs", type=click.IntRange(1), help="Processes.  [default: one for each core]")
+@click.option("--seed", default=0, show_default=True, help="Seed of the simulator.")
+@click.option("--jobs", type=click.IntRange(1), help="Processes that work in parallel.  [default: one for each core]")
 @click.option(
-    "--out", "page", type=click.Path(dir_okay=False, path_type=Path), default=f"{STATE}/failures.html", help="The page."
+    "--out",
+    "page",
+    type=click.Path(dir_okay=False, path_type=Path),
+    default=f"{STATE}/failures.html",
+    help="HTML file to write.",
 )
 @out.as_json
 def failures_command(

@@ -209,7 +209,7 @@ def _host_command(does: HostCommand, doc: str) -> click.Command:
 
     made: click.Command = body
     if not does.power:
-        text = "Of pods: only the container with this name."
+        text = "In pods, act only on the container with this name."
         made.params.insert(
             1, click.Option(["-c", "--container", "containers"], multiple=True, metavar="NAME", help=text)
         )
@@ -394,8 +394,9 @@ async def faults_command(output: str, cluster: str) -> None:
     """List the faults in force, with the number of messages, connections or calls that each hit and let through.
 
     Faults on containers have a table of their own. Hosts that are powered off, killed or paused are named below.
-    KINDS: of messages, files or objects.
-    CONNECTIONS: of the TCP and UDP connections that it met, how many it hit."""
+
+    KINDS are the kinds of messages, files or objects to which a fault is limited. CONNECTIONS says how many TCP and UDP
+    connections it hit, out of all that it met."""
     async with Session(cluster) as session:
         if hides_faults(session.folder):
             raise UsageError("faults are hidden during a round of the gym", remedy="`gym give-up` ends it", status=1)

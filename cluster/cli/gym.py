@@ -70,11 +70,16 @@ def _command(function: Callable[..., Coroutine[Any, Any, int]]) -> Callable[...,
 
 
 @gym_command.command("start")
-@click.option("--seed", type=int, help="Draws incident, place and moment.  [default: random]")
-@click.option("--grade", type=click.Choice(GRADES))
-@click.option("--area", type=click.Choice(AREAS))
-@click.option("--incident", "name", help="One of `gym list`.")
-@click.option("--calm", default="40s", show_default=True, help="Longest healthy time; 0: strike before returning.")
+@click.option("--seed", type=int, help="Seed that draws the incident, its place and its time.  [default: random]")
+@click.option("--grade", type=click.Choice(GRADES), help="Draw only among incidents of this difficulty.")
+@click.option("--area", type=click.Choice(AREAS), help="Draw only among incidents in this part of the cluster.")
+@click.option("--incident", "name", help="Play this incident of `gym list`.")
+@click.option(
+    "--calm",
+    default="40s",
+    show_default=True,
+    help="Longest time until the incident begins; with 0 it has begun when the command returns.",
+)
 @_command
 async def start_command(cluster: str, output: str, seed: int | None, calm: str, **wanted: str | None) -> int:
     """Start the cluster `gym`, in which something will break. It replaces that of the last round."""
@@ -168,7 +173,7 @@ async def answer_command(cluster: str, output: str, words: tuple[str, ...], file
 @click.argument("machine")
 @_command
 async def repair_command(cluster: str, output: str, part: str, machine: str) -> int:
-    """Replace a part of a machine. Exit status 1, and it is counted, if that part was sound."""
+    """Replace a part of a machine. If that part was sound, this counts as a mistake, and the exit status is 1."""
     return _print_move(cluster, output, await moves.repair(folder(cluster), part, machine))
 
 

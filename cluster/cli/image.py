@@ -100,7 +100,7 @@ def _pull_command(image: str, plain_http: bool) -> None:
 @image_command.command("build")
 @click.argument("folder", type=click.Path(exists=True, file_okay=False, path_type=Path))
 @click.option("-t", "--tag", required=True, help="NAME or NAME:TAG.")
-@click.option("-f", "--file", type=click.Path(path_type=Path), help="[default: FOLDER/Dockerfile]")
+@click.option("-f", "--file", type=click.Path(path_type=Path), help="The Dockerfile.  [default: FOLDER/Dockerfile]")
 @click.option("--build-arg", "args", multiple=True, help="NAME=VALUE for an ARG.")
 def build_command(folder: Path, tag: str, file: Path | None, args: tuple[str, ...]) -> None:
     """Build an image from a Dockerfile. RUN needs a loaded or pulled image in FROM."""

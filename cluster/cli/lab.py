@@ -106,8 +106,14 @@ def _earlier_work(folder: Path) -> Submission:
 @click.argument("folder", type=HAND_IN, default=".")
 @lab_option
 @student_option
-@click.option("--parameter", "chosen", metavar="NAME=VALUE", multiple=True, help="Use it instead of the drawn one.")
-@click.option("--seeds", type=COUNT, help="So many seeds instead of the public ones.")
+@click.option(
+    "--parameter",
+    "chosen",
+    metavar="NAME=VALUE",
+    multiple=True,
+    help="Set a parameter of the lab, instead of drawing it.",
+)
+@click.option("--seeds", type=COUNT, help="Play this many seeds instead of the public ones.")
 @click.option("--seed", type=click.IntRange(0), help="Play this seed alone, and write its trace and its page.")
 @click.option("--rule", default="", help="With --seed: show where this rule is broken, not the first one.")
 @click.option("--open", "show", is_flag=True, help="With --seed or --order: open the page at that moment.")

@@ -72,34 +72,76 @@ def _no_effect(context: click.Context, option: click.Parameter, value: Any) -> N
 @click.option("--bin", "binary", required=True, metavar="FILE", help="The program of a node.")
 @click.option("--challenge", type=click.Choice(list(CHALLENGES)), help="Use the options and bars of Gossip Glomers.")
 @click.option("--part", type=click.IntRange(1), help="Play only this run of a challenge that has two.")
-@click.option("-w", "--workload", type=click.Choice(list(WORKLOADS)), default="lin-kv", show_default=True)
-@click.option("--nodes", default="n1,n2,n3,n4,n5", show_default=True, help="Number (from n0), or names.")
+@click.option(
+    "-w",
+    "--workload",
+    type=click.Choice(list(WORKLOADS)),
+    default="lin-kv",
+    show_default=True,
+    help="What clients ask the nodes for.",
+)
+@click.option(
+    "--nodes",
+    default="n1,n2,n3,n4,n5",
+    show_default=True,
+    help="Names of the nodes, or their number; they are then named from n0.",
+)
 @click.option("--node-count", help="Number of nodes; it overrides --nodes.")
 @click.option("-n", "--node", multiple=True, metavar="NAME", help="One more name of a node.")
 @click.option("--nodes-file", type=click.Path(exists=True, dir_okay=False), help="Names of nodes, one a line.")
-@click.option("--concurrency", default="1n", show_default=True, help="Clients; 2n: two for each node.")
+@click.option("--concurrency", default="1n", show_default=True, help="Number of clients; 2n means two for each node.")
 @_number("--rate", 5.0, 0, 100_000, "Requests a second; with 0 the nodes only run.")
-@_number("--time-limit", 60.0, 0.1, 3600, "Seconds of requests.")
-@_number("--latency", 0.0, 0, 60_000, "Milliseconds between nodes.")
-@click.option("--latency-dist", type=click.Choice(["constant", "uniform", "exponential"]), default="constant")
+@_number("--time-limit", 60.0, 0.1, 3600, "Seconds during which clients send requests.")
+@_number("--latency", 0.0, 0, 60_000, "Milliseconds that a message between nodes takes.")
+@click.option(
+    "--latency-dist",
+    type=click.Choice(["constant", "uniform", "exponential"]),
+    default="constant",
+    help="Distribution of that latency.  [default: constant]",
+)
 @click.option("--nemesis", default="", help=f"Faults at random, comma-separated: {', '.join(NEMESES)}.")
-@_number("--nemesis-interval", 10.0, 0.01, 3600, "Mean seconds with and without each.")
-@click.option("--fault", "faults", multiple=True, metavar="ENTRY", help="As in scenarios: 'kill: n1, at: 2s, for: 1s'.")
-@click.option("--topology", type=click.Choice(list(TOPOLOGIES)), default="grid", help="For broadcast.")
-@click.option("--consistency-models", default="strict-serializable", show_default=True, help="For transactions.")
+@_number("--nemesis-interval", 10.0, 0.01, 3600, "Mean seconds that each of these faults lasts, and then pauses.")
+@click.option(
+    "--fault",
+    "faults",
+    multiple=True,
+    metavar="ENTRY",
+    help="A fault, written as in scenarios: 'kill: n1, at: 2s, for: 1s'.",
+)
+@click.option(
+    "--topology",
+    type=click.Choice(list(TOPOLOGIES)),
+    default="grid",
+    help="Neighbours of the nodes in broadcast.  [default: grid]",
+)
+@click.option(
+    "--consistency-models", default="strict-serializable", show_default=True, help="Models that transactions must fit."
+)
 @click.option("--availability", help="Share of requests that must succeed, or `total`.")
 @_number("--max-msgs-per-op", 0.0, 0, 1e6, "Messages between servers for each operation must stay below this.")
 @_number("--max-median-latency", 0.0, 0, 1e7, "The median latency must stay below so many milliseconds.")
 @_number("--max-latency", 0.0, 0, 1e7, "Every latency must stay below so many milliseconds.")
-@click.option("--arrival/--no-arrival", default=True, help="Read transactions' writes and committed offsets back.")
-@_number("--key-count", 0, 0, 1000, "Keys at a time.")
-@_number("--max-txn-length", 4, 1, 100, "Reads and writes in a transaction.")
-@_number("--max-writes-per-key", 16, 1, 1024, "Then a new key is used.")
+@click.option(
+    "--arrival/--no-arrival",
+    default=True,
+    help="Check at the end that writes of transactions and committed offsets reached every node.  [default: on]",
+)
+@_number("--key-count", 0, 0, 1000, "Number of keys that are in use at a time.")
+@_number("--max-txn-length", 4, 1, 100, "Most reads and writes in one transaction.")
+@_number("--max-writes-per-key", 16, 1, 1024, "Writes after which a key is replaced by a new one.")
 @_number("--recovery", 10.0, 0, 3600, "Seconds from healing to the final reads.")
-@_number("--node-timeout", 10.0, 0.01, 3600, "Seconds to answer init or turn.")
-@click.option("--turns/--no-turns", default=True, help="Offer virtual time.")
-@click.option("--twice/--once", default=True, help="Run nodes that take turns again, and compare.")
-@click.option("--seed", type=click.IntRange(0, 1 << 62), help="Of requests, faults and latencies; else one is drawn.")
+@_number("--node-timeout", 10.0, 0.01, 3600, "Seconds that a node has to answer `init` or `turn`.")
+@click.option(
+    "--turns/--no-turns",
+    default=True,
+    help="Offer the nodes to run on virtual time (docs/any-language.md).  [default: on]",
+)
+@click.option(
+    "--twice/--once", default=True, help="On virtual time, run each seed twice and compare the runs.  [default: twice]"
+)
+@click.option(
+    "--seed", type=click.IntRange(0, 1 << 62), help="Seed of requests, faults and latencies.  [default: random]"
+)
 @_number("--test-count", 1, 1, 1_000_000, "Seeds to run, until one does not hold.")
 @click.option("--wrap", default="", metavar="CMD", help="Start each node through this command.")
 @click.option("--log-stderr", is_flag=True, help="Print the nodes' logs after the run.")

@@ -116,13 +116,13 @@ def _stop(cluster: str, wipe: bool) -> None:
 
 
 @click.command("status")
-@click.option("--all", "every_row", is_flag=True, help=f"A row for each host, also beyond {FEW} workers.")
+@click.option("--all", "every_row", is_flag=True, help=f"Print a row for each host, also beyond {FEW} workers.")
 @out.as_json
 @command
 async def status_command(cluster: str, output: str, every_row: bool = False) -> int:
     """Show machines and processes, the number of network faults in force, and the store's leader.
 
-    Of a large cluster it shows the masters, a row for each pack or kind of host, and the hosts that do not run."""
+    Beyond 50 workers it shows the masters, a row for each pack or kind of host, and the hosts that do not run."""
     async with Session(cluster) as session:
         status = dict(await session.world.status())
         await session.rpc()

@@ -13,14 +13,21 @@ from cluster.cli.main import COMMANDS, cli
 
 HEAD = """# Commands
 
-Made from the commands; a test keeps this page in step. `capstan` is the installed command; in a checkout it is
-`.venv/bin/capstan`. Every command has `--help`, and those for a cluster have `--name` (default `dev`).
-`capstan --version` shows the version.
+This page lists every command of `capstan` with its options, as `capstan COMMAND --help` prints them. In a clone the
+program is `.venv/bin/capstan`. `capstan --version` shows the version.
+
+A command that acts on a cluster takes `--name`, which is `dev` by default. The commands of `gym` use the cluster `gym`
+by default, and those of `container` call the option `--cluster`.
 
 Clusters and runs are kept in `.capstan` below the current folder. `capstan -C DIR COMMAND` works as if it was started
 in DIR. The commands that Capstan suggests use this option and absolute paths, so you can paste them in any folder.
 
-Exit status: 0 done, or it holds; 1 it failed, or is violated; 2 wrong arguments, or unknown; 130 interrupted.
+| exit status | meaning |
+| --- | --- |
+| 0 | The command succeeded, or the verdict is "holds". |
+| 1 | The command failed, or the verdict is "violated". |
+| 2 | The arguments are wrong, or the verdict is "unknown". |
+| 130 | The command was interrupted. |
 """
 COMMON = {
     "Name of the cluster.": "",

@@ -63,7 +63,9 @@ _WHY_DIFFERENT = {
     help="Manifests of the application, as a file or folder; repeatable.",
 )
 @click.option("--url", default="", help="Let clients ask this Service or Ingress host: http://web:8080/health.")
-@click.option("--at-least", "at_least", default="", help="Share of their requests to be answered.  [default: 99%]")
+@click.option(
+    "--at-least", "at_least", default="", help="With --url: share of requests that must be answered.  [default: 99%]"
+)
 @click.option(
     "--stand-in", "stand_ins", multiple=True, help="Accept a placeholder or guess for this image; repeatable."
 )
@@ -80,7 +82,12 @@ _WHY_DIFFERENT = {
     "--out", "directory", default="", help="Folder to record the run in.  [default: a new one in .capstan/runs]"
 )
 @click.option("--on", "on", default="", help="Use this running cluster; for a campaign: dask://HOST:PORT.")
-@click.option("--schedule", "schedule", default="", help="Order of messages in the simulator: pct:3 for priorities.")
+@click.option(
+    "--schedule",
+    "schedule",
+    default="",
+    help="Order simulated messages by random priorities, as in pct:3 (docs/campaigns.md).",
+)
 @click.option("--seeds", "seeds", default="", help="Simulate this many seeds, or those from A to B-1: A:B.")
 @click.option("--jobs", default="auto", show_default=True, help="Processes that share the seeds.")
 @click.option("--shrink", is_flag=True, help="Reduce a scenario that fails to the smallest one that does.")

@@ -37,7 +37,7 @@ def certificate_store(cluster: str) -> CertificateStore:
 @out.as_json
 @command
 async def keys_command(output: str, cluster: str) -> int:
-    """List the keys, with the number of values that each has encrypted. SEALS: new values are encrypted with it.
+    """List the keys, with the number of values that each has encrypted. SEALS marks the key for new values.
 
     Exit status 1 if a key is missing that a value needs."""
     certificates = certificate_store(cluster)

@@ -34,7 +34,9 @@ KINDS = {"pod": "Pod", "pods": "Pod", "po": "Pod", "svc": "Service", "service": 
 MAX_MATRIX = 60
 """Pods in a table of all pairs."""
 
-namespace_option = click.option("-n", "--namespace", default="default", show_default=True, help="Of the objects.")
+namespace_option = click.option(
+    "-n", "--namespace", default="default", show_default=True, help="Namespace of the objects."
+)
 udp_option = click.option("--udp", is_flag=True, help="UDP instead of TCP.")
 
 

@@ -85,7 +85,7 @@ def _seeds(_: click.Context, parameter: click.Parameter, value: str) -> range:
 def zoo_command(names: Sequence[str], seeds: range, jobs: int, output: str, **chosen: Any) -> int:
     """Test the checks: plant each BUG (default: all), and simulate its scenario until its check finds it.
 
-    The same runs without a bug must pass all checks. Exit status: 0 if both is so, else 1."""
+    The same runs without a bug must pass all checks. Exit status: 0 if they do and every bug is found, else 1."""
     found = load_seeded_bugs()
     if scenarios := (*chosen["scenarios"], *chosen["earlier_name"]):
         names = [_check_name(name, found.scenarios, "scenario") for name in scenarios]

@@ -44,7 +44,7 @@ class GetOptions:
 @click.command("get")
 @click.argument("words", nargs=-1, metavar="KIND [NAME...]")
 @namespace_options
-@click.option("-A", "--all-namespaces", "everywhere", is_flag=True, help="Of all namespaces.")
+@click.option("-A", "--all-namespaces", "everywhere", is_flag=True, help="Look in all namespaces.")
 @click.option("-l", "--selector", "labels", default="", help="Only objects with these labels, such as app=web.")
 @click.option("--field-selector", "fields", default="", help="Only objects with these fields.")
 @click.option("-o", "--output", "output", default="", help="wide, yaml, json or name.")
@@ -274,7 +274,7 @@ def _print_change(kind: Kind, obj: Object, view: GetOptions, seen: WatchPosition
 @click.command("describe")
 @click.argument("words", nargs=-1, metavar="KIND [NAME...]")
 @namespace_options
-@click.option("-A", "--all-namespaces", "everywhere", is_flag=True, help="Of all namespaces.")
+@click.option("-A", "--all-namespaces", "everywhere", is_flag=True, help="Look in all namespaces.")
 @click.option("-l", "--selector", "labels", default="", help="Only objects with these labels, such as app=web.")
 @command
 async def describe_command(words: tuple[str, ...], namespace: str, everywhere: bool, labels: str, cluster: str) -> int:

@@ -31,8 +31,8 @@ Object = dict[str, Any]
 async def placement_command(words: tuple[str, ...], namespace: str, cluster: str, output: str) -> int:
     """Show why a pod is on its node, or on none.
 
-    For each node: what the scheduler's filters have against it and what would have to change, or its scores. It is
-    about the cluster as it is now, also for a pod that was scheduled long ago.
+    For each node it shows the scheduler's scores, or the filters that exclude the node and what would have to change.
+    It describes the cluster as it is now, also for a pod that was scheduled long ago.
 
     On a federation's hub it shows in which members an object is: the policy that claims it, each member's weight and
     replicas or the filter that excludes it, the state of each copy, and why a copy does or does not fail over.

@@ -29,7 +29,7 @@ UNKNOWN = "<unknown>"
 @click.command("top")
 @click.argument("words", nargs=-1, metavar="node|pod [NAME]")
 @namespace_options
-@click.option("-A", "--all-namespaces", "everywhere", is_flag=True, help="Of all namespaces.")
+@click.option("-A", "--all-namespaces", "everywhere", is_flag=True, help="Look in all namespaces.")
 @click.option("-l", "--selector", "labels", default="", help="Only objects with these labels.")
 @click.option("--sort-by", "sort", default="", help="Sort by cpu or memory, the largest first.")
 @click.option("--containers", is_flag=True, help="Print a row for each container.")

@@ -363,7 +363,8 @@ async def _hash(store: Any, name: str, at: int) -> dict[str, Any]:
 async def alarm_command(action: str, output: str, cluster: str) -> int:
     """List the store's alarms, or clear them.
 
-    NOSPACE: the quota is used up, and writes are refused. Delete keys, `store compact`, then `store alarm clear`."""
+    The alarm NOSPACE means that the quota is used up, and that writes are refused. Delete keys, run `store compact`,
+    and then run `store alarm clear`."""
     async with Session(cluster) as session:
         alarms = await (await maintenance_client(session)).alarm(action, timeout=QUORUM_TIMEOUT)
     print_result(output, {"alarms": list(alarms)}, "\n".join(alarms) or "no alarms")

@@ -50,7 +50,7 @@ def _say(output: str, data: Any, text: str) -> int:
 @out.as_json
 @command
 async def list_command(output: str, cluster: str) -> int:
-    """List the members as the leader sees them. HAS: index of its newest log entry."""
+    """List the members as the leader sees them. The column HAS is the index of a member's newest log entry."""
     async with Session(cluster) as session:
         _, administrator = await raft_only(session, "store member list")
         now = await administrator.members()

@@ -12,11 +12,11 @@ from cluster.cli.session import command
 
 @click.command("recover")
 @click.option("--member", default="", help="Member whose disk to use.  [default: the one with the newest data]")
-@click.option("--accept-data-loss", "accepted", is_flag=True, help="Do it; without this, only say what is at risk.")
+@click.option("--accept-data-loss", "accepted", is_flag=True, help="Recover; without this, only show what is at risk.")
 @out.as_json
 @command
 async def recover_command(member: str, accepted: bool, output: str, cluster: str) -> int:
-    """Found the store anew from one member, when a majority of the disks is lost. The old disks are kept."""
+    """Rebuild the store from one member, when a majority of the disks is lost. The old disks are kept."""
     where = folder(cluster)
     data = await recover(where, member, accepted=accepted)
     names = ", ".join(data["members"])
