@@ -132,10 +132,7 @@ class CapReport:
             return sum(o.outcome != "ok" for o in operations) if operations else row.tried - row.answered
 
         return [
-            (
-                row.tried and failed(row) <= few,
-                f"not every {row.what} was answered on the {row.side}'s side",
-            )
+            _demand(row, failed(row) <= few, f"not every {row.what} was answered on the {row.side}'s side")
             for row in rows
         ]
 
@@ -145,13 +142,12 @@ class CapReport:
         minority_any = self.row("minority", "serializable read")
         majority_write = self.row("majority", "write")
         return [
-            (minority_write.tried and not minority_write.answered, "a write was acknowledged on the minority's side"),
-            (
-                minority_read.tried and not minority_read.answered,
-                "a linearizable read was answered on the minority's side",
+            _demand(minority_write, not minority_write.answered, "a write was acknowledged on the minority's side"),
+            _demand(
+                minority_read, not minority_read.answered, "a linearizable read was answered on the minority's side"
             ),
-            (minority_any.stale, "no serializable read on the minority's side was stale"),
-            (majority_write.answered, "no write was acknowledged on the majority's side"),
+            _demand(minority_any, minority_any.stale > 0, "no serializable read on the minority's side was stale"),
+            _demand(majority_write, majority_write.answered > 0, "no write was acknowledged on the majority's side"),
             (self.new_leader and self.new_leader != self.leader, "the majority elected no leader"),
             (self.heal_seconds is not None, "the replicas did not become equal after healing"),
             (self.linearizable == "ok", f"the history is not linearizable: {self.message}"),
@@ -162,3 +158,11 @@ class CapReport:
         result = {name: getattr(self, name) for name in names}
         result |= {"ledger": [row.data() for row in self.rows], "latency": [asdict(row) for row in self.latency]}
         return result | {"survivor": self.survivor, "problems": self.problems()}
+
+
+def _demand(row: LedgerRow, holds: bool, problem: str) -> tuple[bool, str]:
+    """Returns whether a demand on a row is met, and the problem if it is not. An empty row meets no demand, but it
+    does not show a mistake of the engine either."""
+    if not row.tried:
+        return False, f"no {row.what} on the {row.side}'s side could be judged; try a longer partition with --seconds"
+    return holds, problem

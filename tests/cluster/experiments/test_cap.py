@@ -56,6 +56,14 @@ def test_raft_refuses_on_the_minority_side_and_loses_nothing(seed: int) -> None:
     assert classify_pacelc(report).cut == "C"
 
 
+def test_a_partition_too_short_to_judge_a_read_does_not_accuse_raft_of_answering_it() -> None:
+    report = simulated("raft", 0, seconds=0.1)  # the old leader refuses a read only after an election timeout
+    assert report.row("minority", "linearizable read").tried == 0
+    assert [problem for problem in report.problems() if "linearizable read" in problem] == [
+        "no linearizable read on the minority's side could be judged; try a longer partition with --seconds"
+    ]
+
+
 def test_eventual_answers_on_both_sides_and_reports_lost_writes(seed: int) -> None:
     report = simulated("eventual", seed)
     assert report.problems() == []
