@@ -108,6 +108,7 @@ class NetworkState:
         self._on_end = on_end
         self._reader = FrameReader()
         self._waiting: list[Message] = []
+        self._known_ips: set[str] = set()
         self._on_rules: list[Callable[[], None]] = []
         self._on_peers: list[Callable[[str], None]] = []
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -221,6 +222,7 @@ class NetworkState:
         elif op == "peers":
             for name, entry in message["set"].items():
                 peer = self.peers[name] = PeerAddress(*entry)
+                self._known_ips.add(peer.ip)
                 self.keys.set(name, peer.key)
                 self._peer_changed(name)
             for name in message["gone"]:
@@ -241,8 +243,10 @@ class NetworkState:
         self._on_peers.append(callback)
 
     def knows(self, ip: str) -> bool:
-        """Whether a host has this IP address."""
-        return any(peer.ip == ip for peer in self.peers.values())
+        """Returns whether a host has this IP address, or has had it.
+
+        A command that ends in the middle of a handshake may have left before the end of its connection is noticed."""
+        return ip in self._known_ips
 
     # ── rules ────────────────────────────────────────────────────────────────────────────────────────────────
 

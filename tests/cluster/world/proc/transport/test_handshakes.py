@@ -22,6 +22,7 @@ from cluster.world.proc.transport.handshakes import (
     why_protocol,
     why_undetailed,
 )
+from cluster.world.proc.transport.network_state import NetworkState
 
 
 def test_a_peer_that_does_not_speak_zeromq() -> None:
@@ -100,3 +101,11 @@ def test_successful_peers_are_never_reported_and_failures_always(rng: Random, le
             del state[fd]
             found = monitor.on_disconnected(fd)
             assert found is None or found[1] == NOT_ZMTP
+
+
+def test_the_address_of_a_command_that_has_left_is_still_one_of_the_cluster() -> None:
+    state = NetworkState(None, None)
+    state._apply({"op": "peers", "set": {"cli-7-0": ["client", "127.9.255.1", 7000]}, "gone": []})
+    state._apply({"op": "peers", "set": {}, "gone": ["cli-7-0"]})
+    assert state.knows("127.9.255.1")
+    assert not state.knows("127.10.255.1")
