@@ -48,7 +48,7 @@ from store.snapshot.format import MAX_META
 _BLOCK = 1 << 20
 MOST = 1 << 60
 """Largest bump: revisions have 63 bits, and the new cluster needs some."""
-NOT_IN_IT = "a backup does not hold the contents of volumes, built images, or the keys that Secrets are encrypted with"
+NOT_IN_IT = "a backup does not hold the contents of volumes, your images, or the keys that Secrets are encrypted with"
 MOST_NAMED = 20
 """Objects that one warning names."""
 

@@ -164,7 +164,7 @@ def test_the_commands_say_what_is_in_a_backup_and_what_is_not(tmp_path, monkeypa
         assert main(line.split()) == 0
         said = capsys.readouterr().out
         assert warning in said
-        assert "does not hold the contents of volumes, built images, or the keys" in said
+        assert "does not hold the contents of volumes, your images, or the keys" in said
         assert "profile kubernetes, zones a,b, dns, ingress, cloud, without proxy" in said
 
 
