@@ -11,6 +11,7 @@ import capstan
 from cluster._admin import boot, options
 from cluster._admin.replacements import add_labs, with_labs
 from cluster._admin.session import save_spec
+from cluster._hunt.drawing import possible_faults
 from cluster.config import ClusterSpec
 from cluster.errors import StatusError, UsageError
 from cluster.labs import handout
@@ -18,6 +19,7 @@ from cluster.labs._hosts.folders import read_code
 from cluster.labs._hosts.scheduler import StudentScheduler
 from cluster.labs.definition import shipped_lab
 from cluster.labs.process import _stopwatch
+from cluster.scenario import files
 from cluster.ui import explain
 from cluster.ui.network import Side
 from tests.cluster.labs.in_a_cluster import parameter, service, solution, workload
@@ -124,6 +126,18 @@ def run_store(folder):
 def test_a_raft_is_linearizable_over_restarts(tmp_path, lab, added):
     result = run_store(solution(tmp_path, lab, **added))
     assert result, result.reason
+
+
+def test_a_hunt_draws_only_faults_and_checks_that_a_lab_raft_allows(tmp_path):
+    cluster = {"only": "store", "masters": 4, "replace": add_labs({}, [solution(tmp_path, 4)])}
+    text = json.dumps({"capstan": 1, "cluster": cluster, "nemesis": {"for": "1s"}}, indent=1)
+    drawn = {name for names in possible_faults(files.parse(text, "hunt.yaml")).values() for name in names}
+    assert "crash-leader" in drawn
+    assert [name for name in drawn if name.startswith(("ambush", "member", "transfer", "lost-disk"))] == []
+    result = capstan.run(text, seed=0)
+    assert result.outcome != "violated", result.reason
+    assert result.run.meta.complete, result.run.meta.problem
+    assert any(strike.proof == "confirmed" for strike in result.run.strikes)
 
 
 def test_the_side_of_the_tie_breaker_takes_writes(tmp_path):
