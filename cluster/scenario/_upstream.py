@@ -119,7 +119,9 @@ def with_components(scenario: Scenario, store: str, replaced: Mapping[str, str])
     if shape == scenario.shape:
         return scenario
     text = writer.dump(replace(scenario, shape=shape))
-    changed = f"{shape.masters} masters" if shape.masters != scenario.shape.masters else f"engine {shape.engine}"
+    changed = f"engine {shape.engine}" if shape.engine != scenario.shape.engine else "--replace"
+    if shape.masters != scenario.shape.masters:
+        changed = f"{shape.masters} masters"
     reader.read(text, f"{scenario.name} with {changed}", Path.cwd())  # its timeline may need the other cluster
     return replace(scenario, shape=shape, text=text)
 

@@ -79,6 +79,14 @@ def test_the_text_of_a_changed_scenario_is_what_runs():
     assert possible_worlds(changed) == ("proc",)
 
 
+@pytest.mark.parametrize(
+    ("store", "replaced", "named"), [("etcd", {}, "engine etcd"), ("", {"scheduler": "upstream"}, "--replace")]
+)
+def test_a_refusal_names_the_change_that_was_asked_for(store, replaced, named):
+    with pytest.raises(UsageError, match=f"hub-lost with {named}:.*a federation"):
+        with_components(files.load("hub-lost", CHECKS), store, replaced)
+
+
 @pytest.mark.parametrize("shape", ["{replace: {proxy: upstream}}", "{engine: etcd, options: {patience: 2}}"])
 def test_a_file_names_the_place_of_what_is_not_possible(shape):
     with pytest.raises(UsageError, match=r"s\.yaml:4.*(cannot replace 'proxy'|etcd has no option)"):
