@@ -22,6 +22,8 @@ FORMATS = (*WRITABLE, "json")
 MAX_BYTES = 4 << 30
 """Of a file: more than ten million operations, and as many gigabytes of memory."""
 _HEAD = 100_000
+_ROWS_OF_A_RUN = re.compile(rb"\0\0..[\x90-\x9f\xdc]", re.DOTALL)
+"""The files in a run's folder begin with a length and a msgpack array. Text in UTF-32 has a zero as its fifth byte."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,6 +39,9 @@ def detect(data: bytes, place: str) -> str:
     """One of `FORMATS`; UsageError if it is none."""
     if data[:4] == msgpack_format.MAGIC:
         return "msgpack"
+    if _ROWS_OF_A_RUN.match(data):
+        remedy = "name that folder, and add --to FORMAT -o FILE for a history that stands alone"
+        raise UsageError("this is one part of a run's folder", place=place, remedy=remedy)
     head = encoding.decode(data[:_HEAD], place, "replace").lstrip()
     first = head.partition("\n")[0]
     if re.match(r'\[?\s*\{\s*["\u201c]', head):

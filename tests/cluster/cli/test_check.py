@@ -113,6 +113,16 @@ def test_the_operations_of_a_run_are_written_in_another_format(
     assert main(["check", str(place), "--to", "edn", "-o", str(target), "--salvage"]) == 0
 
 
+def test_a_history_that_was_copied_out_of_a_run_is_refused_as_such(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    run_directory.write(store_run(), None, tmp_path / "run")
+    copy = tmp_path / "copy.msgpack"
+    copy.write_bytes((tmp_path / "run" / run_directory.HISTORY).read_bytes())
+    assert main(["check", str(copy)]) == 2
+    assert "this is one part of a run's folder; name that folder" in capsys.readouterr().err
+
+
 def test_a_run_of_another_tools_file_is_judged_again(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
