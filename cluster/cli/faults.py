@@ -179,7 +179,8 @@ class HostCommand:
             remedy = f"{self.action} is for hosts that are {right}"
             raise UsageError(text, place=self.action, remedy=remedy, status=1)
         chosen = select_amount(usable, target, Random()) if choose else usable
-        says_more = (len(names) > 1 or target.amount != "all") and len(target.included) + len(target.excluded) <= FEW
+        by_role = len(names) > 1 and any(term.role != "name" or term.machine for term in target.included)
+        says_more = (by_role or target.amount != "all") and len(target.included) + len(target.excluded) <= FEW
         return chosen, target.text if says_more else ""
 
     def _reject_host_names(self, target: Target, hosts: Mapping[str, Any]) -> None:

@@ -117,6 +117,11 @@ def test_a_host_a_machine_and_roles(world: RecordingWorld, capsys: Capture) -> N
     assert world.done == [("crash", name) for name in names]
 
 
+def test_a_list_of_names_is_not_repeated_after_each(world: RecordingWorld, capsys: Capture) -> None:
+    assert main(["kill", "store-0..store-1"]) == 0
+    assert capsys.readouterr().out.splitlines() == ["store-0 killed", "store-1 killed"]
+
+
 def test_a_random_choice_is_named_and_is_one_that_can_be_hit(world: RecordingWorld, capsys: Capture) -> None:
     world.states |= {"store-0": "dead", "store-2": "dead", "kubelet-1": "dead", "proxy-1": "dead"}
     assert main(["kill", "one of members", "one of workers"]) == 0
