@@ -43,10 +43,10 @@ def _count(doc: str, example: str) -> Predicate:
 
 _SET = {
     "ready": _count("its pods that are Ready", ""),
-    "available": _count("its pods that are available (status)", ""),
-    "updated": _count("its pods of the newest revision (status)", ""),
-    "is rolled out": Predicate("what `rollout status` waits for", "", ""),
-    "exists": Predicate("it does", "", ""),
+    "available": _count("its pods that are available, by its status", ""),
+    "updated": _count("its pods of the newest revision, by its status", ""),
+    "is rolled out": Predicate("`rollout status` would return", "", ""),
+    "exists": Predicate("there is such an object", "", ""),
 }
 
 
@@ -61,10 +61,12 @@ SUBJECTS: Mapping[str, Subject] = {
         {
             "is Ready": Predicate("its condition Ready is True", "", "node worker-2 is Ready"),
             "is NotReady": Predicate("its condition Ready is False or Unknown", "", "kubelet-2 is NotReady"),
-            "is Unknown": Predicate("its condition Ready is Unknown: no sign of life", "", "node worker-2 is Unknown"),
-            "is cordoned": Predicate("spec.unschedulable", "", "node worker-2 is cordoned"),
+            "is Unknown": Predicate(
+                "its condition Ready is Unknown, for lack of heartbeats", "", "node worker-2 is Unknown"
+            ),
+            "is cordoned": Predicate("its spec.unschedulable is set", "", "node worker-2 is cordoned"),
             "has taint": Predicate(
-                "a taint with that key (KEY, KEY:EFFECT)",
+                "it has that taint, written as KEY or KEY:EFFECT",
                 "word",
                 "node worker-1 has taint node.kubernetes.io/unreachable:NoExecute",
             ),
@@ -75,10 +77,10 @@ SUBJECTS: Mapping[str, Subject] = {
     "nodes": Subject(
         "all Nodes, or those of a target: nodes zone:a",
         {
-            "are Ready": Predicate("every one (there is at least one)", "", "all nodes are Ready"),
-            "are NotReady": Predicate("every one", "", "nodes zone:a are NotReady"),
+            "are Ready": Predicate("there is a node, and every one is Ready", "", "all nodes are Ready"),
+            "are NotReady": Predicate("every one is NotReady", "", "nodes zone:a are NotReady"),
             "ready": _count("how many are Ready", "nodes ready >= 2"),
-            "notready": _count("how many are not", "nodes notready = 1"),
+            "notready": _count("how many are not Ready", "nodes notready = 1"),
             "count": _count("how many there are (`count` may be left out)", "nodes = 4"),
         },
         name="TARGET",
@@ -88,13 +90,13 @@ SUBJECTS: Mapping[str, Subject] = {
         "Pods with labels (KEY=VALUE[,KEY=VALUE]), or all of a namespace (NAMESPACE/)",
         {
             "count": _count("how many there are (`count` may be left out)", "pods app=nginx on worker-1 = 0"),
-            "ready": _count("condition Ready is True, and not being deleted", "pods app=nginx ready >= 3"),
-            "running": _count("phase Running, and not being deleted", "pods app=nginx running = 3"),
-            "pending": _count("phase Pending, and not being deleted", "pods app=nginx pending = 0"),
-            "bound": _count("on a node, and not being deleted", "pods app=nginx bound = 3"),
-            "failed": _count("phase Failed", "pods app=nginx failed = 0"),
-            "terminating": _count("with a deletionTimestamp", "pods app=nginx terminating = 1"),
-            "restarts": _count("of all their containers, together", "pods app=nginx restarts >= 1"),
+            "ready": _count("those that are Ready and not being deleted", "pods app=nginx ready >= 3"),
+            "running": _count("those that are Running and not being deleted", "pods app=nginx running = 3"),
+            "pending": _count("those that are Pending and not being deleted", "pods app=nginx pending = 0"),
+            "bound": _count("those that have a node and are not being deleted", "pods app=nginx bound = 3"),
+            "failed": _count("those in the phase Failed", "pods app=nginx failed = 0"),
+            "terminating": _count("those with a deletionTimestamp", "pods app=nginx terminating = 1"),
+            "restarts": _count("the restarts of all their containers", "pods app=nginx restarts >= 1"),
             "nodes": _count("on how many different nodes they are", "pods app=nginx nodes >= 2"),
             "are Ready": Predicate(
                 "each that the run has seen is Ready or has succeeded, or its workload has all its replicas Ready",
@@ -109,10 +111,10 @@ SUBJECTS: Mapping[str, Subject] = {
     "pod": Subject(
         "one Pod by its name",
         {
-            "is Running": Predicate("phase Running, and not being deleted", "", "pod web-0 is Running"),
-            "is Ready": Predicate("condition Ready is True", "", "pod web-0 is Ready"),
-            "is Pending": Predicate("phase Pending", "", "pod web-0 is Pending"),
-            "is Failed": Predicate("phase Failed", "", "pod web-0 is Failed"),
+            "is Running": Predicate("it is Running and not being deleted", "", "pod web-0 is Running"),
+            "is Ready": Predicate("its condition Ready is True", "", "pod web-0 is Ready"),
+            "is Pending": Predicate("its phase is Pending", "", "pod web-0 is Pending"),
+            "is Failed": Predicate("its phase is Failed", "", "pod web-0 is Failed"),
             "is Terminating": Predicate("it has a deletionTimestamp", "", "pod web-0 is Terminating"),
             "is bound": Predicate("it has a node", "", "pod web-0 is bound"),
             "is on": Predicate("that is its node", "word", "pod web-0 is on worker-1"),
@@ -133,10 +135,10 @@ SUBJECTS: Mapping[str, Subject] = {
             "is complete": Predicate("its condition Complete is True", "", "job sums is complete"),
             "is failed": Predicate("its condition Failed is True", "", "job sums is failed"),
             "is suspended": Predicate("its condition Suspended is True", "", "job sums is suspended"),
-            "active": _count("pods that run or will run (status)", "job sums active = 2"),
-            "succeeded": _count("pods that have succeeded (status)", "job sums succeeded >= 3"),
-            "failed": _count("pods that have failed (status)", "job sums failed = 0"),
-            "terminating": _count("pods that are being deleted (status)", "job sums terminating = 1"),
+            "active": _count("its pods that run or will run, by its status", "job sums active = 2"),
+            "succeeded": _count("its pods that have succeeded, by its status", "job sums succeeded >= 3"),
+            "failed": _count("its pods that have failed, by its status", "job sums failed = 0"),
+            "terminating": _count("its pods that are being deleted, by its status", "job sums terminating = 1"),
             "exists": Predicate("there is such an object", "", "job sums exists"),
         },
         name="NAME",
@@ -152,7 +154,7 @@ SUBJECTS: Mapping[str, Subject] = {
             "is held": Predicate("it has a holder and has not expired", "", "lease kube-scheduler is held"),
             "is held by": Predicate("that host holds it", "word", "lease kube-scheduler is held by scheduler-1"),
             "changed hands": Predicate(
-                "another holds it than when the last fault struck (none yet: when the timeline began)",
+                "its holder has changed since the last fault began, or else since the timeline's start",
                 "",
                 "lease kube-scheduler changed hands",
             ),
@@ -167,8 +169,8 @@ SUBJECTS: Mapping[str, Subject] = {
     "event": Subject(
         "Events with a reason, of any object or of one, since the timeline began",
         {
-            "was seen": Predicate("at least one", "", "event TaintManagerEviction on pod/web-0 was seen"),
-            "seen": _count("how many", "event Scheduled seen >= 3"),
+            "was seen": Predicate("there was such an Event", "", "event TaintManagerEviction on pod/web-0 was seen"),
+            "seen": _count("how many such Events there were", "event Scheduled seen >= 3"),
         },
         name="REASON",
         where="KIND/NAME",
@@ -182,7 +184,7 @@ SUBJECTS: Mapping[str, Subject] = {
             "is NotReady": Predicate("its condition Ready is not True", "", "cluster east is NotReady"),
             "is Unknown": Predicate("its condition Ready is Unknown", "", "cluster west is Unknown"),
             "has taint": Predicate(
-                "a taint with that key (KEY, KEY:EFFECT)",
+                "it has that taint, written as KEY or KEY:EFFECT",
                 "word",
                 "cluster east has taint cluster.karmada.io/not-ready:NoExecute",
             ),
@@ -207,19 +209,19 @@ SUBJECTS: Mapping[str, Subject] = {
     "store": Subject(
         "the store as its members say",
         {
-            "has a leader": Predicate("one that a majority follows", "", "store has no leader"),
+            "has a leader": Predicate("a majority follows one member", "", "store has no leader"),
             "is writable": Predicate("a write of the run's own observer is acknowledged", "", "store is writable"),
             "is whole": Predicate("every member answers and has applied what the leader has", "", "store is whole"),
             "members": _count("how many vote", "store members = 5"),
-            "term": _count("of the newest leader", "store term >= 2"),
-            "revision": _count("the newest that any member tells", "store revision >= 100"),
+            "term": _count("the term of the newest leader", "store term >= 2"),
+            "revision": _count("the newest revision that any member reports", "store revision >= 100"),
         },
     ),
     "role": Subject(
         "a role that one host has: leader:store, leader:scheduler, holder:LEASE, apiserver-of:HOST, node-of:POD",
         {
             "changed": Predicate(
-                "its holder is another one than when the last fault began (or the timeline, if there was none)",
+                "its holder has changed since the last fault began, or else since the timeline's start",
                 "",
                 "leader:store changed",
             ),
@@ -256,12 +258,12 @@ SUBJECTS: Mapping[str, Subject] = {
     "operations": Subject(
         "of all workloads, or of one by its name, since the timeline began",
         {
-            "ok": _count("answered", "operations ok >= 100"),
-            "failed": _count("that certainly did not happen", "operations failed >= 1"),
-            "unknown": _count("whose fate is unknown", "operations of clerks unknown = 0"),
-            "count": _count("that have ended (`count` may be left out)", "operations >= 200"),
+            "ok": _count("those that were answered", "operations ok >= 100"),
+            "failed": _count("those that certainly had no effect", "operations failed >= 1"),
+            "unknown": _count("those whose outcome is unknown", "operations of clerks unknown = 0"),
+            "count": _count("those that have ended (`count` may be left out)", "operations >= 200"),
             "answering": _count("the latest answered ones in a row, since the wait began", "operations answering >= 3"),
-            "failing": _count("the same of those that were not answered", "operations failing >= 3"),
+            "failing": _count("the latest unanswered ones in a row, since the wait began", "operations failing >= 3"),
         },
         name="of WORKLOAD",
         optional=True,

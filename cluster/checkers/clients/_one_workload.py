@@ -12,7 +12,7 @@ from cluster.checkers.options import Option, Options
 from cluster.history.record import Operation
 from cluster.history.run import Run
 
-OPTION = Option("text", "check only the keys of the workload with this name, or without a name of this type", "")
+OPTION = Option("text", "check only the keys of this workload (its name, or its type if it has none)", "")
 
 
 def for_one_workload(check: Check) -> Check:

@@ -158,7 +158,7 @@ def _explain(error: str) -> str:
 
 
 _CLIENT_OPTIONS: Mapping[str, Option] = {
-    "workload": Option("text", "count only the workload with this name, or without a name of this type", ""),
+    "workload": Option("text", "count only this workload (its name, or its type if it has none)", ""),
     "site": Option(
         "text", "count only clients at this site (a pattern), or on this side of a partition: majority, minority", ""
     ),

@@ -12,21 +12,25 @@ QUIET = ("control", "objects")
 
 HEAD = """# Shipped scenarios
 
-    capstan scenario show NAME          # the file, with what it teaches and what each check is expected to say
-    capstan run NAME                    # --world sim or proc, --seed N; --seeds N for a campaign
+These [scenarios](scenarios.md) come with Capstan. Run one by its name, or save it as a file and change it:
 
-A check that is expected to be *violated* is what its scenario teaches: something breaks, and the check finds it. Copy
-a file and change it as you like; the language is in [scenarios.md](scenarios.md). This page is made from the files,
-and a test keeps it in step.
+    capstan run NAME                        # takes --world sim or proc, --seed N, and --seeds N for a campaign
+    capstan scenario show NAME > mine.yaml  # the file says what it teaches, and what each check should find
+
+Some scenarios show how something breaks. They expect a check to be *violated*, and the run holds if that check finds
+the violation.
+
+Further scenarios are named `scale/NAME`, for [large clusters](scale.md), and `hunt/NAME`, for
+[hunts](campaigns.md#hunting).
 """
 TABLE = "| scenario | what happens | faults | worlds |\n| --- | --- | --- | --- |"
 
 GROUPS = (
-    ("The store", "Members of the store alone, and clients that read and write."),
-    ("Other engines", "Another store engine under the same faults ([engines.md](engines.md))."),
-    ("The cluster", "Masters, workers, and objects on them."),
-    ("Federations", "A hub and two members, and faults between them."),
-    ("Real software", "Databases from their own images, which you pull first ([real-software.md](real-software.md))."),
+    ("The store", "These scenarios run only the members of the store, with clients that read and write."),
+    ("Other engines", "These scenarios put [another store engine](engines.md) under the same faults."),
+    ("The cluster", "These scenarios run a whole cluster, with masters, workers and pods."),
+    ("Federations", "These scenarios run a [hub and two member clusters](federation.md)."),
+    ("Real software", "These scenarios run [real databases](real-software.md), whose images you pull first."),
 )
 
 

@@ -108,7 +108,7 @@ def actions() -> str:
             if action.worlds != WORLDS:
                 marks.append(f"{' and '.join(action.worlds)} only: {action.world_reason}")
             rows.append([_code(name), action.doc, ", ".join(marks), _inline(action.fields)])
-        made.append(f"**{group}**\n\n" + _table(["action", "what it does", "", "fields"], rows))
+        made.append(f"**{group}**\n\n" + _table(["action", "what it does", "notes", "fields"], rows))
     return "\n".join(made)
 
 
@@ -116,9 +116,9 @@ def roles() -> str:
     rows = []
     for name, role in ROLES.items():
         form = f"{name}:{role.argument}" if role.argument and name != "name" else role.argument or name
-        only = f" ({', '.join(role.choices)})" if role.choices else ""
-        rows.append([_code(form), role.doc + only, role.gives, role.needs, _code(role.example)])
-    return _table(["target", "meaning", "gives", "looked up from", "example"], rows)
+        only = f" ({', '.join(role.choices)})" if len(role.choices) > 1 else ""
+        rows.append([_code(form), role.doc + only, role.gives, _code(role.example)])
+    return _table(["target", "meaning", "gives", "example"], rows)
 
 
 def amounts() -> str:
@@ -132,7 +132,7 @@ def subjects() -> str:
         for predicate, spec in subject.predicates.items():
             takes = {"": "", "number": " OP NUMBER", "word": " WORD", "output": ' TEXT for "COMMAND"'}[spec.takes]
             rows.append([_code(f"{head} {predicate}{takes}"), spec.doc, _code(spec.example)])
-    return _table(["condition", "holds when", "example"], rows)
+    return _table(["condition", "what holds, or what is counted", "example"], rows)
 
 
 def _head(name: str) -> str:
