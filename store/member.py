@@ -64,6 +64,7 @@ async def run(host: Host, config: Config, subclass: type[Member] | None = None) 
         },
     )
     _mark_recovery(host, recovered)
+    recovered.entries = []  # or else they would stay in memory after the log has dropped them
     rpc = Rpc(host, keepalive=config.keepalive)
     for kind in codec.RAFT_KINDS:
         rpc.serve_cast(kind, member.receive)

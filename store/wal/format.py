@@ -27,8 +27,11 @@ from __future__ import annotations
 
 import re
 import struct
+from array import array
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import Final, NamedTuple
+from itertools import islice
+from typing import Final, NamedTuple, overload
 
 from google_crc32c import extend
 from mypy_extensions import mypyc_attr
@@ -43,6 +46,7 @@ MASKED = 0x20
 FORMAT = 2
 END = 0xA5
 SECTOR = 512
+_WINDOW = 128 * SECTOR
 _HEADER: Final = struct.Struct("<BIII")
 _CHECK: Final = struct.Struct("<I")
 _PLACE: Final = struct.Struct("<QI")
@@ -77,11 +81,41 @@ class Record(NamedTuple):
     offset: int
 
 
+class _Records(Sequence[Record]):
+    """The valid records of a segment. Each is cut out when it is read, so that the segment is in memory only once.
+
+    `bounds` has the offset of each record, and then the end of the last one."""
+
+    def __init__(self, data: bytes, bounds: Sequence[int]) -> None:
+        self._data = data
+        self._bounds = bounds
+
+    def _at(self, number: int) -> Record:
+        at, end = self._bounds[number], self._bounds[number + 1]
+        type, payload = self._data[at], self._data[at + HEADER_SIZE : end - 1]
+        return Record(type & ~MASKED, mask(payload), at) if type & MASKED else Record(type, payload, at)
+
+    def __len__(self) -> int:
+        return len(self._bounds) - 1
+
+    def __iter__(self) -> Iterator[Record]:
+        return map(self._at, range(len(self)))
+
+    @overload
+    def __getitem__(self, index: int) -> Record: ...
+    @overload
+    def __getitem__(self, index: slice) -> Sequence[Record]: ...
+    def __getitem__(self, index: int | slice) -> Record | Sequence[Record]:
+        if isinstance(index, slice):
+            return [self._at(number) for number in range(len(self))[index]]
+        return self._at(range(len(self))[index])
+
+
 class Scan(NamedTuple):
     """`size`: bytes up to the end of the last valid record. `torn`: bytes of a torn tail after it, without the zeros at
     the end. `before`: size of the segment before, 0 if there was none."""
 
-    records: list[Record]
+    records: Sequence[Record]
     size: int
     torn: int
     before: int
@@ -126,20 +160,26 @@ def sequence_of(name: str) -> int:
 def scan(name: str, data: bytes, *, last: bool) -> Scan:
     """The records of a segment. Only the last segment (but for blank ones) may have a torn tail."""
     sequence = sequence_of(name)
-    records: list[Record] = []
-    at, end = 0, len(data.rstrip(b"\0"))
+    bounds = array("Q", [0])
+    at, end = 0, _written(data)
     while at < end:
         fault, size = _check_record(data, at, sequence)
         if fault:
             _refuse_unless_torn(name, data, _InvalidRecord(at, size, end, fault), last=last)
             break
-        records.append(_record(data[at], data[at + HEADER_SIZE : at + size - 1], at))
         at += size
+        bounds.append(at)
+    records = _Records(data, bounds)
     return Scan(records, at, max(0, end - at), _check_head(name, sequence, records))
 
 
-def _record(type: int, payload: bytes, at: int) -> Record:
-    return Record(type & ~MASKED, mask(payload), at) if type & MASKED else Record(type, payload, at)
+def _written(data: bytes) -> int:
+    """Returns the length without the zeros at the end. Unlike `rstrip`, it does not copy the whole segment."""
+    for end in range(len(data), 0, -_WINDOW):
+        start = max(0, end - _WINDOW)
+        if rest := data[start:end].rstrip(b"\0"):
+            return start + len(rest)
+    return 0
 
 
 class _InvalidRecord(NamedTuple):
@@ -203,7 +243,7 @@ def _looks_torn(data: bytes, bad: _InvalidRecord) -> bool:
     return False
 
 
-def _check_head(name: str, sequence: int, records: list[Record]) -> int:
+def _check_head(name: str, sequence: int, records: Sequence[Record]) -> int:
     if not records:
         return 0
     first = records[0]
@@ -214,7 +254,7 @@ def _check_head(name: str, sequence: int, records: list[Record]) -> int:
         raise WalError(name, 0, f"format {version} of the log, this is format {FORMAT}")
     if own != sequence:
         raise WalError(name, 0, f"the segment says that it is number {own}")
-    for record in records[1:]:
+    for record in islice(records, 1, None):
         if record.type == HEAD:
             raise WalError(name, record.offset, "a second head")
     return int(before)

@@ -8,6 +8,7 @@ there or not, so the writer must stop, and never retry a sync.
 from __future__ import annotations
 
 from collections.abc import Callable
+from itertools import islice
 
 from cluster.world.host import Disk
 from store.wal import format as wal_format
@@ -42,7 +43,7 @@ class WriteAheadLog:
         data = b""
         while names:
             data = disk.read(names[-1])
-            if data.strip(b"\0"):
+            if wal_format._written(data):
                 break
             wal_format.sequence_of(names[-1])
             await disk.remove(names.pop())
@@ -179,6 +180,6 @@ def _read(name: str, data: bytes, known: list[wal_format.Segment], on_record: On
             raise wal_format.WalError(
                 before.name, before.size, f"its successor says that it ends at byte {scan.before}, not"
             )
-    highest = max((on_record(name, record) for record in scan.records[1:]), default=0)
+    highest = max((on_record(name, record) for record in islice(scan.records, 1, None)), default=0)
     known.append(wal_format.Segment(sequence, scan.size, max(known[-1].last_index if known else 0, highest)))
     return scan.torn

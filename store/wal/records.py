@@ -67,7 +67,12 @@ class Replay:
         if not entries:
             return 0
         self._truncate(name, record.offset, entries[0].index)
-        self._entries.extend(entries)
+        log = self._entries
+        log.extend(entries)
+        # A segment may begin long before the snapshot. `finish` needs only the last entry that the snapshot covers.
+        covered = min(self._snapshot_index, log[-1].index) - log[0].index
+        if covered > 0:
+            del log[:covered]
         return entries[-1].index
 
     def _truncate(self, name: str, offset: int, first: int) -> None:

@@ -7,6 +7,7 @@ import asyncio
 import zlib
 from collections.abc import Awaitable
 from dataclasses import dataclass, field
+from io import BytesIO
 from random import Random
 
 from mypy_extensions import mypyc_attr
@@ -47,12 +48,14 @@ class SimFile:
             self.durable, self.reserved = self.durable + _SHELF, self.reserved + _SHELF
 
     def _read(self, offset: int, size: int) -> bytes:
-        first = min(offset // _SHELF, len(self._shelves))
-        parts = [zlib.decompress(shelf) for shelf in self._shelves[first : (offset + size) // _SHELF + 1]]
-        if not parts:
-            return bytes(self.data[offset - self._start() : offset - self._start() + size])
-        parts.append(bytes(self.data))
-        return b"".join(parts)[offset - first * _SHELF : offset - first * _SHELF + size]
+        start, end = self._start(), offset + size
+        if offset >= start:
+            return bytes(self.data[offset - start : end - start])
+        whole = BytesIO()  # joining the parts would hold the file twice
+        for at in range(offset - offset % _SHELF, min(start, end), _SHELF):
+            whole.write(zlib.decompress(self._shelves[at // _SHELF])[max(0, offset - at) : end - at])
+        whole.write(self.data[: max(0, end - start)])
+        return whole.getvalue()
 
 
 @mypyc_attr(serializable=True)
