@@ -339,12 +339,14 @@ def write_reports(run: Run, verdict: Verdict, directory: Path) -> None:
     """Write junit.xml, the Chaos Toolkit journal and report.html."""
     from cluster.report.chaostoolkit_journal import write_journal
     from cluster.report.junit import junit
-    from cluster.report.page import render_report
+    from cluster.report.page import _report_in_pieces
 
     journal = write_journal(run, verdict, _experiment(run), platform.platform(), platform.node())
     _write_text(directory / TOOLKIT, json.dumps(journal, indent=1, ensure_ascii=False, default=str))
     _write_text(directory / JUNIT, junit(run, verdict))
-    _write_text(directory / REPORT, render_report(run, verdict))
+    pieces = _report_in_pieces(run, verdict)
+    with _replacing(directory / REPORT) as file:
+        file.writelines(piece.encode() for piece in pieces)
 
 
 def _write_text(path: Path, text: str) -> None:

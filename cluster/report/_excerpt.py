@@ -13,6 +13,7 @@ import zlib
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import starmap
 from typing import NamedTuple
 
 from cluster._spool import Spool
@@ -77,11 +78,16 @@ def excerpt_of(run: Run, most: int = 0, violations: Sequence[float] = (), faults
                     length -= heapq.heappop(kept).length
 
     counted = traffic(messages_of_all_parts(), run.operations)
-    kept.sort(key=lambda part: -part.age)
-    drawn = (Message(*row) for part in kept for row in marshal.loads(zlib.decompress(part.packed)))
+    kept.sort(key=lambda part: part.age)
     length = sum(part.length for part in kept)
     periods = merge_windows(part.period for part in kept) if length < counted.total.sent else ()
-    return Excerpt(counted, renewals, drawn, length, periods)
+    return Excerpt(counted, renewals, _unpacked(kept), length, periods)
+
+
+def _unpacked(parts: list[_Part]) -> Iterator[Message]:
+    """Yields the messages of the last part first. It empties the list, so that each part is freed when it is read."""
+    while parts:
+        yield from starmap(Message, marshal.loads(zlib.decompress(parts.pop().packed)))
 
 
 def _distance(period: Window, times: Sequence[float]) -> float:

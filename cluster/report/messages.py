@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from cluster._spool import Spool
 from cluster.world.journal import DELIVER, DROP, SEND, Record
 
 Key = tuple[str, int, int]
@@ -93,7 +94,8 @@ def _match_in_parts(records: Sequence[Record], size: int) -> Iterator[list[Messa
     A message may arrive long after it was sent. Going backwards, its arrival is carried along until its part comes."""
     later: list[Record] = []
     for start in reversed(range(0, len(records), size)):
-        part = records[start : start + size]
+        # A spool keeps the blocks that it has read last, and they are not needed again.
+        part = (records.snapshot() if isinstance(records, Spool) else records)[start : start + size]
         sent = {(r[2], r[6], r[7], r[5]) for r in part if r[4] == SEND}
         own: list[Record] = []
         others: list[Record] = []

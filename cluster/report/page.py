@@ -7,8 +7,9 @@ contains all operations of the run, and all its messages unless they are too man
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import astuple, replace
+from itertools import chain
 from operator import add
 from typing import Any
 
@@ -59,6 +60,13 @@ SECTIONS = (
 def render_report(run: Run, verdict: Verdict, limits: Limits | None = None, *, around: float | None = None) -> str:
     """Returns the page. If a simulated run has more messages than the `limits` allow, it draws those `around` a time,
     or else those closest to violations and faults."""
+    return "".join(_report_in_pieces(run, verdict, limits, around))
+
+
+def _report_in_pieces(
+    run: Run, verdict: Verdict, limits: Limits | None = None, around: float | None = None
+) -> Iterator[str]:
+    """Returns the page in pieces, because a long run's page takes several times its size as one text."""
     verdict, limits = downgrade_incomplete(run, verdict), limits or Limits()
     bands, explanation = faults.fault_bands(run), explain(run, verdict)
     if around is None:
@@ -69,13 +77,19 @@ def render_report(run: Run, verdict: Verdict, limits: Limits | None = None, *, a
     timelines = hosts.host_timelines(shown, _peers={host for link in excerpt.traffic.links for host in link})
     plots = latency.series(run.operations, run.meta.seconds)
     header, tables = page_data.build_page_data(shown, excerpt.drawn, timelines, bands, plots)
+    del shown  # the parts of a long run's page are large, so each gives its memory to the next
     drawn = _counterexample_drawings(run, verdict, limits)
     header["opens"] = _opening_time(run, explanation, bands) if around is None else around
+    if excerpt.periods:
+        edges = [0.0, *chain.from_iterable(excerpt.periods), run.meta.seconds]
+        header["omitted"] = [gap for gap in zip(edges[::2], edges[1::2], strict=True) if gap[0] < gap[1]]
     sections = [SECTIONS[0], *([("why", "Why")] if explanation else []), *SECTIONS[1:]]
     federation = _federation.history_of(run) if run.members else None
     if federation:
         header["federation"] = federation.data()
         sections.insert(sections.index(SECTIONS[2]), ("clusters", "Clusters"))
+    data = column_codec._pack_in_pieces(header, tables)
+    del header, tables
     values: dict[str, Any] = {
         "sections": sections,
         "federation": federation,
@@ -118,11 +132,11 @@ def render_report(run: Run, verdict: Verdict, limits: Limits | None = None, *, a
         "sent": excerpt.traffic.total.sent,
         "excerpt": excerpt,
         "count": len(run.operations),
-        "data": column_codec.pack(header, tables),
+        "data": data,
         "script": templates.script(*templates.SCRIPTS),
         "css": templates.style(),
     }
-    return templates.render("page.html.j2", values)
+    return templates._render_in_pieces("page.html.j2", values)
 
 
 def _troubles(run: Run, verdict: Verdict, explanation: Sequence[Section]) -> list[float]:

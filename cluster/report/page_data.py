@@ -9,7 +9,7 @@ import json
 import math
 from array import array
 from collections.abc import Iterable, Mapping, Sequence
-from itertools import islice
+from itertools import islice, starmap
 from typing import Any
 
 from cluster._cluster_names import HUB, cluster_of
@@ -30,7 +30,7 @@ MAX_TEXT_LENGTH = 120
 """Most characters of one value in a tooltip."""
 MESSAGE_ID_RANGE = 1 << 32
 """The higher bits of a message's id are the boot of its sender, which has a column of its own."""
-_ROWS = 16_384
+_ROWS = 2048
 """Rows that are turned into columns at once."""
 
 
@@ -73,24 +73,26 @@ def operations_table(operations: Iterable[Operation], header: dict[str, Any]) ->
         StringTable(""),
     )
     labels, errors = StringTable(), {}
-    rows: list[tuple[int, ...]] = []
-    for number, o in enumerate(operations):
+
+    def row(number: int, o: Operation) -> tuple[int, ...]:
         if o.error:
             errors[str(texts.index_of(o.error))] = explain_error(o)
         took = -1 if o.end == NEVER else micros(o.end) - micros(o.start)
-        rows.append((
+        return (
             micros(o.start), took, clients.index_of(o.client), o.process, kinds.index_of(o.kind), keys.index_of(o.key),
             OUTCOMES.index(o.outcome), modes.index_of(o.mode), sites.index_of(o.site), texts.index_of(text_of(o.value)),
             texts.index_of(text_of(o.result)), texts.index_of(o.error), labels.index_of(operation_label(o)), number,
-        ))  # fmt: skip
-    rows.sort(key=lambda row: (row[0], row[-1]))
+        )  # fmt: skip
+
+    names = ("+start", "took", "client", "process", "kind", "key", "outcome", "mode", "site", "value", "result",
+             "error", "label", "+number")  # fmt: skip
+    table = _columns(names, starmap(row, enumerate(operations)))
     header["operations"] = {
         "clients": clients.list, "kinds": kinds.list, "keys": keys.list, "modes": modes.list, "sites": sites.list,
         "texts": texts.list, "outcomes": list(OUTCOMES), "labels": labels.list, "errors": errors,
     }  # fmt: skip
-    names = ("+start", "took", "client", "process", "kind", "key", "outcome", "mode", "site", "value", "result",
-             "error", "label", "+number")  # fmt: skip
-    return _columns(names, rows)
+    order = sorted(table["+number"], key=table["+start"].__getitem__)
+    return _columns(names, zip(*(map(column.__getitem__, order) for column in table.values()), strict=True))
 
 
 def messages_table(
@@ -253,16 +255,17 @@ def _host(host: HostTimeline) -> dict[str, Any]:
 
 
 def _columns(names: Sequence[str], rows: Iterable[tuple[int, ...]]) -> dict[str, Sequence[int]]:
-    """Columns of few rows are lists. Long ones are arrays, which take a tenth of the memory."""
+    """Columns of few rows are lists. Long ones are arrays of the narrowest type that holds their numbers."""
     rest = iter(rows)
     first = list(islice(rest, _ROWS))
     if len(first) < _ROWS:
         return {name: [row[at] for row in first] for at, name in enumerate(names)}
-    columns = [array("i") for _ in names]
+    columns = [array("b") for _ in names]
     while first:
         for at, values in enumerate(zip(*first, strict=True)):
-            if columns[at].typecode == "i" and not -(1 << 31) <= min(values) <= max(values) < 1 << 31:
-                columns[at] = array("q", columns[at])
+            bits = max(max(values), ~min(values)).bit_length() + 1
+            if bits > 8 * columns[at].itemsize:
+                columns[at] = array("h" if bits <= 16 else "i" if bits <= 32 else "q", columns[at])
             columns[at].extend(values)
         first = list(islice(rest, _ROWS))
     return dict(zip(names, columns, strict=True))

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
 from importlib import resources
 from typing import Any
@@ -88,7 +88,11 @@ def _environment() -> jinja2.Environment:
 
 
 def render(name: str, values: Mapping[str, Any]) -> str:
-    return _environment().get_template(name).render(**values)
+    return "".join(_render_in_pieces(name, values))
+
+
+def _render_in_pieces(name: str, values: Mapping[str, Any]) -> Iterator[str]:
+    return _environment().get_template(name).generate(**values)
 
 
 # -- formats of values ------------------------------------------------------------------------------------------------

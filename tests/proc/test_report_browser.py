@@ -14,8 +14,8 @@ from cluster.cli.main import main
 from cluster.history.record import NEVER, Operation
 from cluster.history.run import Run
 from cluster.report.compare import compare
-from cluster.report.page import render_report
-from cluster.world.journal import Record
+from cluster.report.page import Limits, render_report
+from cluster.world.journal import _JOURNAL, Record
 from tests.cluster.report.runs import cluster_run, store_run, verdict
 from tests.cluster.report.test_page import evil_finding, evil_run
 from tests.proc.browser import Browser, chromium
@@ -432,6 +432,24 @@ def test_three_hundred_thousand_records_open_and_can_be_moved_through(browser: B
     write = browser.ask("capstan.head.writes.findLast((w) => w[5] === 'bind')")
     steps = browser.ask("capstan.Causes.ofWrite(capstan.head.writes.findLast((w) => w[5] === 'bind')).steps.length")
     assert steps > 10, write
+
+
+def test_a_period_without_its_messages_does_not_look_silent(
+    browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    run = store_run()
+    monkeypatch.setattr(_JOURNAL, "in_memory", 200)
+    monkeypatch.setattr(_JOURNAL, "block", 200)
+    long = replace(run, records=_JOURNAL.collect(run.records))
+    path = tmp_path / "long.html"
+    path.write_text(render_report(long, evaluate(long, []), Limits(messages=300), around=1.0))
+    browser.open(path, READY)
+    show(browser, "#spacetime-canvas")
+    for time, lacks in ((5.0, "true"), (1.0, "false")):
+        browser.ask(f"capstan.View.set({time}, {time} + 1e-5); capstan.View.point({time})")
+        for place in ("spacetime-count", "state-words"):
+            show(browser, f"#{place}")
+            browser.until(f"document.getElementById('{place}').textContent.includes('This page lacks') === {lacks}")
 
 
 def test_rates_and_bars_are_drawn_at_their_time(browser: Browser, tmp_path: Path) -> None:

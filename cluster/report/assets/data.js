@@ -86,7 +86,7 @@ function lowerBound(list, value) {
 }
 
 function seconds(time, span = 1) {
-  const digits = span > 50 ? 1 : span > 5 ? 2 : span > 0.05 ? 3 : span > 0.005 ? 4 : 6;
+  const digits = span > 500 ? 0 : span > 50 ? 1 : span > 5 ? 2 : span > 0.05 ? 3 : span > 0.005 ? 4 : 6;
   return `${time.toFixed(digits)} s`;
 }
 

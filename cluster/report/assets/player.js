@@ -129,6 +129,7 @@ const Player = {
     const offices = State.elections(time).filter(([, hosts]) => !Clusters.names.length || hosts.length > 1);
     for (const [name, hosts] of offices) lines.push(`Leader of ${name}: ${hosts.join(" and ") || "none"}.`);
     if (cuts.length) lines.push("Dashed red links are cut.");
+    if (State.omitted(time).length) lines.push("This page lacks the messages of this time, and the members' log indexes may be earlier ones.");
     const last = State.events.filter(([at]) => at <= time).slice(-1)[0];
     if (last) lines.push(`Last event: ${last[1]} (${seconds(last[0])}).`);
     const text = lines.join("\n");

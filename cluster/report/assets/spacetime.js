@@ -113,11 +113,13 @@ const SpaceTime = {
     this.each(() => count++);
     this.arrows = count <= this.ARROWS;
     this.inView = count;
-    $("spacetime-count").textContent = `${many(count, "message")} in view${this.arrows ? "" : ", shown as density: zoom in for arrows"}`;
+    const omitted = State.omitted(View.start, View.end);
+    $("spacetime-count").textContent = `${many(count, "message")} in view${this.arrows ? "" : ", shown as density: zoom in for arrows"}${omitted.length ? ". This page lacks those of the grey periods." : ""}`;
     context.save();
     context.beginPath();
     context.rect(panel.left, 0, panel.width - panel.left, panel.height);
     context.clip();
+    for (const [since, until] of omitted) this.drawOmitted(context, panel, since, until);
     this.drawRows(context, panel);
     context.globalAlpha = this.chain ? 0.18 : 1;
     if (this.arrows) this.drawArrows(context, panel, count);
@@ -129,6 +131,20 @@ const SpaceTime = {
     context.restore();
     for (const host of this.lanes()) laneName(context, panel, plainName(this.head.hostNames[host], this.head.hosts[host]?.cluster), this.y(panel, host));
     for (const [name, row] of this._titles) clusterName(context, panel, name, panel.top + 6 + row * this.lane());
+  },
+
+  // Without a shade, a period whose messages were left out would look like one of silence.
+  drawOmitted(context, panel, since, until) {
+    const left = Math.max(panel.left, panel.x(since));
+    const width = Math.min(panel.width, panel.x(until)) - left;
+    context.fillStyle = Theme.get("muted");
+    context.globalAlpha = 0.2;
+    context.fillRect(left, panel.top, width, panel.bottom - panel.top);
+    context.globalAlpha = 1;
+    const text = "The messages of this period are not on this page.";
+    context.fillStyle = Theme.get("text");
+    context.textAlign = "center";
+    if (context.measureText(text).width + 8 < width) context.fillText(text, left + width / 2, panel.top + 8);
   },
 
   // A line for each host, with a block where it was down or paused.

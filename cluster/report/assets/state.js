@@ -59,6 +59,11 @@ const State = {
     return host.life.length && host.life[0][1] === "up" ? "down" : "up";
   },
 
+  // The periods between two times whose messages the page of a long run lacks.
+  omitted(since, until = since) {
+    return (this.head.omitted || []).filter(([from, to]) => from < until && since < to);
+  },
+
   cuts(time) {
     return this.head.bands.filter((band) => band.cut && band.since <= time && (time < band.until || band.open));
   },

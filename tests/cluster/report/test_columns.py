@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from array import array
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from cluster.report.column_codec import pack, unpack
+from tests.allocations import peak_of
 
 NUMBERS = st.integers(-(2**52), 2**52)
 
@@ -39,3 +42,10 @@ def test_growing_numbers_take_little_space() -> None:
 def test_the_text_needs_no_escaping_in_html() -> None:
     text = pack({"x": "<>&\"'"}, {"t": {"a": [1, 2, 3]}})
     assert set(text) <= set("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=")
+
+
+def test_only_one_column_at_a_time_is_copied() -> None:
+    column = array("q", [1 << 60]) * 5000
+    _, one = peak_of(pack, {}, {"t": {"0": column}})
+    _, many = peak_of(pack, {}, {"t": {str(number): column for number in range(10)}})
+    assert many - one < 8 * len(column)
