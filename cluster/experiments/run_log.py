@@ -36,6 +36,8 @@ class RunLog:
         self.problem = ""
         self._answered: list[tuple[str, bool]] = []
         """The workload of each counted operation and whether it was answered, in the order of their ends."""
+        self._shared: dict[tuple[str, bool], tuple[str, bool]] = {}
+        """The distinct items of `_answered`, so that each operation takes only a reference."""
         self.operation_counts: dict[str, dict[str, int]] = {}
         """By workload and outcome: the number of operations since the timeline began."""
         self.counting = False
@@ -72,7 +74,8 @@ class RunLog:
         if self.counting:
             counts = self.operation_counts.setdefault(workload, {})
             counts[outcome] = counts.get(outcome, 0) + 1
-            self._answered.append((workload, outcome == "ok"))
+            answered = (workload, outcome == "ok")
+            self._answered.append(self._shared.setdefault(answered, answered))
         for callback in list(self.on_operation):
             callback()
 

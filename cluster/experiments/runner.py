@@ -9,8 +9,8 @@ from __future__ import annotations
 
 import asyncio
 import gc
-from collections.abc import Mapping, Sequence
-from dataclasses import asdict
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import asdict, replace
 from typing import Any
 
 from cluster._spool import Spool
@@ -22,7 +22,8 @@ from cluster.experiments.observer import Observer
 from cluster.experiments.run_log import ProgressCallback, RunLog, ignore_progress
 from cluster.experiments.timeline import Timeline
 from cluster.experiments.workloads.runner import WorkloadRunner
-from cluster.history.run import Meta, Run, _ContainerLog, _Marks, _MemberRecord
+from cluster.history.record import Operation
+from cluster.history.run import _EVENTS, Meta, Run, _ContainerLog, _Marks, _MemberRecord
 from cluster.scenario import _inspection
 from cluster.scenario.model import Condition, Scenario, Step
 from cluster.topology import _programs
@@ -207,6 +208,9 @@ class Runner:
         return self.build_run(await self.world.journal(), await self.world.fault_counts(), digest)
 
     def build_run(self, journal: Any, evidence: Mapping[str, Any], digest: str = "") -> Run:
+        return replace(self._without_operations(journal, evidence, digest), operations=self.log.recorder.history())
+
+    def _without_operations(self, journal: Any, evidence: Mapping[str, Any], digest: str) -> Run:
         began = self._began
         if began:
             records = _JOURNAL.derive(journal, (_relative(r, began) for r in journal if r[0] >= began))
@@ -218,7 +222,6 @@ class Runner:
         return Run(
             meta=self._meta(digest),
             scenario=self.scenario.text,
-            operations=log.recorder.history(),
             strikes=tuple(faults),
             moments=(*log.timeline_events, *unexpected_ends(faults, ends), *_data_path_outages(ends)),
             records=records,
@@ -245,6 +248,7 @@ class Runner:
     def _spill(self) -> None:
         self.log.recorder._spill()
         for cluster in self.context._clusters():
+            cluster.log.events.in_memory = _EVENTS.block
             cluster.log.events.spill()
 
     def _federation(self) -> dict[str, Any]:
@@ -304,13 +308,15 @@ def simulate(
 ) -> Run:
     """Run a scenario in a new simulated world. An error that a component raises in a callback ends the run, which is
     then incomplete."""
-    run = _simulate(scenario, seed, environment, on_progress)
+    run, load_operations = _simulate(scenario, seed, environment, on_progress)
     if isinstance(run.records, Spool):
-        gc.collect()  # checks and reports can then use the memory of the world, which consists of cycles
-    return run
+        gc.collect()  # operations, checks and reports can then use the memory of the world, which consists of cycles
+    return replace(run, operations=load_operations())
 
 
-def _simulate(scenario: Scenario, seed: int, environment: RunEnvironment, on_progress: ProgressCallback) -> Run:
+def _simulate(
+    scenario: Scenario, seed: int, environment: RunEnvironment, on_progress: ProgressCallback
+) -> tuple[Run, Callable[[], tuple[Operation, ...]]]:
     with SimWorld(seed, tolerate_exits=True, schedule=environment.schedule) as world:
         runner = Runner(world, scenario, seed, environment, on_progress)
         world._spill_more = runner._spill
@@ -320,7 +326,8 @@ def _simulate(scenario: Scenario, seed: int, environment: RunEnvironment, on_pro
             raise
         except (Exception, KeyboardInterrupt) as error:  # a component may raise anything in a callback
             runner.log.problem = _describe(error)
-        return runner.build_run(world.network.records, world.network.rules.counts(), world.digest())
+        run = runner._without_operations(world.network.records, world.network.rules.counts(), world.digest())
+        return run, runner.log.recorder._history_for_later()
 
 
 def _relative(record: Record, began: float) -> Record:

@@ -5,6 +5,7 @@ import gc
 from math import inf
 
 from cluster.world.interface import Spec
+from cluster.world.journal import _JOURNAL
 from cluster.world.sim import SimWorld
 from cluster.world.sim import world as sim_world
 from cluster.world.sim.disk import SimDisk
@@ -36,3 +37,11 @@ def test_killed_hosts_are_freed_without_a_trace(monkeypatch):
     assert kept == len(MEMBERS)
     monkeypatch.setattr(sim_world, "RELEASE_INTERVAL", inf)
     assert run_with_kills() == (33, digest)
+
+
+def test_a_run_with_a_long_journal_frees_even_a_single_killed_host(monkeypatch):
+    monkeypatch.setattr(sim_world, "RELEASE_BOOTS", inf)
+    kept, digest = run_with_kills()
+    assert kept == 33
+    monkeypatch.setattr(_JOURNAL, "in_memory", 1000)
+    assert run_with_kills() == (len(MEMBERS), digest)

@@ -39,9 +39,9 @@ RELEASE_INTERVAL = 30.0
 RELEASE_BOOTS = 6
 """Killed boots are released after so many virtual seconds, if there are so many: a collection is not cheap."""
 _LONG_RUN = 300.0
-"""After so many virtual seconds, memory counts for more than speed. The journal leaves the memory, and even a single
-killed boot is released, since it may hold a store's whole history. Other garbage is collected at this interval, and the
-disks are compressed."""
+"""After so many virtual seconds, or once the journal has outgrown the memory, memory counts for more than speed. The
+journal leaves the memory, and even a single killed boot is released, since it may hold a store's whole history. Other
+garbage is collected at this interval, and the disks are compressed."""
 
 
 class SimWorld:
@@ -294,8 +294,11 @@ class SimWorld:
 
         return make_host(self.network, host, boot, rng, _mark=mark)
 
+    def _is_long(self) -> bool:
+        return self.time() >= _LONG_RUN or len(self.network.records) > _JOURNAL.in_memory
+
     def _save_memory(self) -> None:
-        if self.time() < _LONG_RUN:
+        if not self._is_long():
             return
         self._spill_more()
         # Records that were in memory at the same time leave holes, which only small objects can fill.
@@ -306,11 +309,11 @@ class SimWorld:
     def _release(self) -> None:
         self._released_at = self.time()
         self.loop.free(self._releasable)
-        for host in self.network.hosts.values() if self.time() >= _LONG_RUN else ():
+        for host in self.network.hosts.values() if self._is_long() else ():
             host.disk_state._shelve()
 
     def _boot(self, name: Address) -> None:
-        enough = RELEASE_BOOTS if self.time() < _LONG_RUN else 1
+        enough = 1 if self._is_long() else RELEASE_BOOTS
         if len(self._releasable) >= enough and self.time() >= self._released_at + RELEASE_INTERVAL:
             self._release()
         host = self._host(name)

@@ -1,6 +1,7 @@
 """A run whose journal and events are on disk gives what the same run gives in memory. The limits are made small."""
 
 import errno
+import gc
 import os
 import re
 from contextlib import contextmanager
@@ -13,15 +14,18 @@ from cluster._spool import Spool
 from cluster.checkers.registry import evaluate
 from cluster.errors import UsageError
 from cluster.experiments import run_directory
+from cluster.experiments.run_log import RunLog
 from cluster.experiments.runner import simulate
-from cluster.history.record import _ENDED
+from cluster.history import record
+from cluster.history.record import _ENDED, Operation
 from cluster.history.run import _EVENTS, TimelineEvent
 from cluster.report import column_codec, messages, page_data
-from cluster.report.page import Limits, render_report
+from cluster.report.page import Limits, _report_in_pieces, render_report
 from cluster.scenario import files
 from cluster.ui.replay import history_of
 from cluster.world.journal import _JOURNAL
 from cluster.world.sim import world
+from tests.allocations import peak_of
 
 SCENARIO = """
 capstan: 1
@@ -94,7 +98,9 @@ def test_messages_are_matched_in_parts_as_in_the_whole(both):
     assert any(m.copy for m in whole)
     assert any(m.fate for m in whole)
     assert any(m.sent + 2 < (m.arrived or 0) for m in whole)
-    parts = [message for part in messages._match_in_parts(records, 97) for message in part]
+    fresh = records.snapshot()
+    parts = [message for part in messages._match_in_parts(fresh, 97) for message in part]
+    assert not fresh._loaded
     assert sorted(parts, key=repr) == sorted(whole, key=repr)
 
 
@@ -109,6 +115,10 @@ def test_a_page_with_too_many_messages_counts_all_and_draws_those_around_a_time(
     header, drawn = data_of(page)
     sent, everything = drawn["messages"]["sent"], data_of(whole)[1]["messages"]["sent"]
     assert since < 12 < until
+    assert [time for gap in header["omitted"] for time in gap] == pytest.approx(
+        [0, since, until, long.meta.seconds], abs=0.051
+    )
+    assert "omitted" not in data_of(whole)[0]
     assert 400 < len(sent) < 900
     assert sent == sorted(sent)
     assert {time for time in everything if sent[0] <= time <= sent[-1]} == set(sent)
@@ -123,11 +133,77 @@ def test_the_messages_of_a_violation_come_before_those_of_faults(both):
         assert sent[0] <= time * 1e6 <= sent[-1] + 1e5
 
 
+def test_the_page_is_written_in_pieces(both, monkeypatch, tmp_path):
+    run, verdict = both[1]
+    whole = render_report(run, verdict)
+    monkeypatch.setattr(column_codec, "_PIECE", 300)
+    run_directory.write_reports(run, verdict, tmp_path)
+    assert (tmp_path / "report.html").read_text("utf-8") == whole
+    pieces = list(_report_in_pieces(run, verdict))
+    first = next(number for number, piece in enumerate(pieces) if piece.endswith('id="data">')) + 1
+    assert [len(piece) for piece in pieces[first : first + 10]] == [400] * 10
+
+
 def test_long_columns_hold_the_same_numbers(monkeypatch):
     rows = [(n, -n, 1 << 3 * n) for n in range(15)]
     expected = column_codec.pack({}, {"table": page_data._columns(("+a", "b", "c"), rows)})
     monkeypatch.setattr(page_data, "_ROWS", 4)
     assert column_codec.pack({}, {"table": page_data._columns(("+a", "b", "c"), rows)}) == expected
+
+
+def test_a_long_column_has_the_narrowest_type_for_its_numbers(monkeypatch):
+    monkeypatch.setattr(page_data, "_ROWS", 2)
+    last = (127, -128, 128, -129, 1 << 15, -(1 << 31), 1 << 31)
+    columns = page_data._columns("abcdefg", [(0,) * 7, (0,) * 7, last]).values()
+    assert [column.itemsize for column in columns] == [1, 1, 2, 2, 4, 4, 8]
+    assert tuple(column[-1] for column in columns) == last
+
+
+def test_the_operations_of_a_page_are_sorted_without_a_row_for_each(monkeypatch):
+    monkeypatch.setattr(page_data, "_ROWS", 50)
+    operations = [Operation("c", 0, "read", "k", None, 9.0 - n // 2 / 1000, 9.5, "ok") for n in range(3000)]
+    table, peak = peak_of(page_data.operations_table, operations, {})
+    assert list(table["+number"][:4]) == [2998, 2999, 2996, 2997]
+    assert peak < 150 * len(operations)
+
+
+def test_a_long_run_keeps_few_events_and_loads_its_operations_when_the_world_is_gone():
+    def worlds():
+        return sum(type(each) is world.SimWorld for each in gc.get_objects())
+
+    alive, sharing_values = [], record._sharing_values
+    gc.collect()
+    before = worlds()
+    with small_limits(), pytest.MonkeyPatch.context() as patch:
+        patch.setattr(_EVENTS, "in_memory", 1 << 20)
+        patch.setattr(record, "_sharing_values", lambda done: alive.append(worlds()) or sharing_values(done))
+        run = simulate(files.parse(SCENARIO, "long.yaml"), 0)
+    assert len(run.events.recent) < 16 < len(run.events)
+    assert alive == [before]
+
+
+def test_operations_from_the_file_share_their_keys_and_times(both):
+    operations = both[1][0].operations
+    assert len({id(o.key) for o in operations}) == len({o.key for o in operations})
+    times = [time for o in operations if o.turns for time in (o.start, o.turns.due, o.turns.interval)]
+    assert len(set(map(id, times))) == len(set(times)) < len(times) / 2
+
+
+def test_a_history_for_later_is_that_of_the_time_when_it_was_asked_for():
+    recorder = record.Recorder()
+    first, second = (recorder.invoke(client, "read", "k", None, 1.0) for client in "ab")
+    recorder.ok(second, 2.0)
+    load = recorder._history_for_later()
+    recorder.ok(first, 3.0)
+    assert [(o.client, o.outcome) for o in load()] == [("a", "unknown"), ("b", "ok")]
+
+
+def test_counted_operations_take_no_object_each():
+    log = RunLog(lambda: 0.0)
+    log.start_phase("timeline")
+    for outcome in ("ok", "fail") * 5:
+        log.count_operation("register", outcome)
+    assert (len(log._answered), len(set(map(id, log._answered)))) == (10, 2)
 
 
 def test_a_full_disk_ends_the_run_with_a_remedy(monkeypatch):
