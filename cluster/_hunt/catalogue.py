@@ -87,24 +87,27 @@ class Fault:
     """A kind of move. `entries` returns those of one move, or none if the fault does not fit the stage.
 
     They begin side by side, each `at` seconds after the move, which is 0 if it has no `at`. Entries inside a `sequence`
-    use `after`. The next move of the lane follows the last `for`, and at least `seconds` after this one began."""
+    use `after`. The next move of the lane follows the last `for`, and at least `seconds` after this one began. These
+    may depend on the stage."""
 
     doc: str
     entries: Callable[[Random, Stage], Sequence[Entry]]
-    seconds: float = 0.0
+    seconds: float | Callable[[Stage], float] = 0.0
 
 
 @dataclass(frozen=True, slots=True)
 class Theme:
     """Faults that belong together, with their relative frequencies. `share` is the theme's weight among the themes.
 
-    In the share `with_first` of its plans, one of the faults in `first` comes before the others and alone."""
+    In the share `with_first` of its plans, one of the faults in `first` comes before the others and alone. It begins
+    after `quiet` seconds, and twice as many follow it."""
 
     doc: str
     faults: Mapping[str, float]
     share: float = 1.0
     first: Sequence[str] = ()
     with_first: float = 0.5
+    quiet: float = 1.0
 
 
 @dataclass(frozen=True, slots=True)

@@ -25,7 +25,7 @@ _TRIES = 6
 """A fault is taken not to fit if it gives no usable entries for so many keys."""
 SAMPLES = 8
 """A theme or a fault that fits with the settings of none of so many seeds is taken not to fit at all."""
-_LEAST_STEP, _AFTER_FIRST = 0.02, 2.0
+_LEAST_STEP = 0.02
 
 
 def catalogue_of(scenario: Scenario) -> Catalogue:
@@ -59,8 +59,8 @@ def draw_in_theme(scenario: Scenario, name: str, seed: int, world: str = "sim") 
         return None
     first, start = None, 0.0
     if theme.first and rng.random() < theme.with_first:
-        first = draw_move(catalogue, stage, Counter(theme.first), 1.0, rng)
-        start = end_of(catalogue, stage, first) + _AFTER_FIRST if first else 0.0
+        first = draw_move(catalogue, stage, Counter(theme.first), theme.quiet, rng)
+        start = end_of(catalogue, stage, first) + 2 * theme.quiet if first else 0.0
     lanes = tuple(tuple(_lane(catalogue, stage, rates, start, rng)) for _ in range(stage["nemesis.lanes"]))
     if sum(map(len, lanes)) > MAX_MOVES:
         text, remedy = f"nemesis: a run would have over {MAX_MOVES:,} faults", "a shorter `for`, or a longer `calm`"
@@ -114,7 +114,8 @@ def entries_of(catalogue: Catalogue, stage: Stage, move: Move) -> list[Entry]:
 
 def end_of(catalogue: Catalogue, stage: Stage, move: Move) -> float:
     ends = (entry["at"] + length(entry) for entry in entries_of(catalogue, stage, move))
-    return round(max([move.at + catalogue.faults[move.fault].seconds, *ends]), 3)
+    seconds = catalogue.faults[move.fault].seconds
+    return round(max([move.at + (seconds(stage) if callable(seconds) else seconds), *ends]), 3)
 
 
 def place_of(scenario: Scenario, field: str = "") -> str:

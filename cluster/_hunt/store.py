@@ -127,7 +127,11 @@ def _noise(rng: Random, stage: Stage) -> list[Entry]:
 
 def _late_copies(rng: Random, stage: Stage) -> list[Entry]:
     copies = {"duplicate": {"to": "members", "kinds": _WRITES, "probability": 0.8, "spread": 2.0}, "for": 1.0}
-    return [copies, {**_crash(_LEADER)(rng, stage)[0], "at": round(rng.uniform(0.01, 0.5), 3)}]
+    if not (_is_ours(stage) and _has_peers(stage) and rng.random() < 0.6):
+        return [copies, {**_crash(_LEADER)(rng, stage)[0], "at": round(rng.uniform(0.01, 0.5), 3)}]
+    # Without a leader for longer than a client waits, some writes are refused for good before their copies arrive.
+    no_votes = {"loss": {"to": "members", "kinds": ["raft.vote", "raft.prevote"], "probability": 1}, "for": 1.4}
+    return [{**copies, "for": 1.4}, no_votes, {**_blackout(rng, stage)[0], "for": 0.01}]
 
 
 def _slow_disk(rng: Random, stage: Stage) -> list[Entry]:
@@ -156,15 +160,15 @@ def _entry(entry: Entry) -> Entries:
     return lambda rng, stage: [entry]
 
 
-def _ambush(way: str, doc: str, seconds: float, *, three: bool = False) -> dict[str, Fault]:
-    """Returns the fault of an ambush that takes about `seconds`. With `three` it needs a store of three voters."""
+def _ambush(way: str, doc: str, timeouts: float, *, three: bool = False) -> dict[str, Fault]:
+    """Returns the fault of an ambush that takes about so many election timeouts. With `three` it needs three voters."""
 
     def entries(rng: Random, stage: Stage) -> list[Entry]:
         masters = stage["cluster.masters"]
         fits = masters == 3 if three else masters > 1 or way in ("commit", "copies")
         return [{"ambush": {"way": way, "disk": _disk_after_crash(rng, stage)}}] if fits else []
 
-    return {f"ambush-{way}": Fault(doc, _if(entries, _is_inspected), seconds)}
+    return {f"ambush-{way}": Fault(doc, _if(entries, _is_inspected), lambda stage: timeouts * _election(stage))}
 
 
 _FAULTS = {
@@ -190,21 +194,21 @@ _FAULTS = {
         "The store refuses writes for lack of space.",
         _if(lambda rng, _: [{"alarm": {}, "for": _a_while(rng)}], _is_ours),
     ),
-    **_ambush("vote", "A member loses power right after its vote.", 1.5),
-    **_ambush("leader", "A new leader is cut off or loses power at once.", 1.2),
-    **_ambush("rivals", "A member loses power between two requests for its vote.", 1.5, three=True),
-    **_ambush("read", "The leader is cut off right after a commit.", 1.8),
-    **_ambush("lease", "A follower stands for election while the leader holds a lease.", 2.0, three=True),
-    **_ambush("transfer", "The leader is cut off while it hands over.", 0.8, three=True),
-    **_ambush("append", "A follower loses power before it has synced an append.", 0.4),
-    **_ambush("commit", "A bare majority with slow disks loses power at a commit.", 0.6),
-    **_ambush("overwrite", "Entries are overwritten while a follower is still writing them.", 2.0, three=True),
-    **_ambush("late-append", "An old leader's entries arrive after an election.", 1.7, three=True),
-    **_ambush("older-term", "An entry of an earlier term reaches a majority, and is overwritten.", 2.5, three=True),
-    **_ambush("copies", "The leader loses power, and then gets copies of writes that it had applied.", 0.2),
-    **_ambush("joint", "The leader is cut off in a joint configuration.", 1.8),
-    **_ambush("old-majority", "A majority of an old configuration is cut off.", 3.0, three=True),
-    **_ambush("two-changes", "A leader without a majority is asked for two changes of the members.", 2.4, three=True),
+    **_ambush("vote", "A member loses power right after its vote.", 4.5),
+    **_ambush("leader", "A new leader is cut off or loses power at once.", 4),
+    **_ambush("rivals", "A member loses power between two requests for its vote.", 5, three=True),
+    **_ambush("read", "The leader is cut off right after a commit.", 4),
+    **_ambush("lease", "A follower stands for election while the leader holds a lease.", 4.5, three=True),
+    **_ambush("transfer", "The leader is cut off while it hands over.", 1.7, three=True),
+    **_ambush("append", "A follower loses power before it has synced an append.", 1.2),
+    **_ambush("commit", "A bare majority with slow disks loses power at a commit.", 1.5),
+    **_ambush("overwrite", "Entries are overwritten while a follower is still writing them.", 5, three=True),
+    **_ambush("late-append", "An old leader's entries arrive after an election.", 5.2, three=True),
+    **_ambush("older-term", "An entry of an earlier term reaches a majority, and is overwritten.", 7, three=True),
+    **_ambush("copies", "The leader loses power, and then gets copies of writes that it had applied.", 1),
+    **_ambush("joint", "The leader is cut off in a joint configuration.", 5.5),
+    **_ambush("old-majority", "A majority of an old configuration is cut off.", 10, three=True),
+    **_ambush("two-changes", "A leader without a majority is asked for two changes of the members.", 8, three=True),
 }
 
 # ── themes ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -224,37 +228,44 @@ _THEMES = {
             "ambush-overwrite=1 ambush-older-term=1 ambush-old-majority=1 ambush-lease=1 ambush-transfer=1 "
             "ambush-copies=2 ambush-joint=1"
         ),
-        share=2,
     ),
     "votes": Theme(
         "Elections, and members that lose power in the middle of them.",
-        _weights("ambush-vote=8 ambush-rivals=8 ambush-leader=4 cut-leader=3 crash=2 blackout=2 noise=2"),
+        _weights("ambush-vote=6 ambush-rivals=14 ambush-leader=3 cut-leader=2 crash=1 blackout=1 noise=1"),
+        share=1.5,
     ),
     "logs": Theme(
         "Entries that are half written, barely committed, late or overwritten.",
         _weights(
-            "ambush-append=6 ambush-commit=6 ambush-overwrite=6 ambush-older-term=8 ambush-late-append=5 "
-            "ambush-leader=5 cut-leader=4 blackout=3 one-way=2 crash-leader=2"
+            "ambush-append=4 ambush-commit=5 ambush-overwrite=9 ambush-older-term=9 ambush-late-append=9 "
+            "ambush-leader=2 cut-leader=2 blackout=2 one-way=1 crash-leader=1"
         ),
+        share=2,
     ),
     "members": Theme(
         "Members that join, leave and are replaced under crashes and partitions.",
         _weights(
-            "member-joins=6 member-leaves=3 member-replaced=2 ambush-joint=4 ambush-old-majority=6 "
-            "ambush-two-changes=5 transfer=3 cut=3 cut-leader=3 crash=3 crash-leader=2 ambush-leader=2 lost-disk=2 "
-            "pause=1"
+            "member-joins=4 member-leaves=3 member-replaced=2 ambush-joint=6 transfer=3 cut=3 cut-leader=3 crash=3 "
+            "crash-leader=2 ambush-leader=2 lost-disk=2 pause=1"
         ),
+        share=2,
+        # These two need three voters, which a store no longer has after other changes of its members.
+        first=("ambush-old-majority", "ambush-two-changes"),
+        with_first=0.8,
+        quiet=0.15,
     ),
     "reads": Theme(
         "Leaders that are deposed without knowing it, while clients read under their leases.",
         _weights(
-            "ambush-read=10 ambush-lease=8 ambush-transfer=6 cut-leader=6 pause-leader=5 one-way=3 transfer=3 noise=2 "
-            "crash=2 ambush-leader=3"
+            "ambush-read=10 ambush-lease=12 ambush-transfer=10 cut-leader=3 pause-leader=3 one-way=2 transfer=2 "
+            "noise=1 crash=1 ambush-leader=2"
         ),
+        share=1.5,
     ),
     "network": Theme(
         "Messages that are lost, late or repeated, also after a restart.",
         _weights("noise=10 late-copies=10 ambush-copies=10 crash=3 one-way=3 cut=3 pause=2 transfer=1"),
+        share=1.5,
     ),
     "disks": Theme(
         "Disks that are slow, fail or are lost, and losses of power.",
@@ -280,18 +291,24 @@ _SIZES: Mapping[str, Sequence[float]] = {
 
 def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
     is_small = stage.theme == "network" and _is_ours(stage)  # a single member has only its disk against copies
-    masters = stage.get("cluster.masters", rng.choice((1, 1, 3, 3, 5) if is_small else (3, 3, 3, 4, 5)))
+    # Most ambushes need three voters that no other fault disturbs.
+    lurks = _is_inspected(stage) and stage.theme in ("votes", "logs", "members", "reads")
+    sizes = (1, 1, 3, 3, 5) if is_small else (3,) * (12 if lurks else 3) + (4, 5)
+    masters = stage.get("cluster.masters", rng.choice(sizes))
+    is_short = lurks and stage.theme == "members"  # its first fault takes a while too
     settings = {
         "cluster.masters": masters,
         "workloads": _clients(rng, stage),
-        "nemesis.for": round(rng.uniform(4.0, 8.0) * (1 if _is_inspected(stage) else 2), 1),
-        "nemesis.lanes": rng.choice((1, 2, 2)),
-        "nemesis.calm": rng.choice((0.3, 0.8, 1.5)),
+        "nemesis.for": round(rng.uniform(3.0, 6.0) * (0.5 if is_short else 1 if _is_inspected(stage) else 2.5), 1),
+        "nemesis.lanes": rng.choice((1, 1, 1, 2) if lurks and not is_short else (1, 2, 2)),
+        "nemesis.calm": rng.choice((0.1, 0.2, 0.6) if _is_inspected(stage) else (0.3, 0.8, 1.5)),
         "losesUnsynced": rng.choice((0.3, 1.0)),
     }
     if not _is_ours(stage):
         return settings
     options = {name: rng.choice(values) for name, values in _SIZES.items()}
+    if is_small and rng.random() < 0.5:  # so that a snapshot often lies between a write and its copy
+        options["snapshot_entries"] = min(_SIZES["snapshot_entries"])
     if _is_inspected(stage):
         options |= _timing(rng, stage)
         error = float(stage.get("cluster.options.lease_clock_error", options["lease_clock_error"]))
@@ -304,7 +321,7 @@ def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
 
 def _timing(rng: Random, stage: Stage) -> dict[str, float]:
     reads = stage.theme == "reads"
-    paces = ((0.1, 0.4), (0.1, 0.6), (0.1, 0.8)) if reads else ((0.05, 0.2), (0.1, 0.3), (0.1, 0.5))
+    paces = ((0.05, 0.2), (0.05, 0.2), (0.1, 0.3), (0.1, 0.5))
     pace = dict(zip(("heartbeat", "election"), rng.choice(paces), strict=True))
     return {
         **({} if any(stage.has(f"cluster.options.{name}") for name in pace) else pace),
@@ -336,7 +353,7 @@ def _clients(rng: Random, stage: Stage) -> list[Entry]:
     watchers = rng.choice((1, 2))
     mixed = {"type": "mixed", "clients": clients + watchers, "rate": rng.choice((14, 40)), "keys": 3, **common}
     if stage.theme == "reads":  # a client that never writes stays with a leader for as long as that answers
-        return [{**mixed, "rate": 50, "reads": "lease", "options": {"watchers": watchers, "readers": 1}}]
+        return [{**mixed, "reads": "lease", "options": {"watchers": watchers, "readers": 1}}]
     return [{**mixed, "options": {"watchers": watchers}}]
 
 

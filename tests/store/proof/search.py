@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 import pytest
 
+from cluster._hunt.plan import Move, Plan
 from cluster._hunt.realizing import plan_of
 from tests.store.bugs import ALL
 from tests.store.proof.random_run import Violation, run_seed, store_hunt
@@ -34,10 +35,14 @@ def find_bug(name: str, seeds: Iterable[int]) -> Found | None:
     return None
 
 
+def moves_of(plan: Plan) -> list[Move]:
+    return [*filter(None, [plan.first]), *(move for lane in plan.lanes for move in lane)]
+
+
 def seeds_with(needs: str, seeds: Iterable[int]) -> Iterator[int]:
     """Yields the seeds whose plans have all of these faults and settings, as in "noise masters=1"."""
     for seed in seeds:
         plan = plan_of(store_hunt(), seed)
         settings = {f"{path.rpartition('.')[2]}={value}" for path, value in plan.settings.items()}
-        if settings.union(move.fault for lane in plan.lanes for move in lane).issuperset(needs.split()):
+        if settings.union(move.fault for move in moves_of(plan)).issuperset(needs.split()):
             yield seed

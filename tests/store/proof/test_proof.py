@@ -15,6 +15,7 @@ from cluster.scenario import files
 from cluster.scenario.actions import ACTIONS
 from cluster.scenario.semantics import walk_steps
 from tests.store.proof.random_run import run_seed, store_hunt
+from tests.store.proof.search import moves_of
 
 
 @pytest.mark.costly(seeds=2)
@@ -52,7 +53,7 @@ def test_the_same_seed_gives_the_same_run() -> None:
 def test_every_theme_and_fault_occurs_and_clocks_stay_within_bounds() -> None:
     plans = [plan_of(store_hunt(), seed) for seed in range(200)]
     assert {plan.theme for plan in plans} == set(CATALOGUE.themes)
-    assert {move.fault for plan in plans for lane in plan.lanes for move in lane} == set(CATALOGUE.faults)
+    assert {move.fault for plan in plans for move in moves_of(plan)} == set(CATALOGUE.faults)
     assert {f"ambush-{way}" for way in ACTIONS["ambush"].fields["way"].choices} < set(CATALOGUE.faults)
     clocks = [
         (plan.settings["cluster.options.lease_clock_error"], entry["clockDrift"]["rate"])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+from cluster.experiments.nemesis._ambush.reads import across_election
 from cluster.experiments.nemesis._ambush.scene import VOTES, WRITES, MissedError, Scene
 from cluster.world.faults import Delay, DiskFault, Loss, Partition
 
@@ -60,11 +61,14 @@ async def rivals(scene: Scene) -> None:
     await scene.wait(2.0, 2.6)
     late = scene.rng.uniform(1.05, 1.5) * scene.timeout
     await scene.install(Delay(src=(other,), dst=(voter,), kinds=("raft.vote",), seconds=late), 0.1 / scene.timeout)
+    is_slow = scene.rng.random() < 0.7  # then an answer that does not wait for the sync arrives long before it
+    slow = [await scene.install(DiskFault(src=(voter,), way="slow", seconds=0.015))] if is_slow else []
     await scene.resume(voter)
     await scene.moment("vote", voter, scene.timeout)
-    await scene.moment("leader", one, 0.05)
+    await scene.moment("leader", one, 0.08)
     await scene.cut((one,))
-    await scene.reboot(voter)
+    await scene.heal(*slow)
+    await scene.reboot(voter, lose_all=is_slow)
     scene.hit(voter, f"lost power between the requests of {one} and {other} for its vote")
     await scene.wait(2.5)
 
@@ -80,7 +84,7 @@ async def read(scene: Scene) -> None:
     scene.hit(name, "was cut off right after a commit")
     if scene.rng.random() < 0.5:
         await scene.install(DiskFault(src=tuple(scene.others(*side)), way="slow", seconds=0.2))
-    await scene.wait(2, 5)
+    await across_election(scene, name, scene.rng.uniform(2, 4))
 
 
 async def lease(scene: Scene) -> None:
@@ -98,7 +102,7 @@ async def lease(scene: Scene) -> None:
     if await scene.comes("vote", voter, 3 * scene.timeout):
         await scene.cut((name,))
         scene.hit(name, f"was cut off right after the vote of {voter}")
-        await scene.wait(1.5)
+        await across_election(scene, name, 1)
 
 
 async def _just_before_election(scene: Scene, name: str) -> None:
@@ -121,4 +125,4 @@ async def transfer(scene: Scene) -> None:
     await scene.moment("vote", voter, scene.timeout)
     await scene.cut((name,))
     scene.hit(name, f"was cut off while it handed over to {heir}")
-    await scene.wait(1.5)
+    await across_election(scene, name, 1)

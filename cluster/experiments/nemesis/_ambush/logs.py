@@ -121,7 +121,8 @@ async def older_term(scene: Scene) -> None:
 async def copies(scene: Scene) -> None:
     """Writes are applied, but their answers are lost. The leader loses power, before or after a snapshot, and then
     copies of the writes arrive."""
-    name = (await scene.leader()).host.name
+    leader = await scene.leader()
+    name = leader.host.name
     scene.reserve(name)
     await scene.meet(name)
     spread = scene.rng.choice((0.1, 0.3, 1.0))
@@ -129,12 +130,17 @@ async def copies(scene: Scene) -> None:
         await scene.install(Duplicate(dst=(name,), kinds=WRITES, probability=0.9, spread=spread)),
         await scene.install(Loss(src=(name,), kinds=tuple(f"{kind}.reply" for kind in WRITES))),
     ]
-    await scene.moment("commit", name, scene.timeout)
-    for _ in range(scene.rng.choice((0, 10))):  # enough writes for a snapshot
+    await scene.moment("commit", name, 2 * scene.timeout)
+    for_snapshot = leader.config.snapshot_entries + 2
+    for _ in range(for_snapshot if for_snapshot < 30 and scene.rng.random() < 0.7 else 0):
         scene.write()
         await asyncio.sleep(0.004)
-    await scene.pick_delay(0.0, 0.01)
-    await scene.power_off(name)
+    await scene.pick_delay(0.0, 0.02, 0.02)
+    # If the others lose power too, the next leader has nothing but its disk to recognize a copy by.
+    others = list(filter(scene.is_free, scene.others(name))) if scene.rng.random() < 0.6 else []
+    await scene.power_off(name, *others)
     scene.hit(name, "lost power after a commit whose answer was lost")
+    for other in others:
+        scene.hit(other, "lost power with it")
     await scene.heal(*rules)
     await scene.pick_delay(0.0, 0.02, 0.1)
