@@ -72,6 +72,26 @@ def of_cluster(rng: Random, cloud: bool) -> Iterator[Object]:
     yield resource("CronJob", "tick", schedule, "batch/v1")
 
 
+def _with_host_port(pod: Object) -> Object:
+    """Gives the pod a port of its node. That makes room scarce, whatever the nodes' sizes are."""
+    pod["spec"]["containers"][0]["ports"] = [{"containerPort": 80, "hostPort": 8099}]
+    return pod
+
+
+def rivals(workers: int) -> Iterator[Object]:
+    """Yields two Deployments, of which each node can run only one pod. The one with the higher priority has none."""
+    yield {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "urgent"}, "value": 1000}
+    for name, replicas, spec in (("modest", workers, {}), ("urgent", 0, {"priorityClassName": "urgent"})):
+        pods = _with_host_port(template(name, **spec))
+        yield _workload("Deployment", name, replicas=replicas, template=pods, strategy={"type": "Recreate"})
+
+
+def intruder(rng: Random, worker: str) -> Object:
+    """Returns a short-lived pod that needs the rivals' port on this worker, and does not go through the scheduler."""
+    pod = _with_host_port(template("intruder", "sleep", "2", nodeName=worker, restartPolicy="Never"))
+    return resource("Pod", f"intruder-{rng.randrange(10**6)}", pod["spec"], "v1")
+
+
 def job_of_cluster(rng: Random) -> Object:
     """Returns the Job `sums`, which begins with the faults."""
     claim = {"volumeClaimTemplate": {"spec": _claim(rng.choice(["network", "standard"]))}}

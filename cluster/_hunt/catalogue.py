@@ -150,6 +150,12 @@ def lasting(doc: str, seconds: tuple[float, float], entries: Callable[[Random, S
     return Fault(doc, timed)
 
 
+def has_own_raft(stage: Stage) -> bool:
+    """Returns whether the store's members run our own Raft."""
+    replaced = any(name.startswith("store") for name in stage["cluster.replace"])
+    return stage["cluster.engine"] == "raft" and not replaced
+
+
 def walk(entries: Sequence[Entry]) -> Iterator[Entry]:
     """Yields the entries, and those inside of them."""
     for entry in entries:

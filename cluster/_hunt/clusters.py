@@ -7,7 +7,7 @@ from random import Random
 from typing import Any
 
 from cluster._hunt import applications, edits, services
-from cluster._hunt.catalogue import Catalogue, Entry, Fault, Scope, Stage, Theme, action_of, lasting, walk
+from cluster._hunt.catalogue import Catalogue, Entry, Fault, Scope, Stage, Theme, action_of, has_own_raft, lasting, walk
 from cluster._hunt.edits import field, objects
 from cluster.api.meta import dict_or_empty
 from cluster.scenario.target_semantics import LEADERLESS
@@ -105,6 +105,38 @@ def _on_worker(action: str, least: int = 1) -> Callable[[Random, Stage], list[En
     return entries
 
 
+def _node_deleted(rng: Random, stage: Stage) -> list[Entry]:
+    """The worker is off, because deleting the Node of a running one rightly starts its pods a second time."""
+    if stage["cluster.workers"] < 2:
+        return []
+    [worker], seconds = _worker(rng, stage), round(rng.uniform(2, 10), 2)
+    deletion = {"delete": {"kind": "Node", "name": worker}, "at": round(rng.uniform(0.1, 1), 2)}
+    return [{"poweroff": worker, "for": seconds}, deletion]
+
+
+def _crowded(rng: Random, stage: Stage) -> list[Entry]:
+    if not stage.has("contested"):
+        return []
+    more = {"object": "deployment/urgent", "replicas": rng.randint(1, stage["cluster.workers"])}
+    return [{"scale": more}, {"scale": {**more, "replicas": 0}, "at": round(rng.uniform(0.2, 4), 2)}]
+
+
+def _intruder(rng: Random, stage: Stage) -> list[Entry]:
+    if not stage.has("contested"):
+        return []
+    return [{"apply": applications.intruder(rng, worker)} for worker in _worker(rng, stage)]
+
+
+def _on_raft(entry: Callable[[Random, Stage], Entry], masters: int = 1) -> Callable[[Random, Stage], list[Entry]]:
+    """Returns the entry if the store is our own Raft, with at least so many members."""
+    return lambda rng, stage: [entry(rng, stage)] if has_own_raft(stage) and stage["cluster.masters"] >= masters else []
+
+
+def _bad_disk(rng: Random, stage: Stage) -> Entry:
+    way = rng.choice([{"way": "slow", "by": 0.3}, {"way": "sync-error"}, {"way": "write-error"}])
+    return {"disk": {"targets": _master(rng, stage, "store"), "probability": 0.5, **way}}
+
+
 _FAULTS: Mapping[str, Fault] = {
     "crash": lasting(
         "A component is killed, or all apiservers are.",
@@ -193,6 +225,28 @@ _FAULTS: Mapping[str, Fault] = {
     ),
     "drained": lasting("A worker is drained.", (1, 10), _on_worker("drain", 2)),
     "containers-crash": Fault("The containers of a workload are killed several times in a row.", _containers_crash),
+    "node-deleted": Fault("A worker loses power, and its Node is deleted until it returns.", _node_deleted),
+    "crowded": Fault("Pods of a higher priority need the places of others.", _crowded),
+    "intruder": Fault("A pod that names its node may not fit there.", _intruder),
+    "member-away": lasting(
+        "A member of the store is cut off until it needs a snapshot.",
+        (1, 6),
+        _on_raft(lambda rng, stage: {"isolate": _master(rng, stage, "store")}, 3),
+    ),
+    "store-unreachable": lasting(
+        "An apiserver cannot reach the store, whose history moves on.",
+        (1, 6),
+        _on_raft(
+            lambda rng, stage: {"loss": 1, "from": _master(rng, stage, "apiserver"), "to": "members", "both": True}
+        ),
+    ),
+    "store-blackout": lasting(
+        "All members of the store lose power, and with it what they have not synced.",
+        (0.1, 2),
+        _on_raft(lambda *_: {"kill": {"targets": "members", "disk": "synced"}}),
+    ),
+    "bad-disk": lasting("The disk of a member of the store is slow or fails.", (0.5, 3), _on_raft(_bad_disk)),
+    "handover": Fault("The store's leader hands over.", _on_raft(lambda *_: {"moveLeader": {}}, 3)),
     "scaled": edits.SCALE,
     "rollout": edits.ROLLOUT,
     "pod-deleted": edits.POD_DELETED,
@@ -221,7 +275,18 @@ _THEMES: Mapping[str, Theme] = {
     ),
     "leaders": _theme("Leaders are paused, killed and deposed.", "leader-paused leader-killed renewals-lost"),
     "nodes": _theme(
-        "Workers and their kubelets come and go.", "worker-lost worker-cut-off workers-cut-off kubelet-restarts drained"
+        "Workers and their kubelets come and go.",
+        "worker-lost worker-cut-off workers-cut-off kubelet-restarts drained node-deleted",
+    ),
+    "room": _theme(
+        "Pods compete for places while the scheduler and the nodes fail.",
+        "intruder binds-fail answers-lost leader-killed kubelets-lag kubelet-restarts node-deleted",
+        crowded=4.0,
+        intruder=2.0,
+    ),
+    "store": _theme(
+        "The store takes snapshots and forgets its history while its members and disks fail.",
+        "member-away store-unreachable store-blackout bad-disk handover leader-killed apiserver-restarts",
     ),
     "volumes": _theme(
         "Volumes are bound, attached and moved under faults.",
@@ -244,7 +309,7 @@ _THEMES: Mapping[str, Theme] = {
 
 
 def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
-    few = stage.theme not in ("leaders", "caches")  # these two need several apiservers and candidates
+    few = stage.theme not in ("leaders", "caches", "store")  # these need several apiservers and candidates
     found: dict[str, Any] = {
         "cluster.masters": 3 if rng.random() < (0.125 if few else 0.67) else 1,
         "cluster.journal": "events",
@@ -257,6 +322,9 @@ def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
     if stage.theme == _ALONE:
         found |= {"nemesis.lanes": 1, "nemesis.calm": 1, "rest": _time_to_recover(stage)}
         found["nemesis.for"] += 2 * found["rest"]
+    if stage.theme == "store" and has_own_raft(stage):
+        sizes = {"snapshot_entries": (20, 100), "retain_entries": (0, 10), "keep_revisions": (30, 150)}
+        found |= {f"cluster.options.{name}": rng.choice(values) for name, values in sizes.items()}
     own = stage.has("cluster.objects") or stage.has("timeline") or not stage["cluster.workers"]
     return found | (_for_own_objects(stage) if own else _with_application(rng, stage))
 
@@ -265,18 +333,22 @@ def _with_application(rng: Random, stage: Stage) -> dict[str, Any]:
     simulated = stage.world == "sim"
     cloud = "cloud" in stage.get("cluster.addons", ["cloud"] if simulated and rng.random() < 1 / 3 else [])
     all_objects = list(applications.of_cluster(rng, cloud))
+    contested = stage.theme == "room"
+    all_objects += applications.rivals(stage["cluster.workers"]) if contested else ()
+    calmed = [{"scale": {"object": "deployment/urgent", "replicas": 0}, "mayMiss": True}]
     workloads = [obj for obj in all_objects if obj["kind"] in edits.ROLLED_OUT]
     client = {"type": "http", "clients": 1, "rate": 1, "at": "worker-0", "options": {"service": "web"}}
     return {
         **({"cluster.addons": ["cloud"]} if cloud else {}),
         **({"cluster.pack": 2} if simulated and rng.random() < 0.25 else {}),
         "builtIn": True,
-        "unscaled": ["web"],
+        **({"contested": True} if contested else {}),
+        "unscaled": ["web", "modest", "urgent"],
         "cluster.objects": all_objects,
         "workloads": [services.client("web", {"service": "web"}) if stage.theme == _ALONE else client],
         "steadyState.conditions": ["all nodes are Ready", *edits.rolled_out(workloads)],
         "opening": [{"apply": applications.job_of_cluster(rng)}],
-        "closing": applications.closing(stage),
+        "closing": [*(calmed if contested and stage.allows("scale") else ()), *applications.closing(stage)],
     }
 
 

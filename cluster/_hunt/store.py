@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from random import Random
 from typing import Any
 
-from cluster._hunt.catalogue import Catalogue, Entry, Fault, Stage, Theme
+from cluster._hunt.catalogue import Catalogue, Entry, Fault, Stage, Theme, has_own_raft
 from cluster.config import PROFILES
 from cluster.scenario.target_semantics import LEADERLESS
 
@@ -22,14 +22,8 @@ _WRITES = ["store.put*", "store.txn*", "store.update*", "store.delete*"]
 # ── what fits ────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def _is_ours(stage: Stage) -> bool:
-    """Returns whether the members run our own Raft."""
-    replaced = any(name.startswith("store") for name in stage["cluster.replace"])
-    return stage["cluster.engine"] == "raft" and not replaced
-
-
 def _is_inspected(stage: Stage) -> bool:
-    return _is_ours(stage) and stage.world == "sim"
+    return has_own_raft(stage) and stage.world == "sim"
 
 
 def _has_leader(stage: Stage) -> bool:
@@ -92,7 +86,7 @@ def _pause(targets: str) -> Entries:
 
 def _sparing_clients(rng: Random, stage: Stage) -> Entry:
     """Mostly lets clients reach both sides of a cut, since only then can one client see what both sides believe."""
-    return {"kinds": ["raft.*"]} if _is_ours(stage) and rng.random() < 0.8 else {}
+    return {"kinds": ["raft.*"]} if has_own_raft(stage) and rng.random() < 0.8 else {}
 
 
 def _cut(rng: Random, stage: Stage) -> list[Entry]:
@@ -127,7 +121,7 @@ def _noise(rng: Random, stage: Stage) -> list[Entry]:
 
 def _late_copies(rng: Random, stage: Stage) -> list[Entry]:
     copies = {"duplicate": {"to": "members", "kinds": _WRITES, "probability": 0.8, "spread": 2.0}, "for": 1.0}
-    if not (_is_ours(stage) and _has_peers(stage) and rng.random() < 0.6):
+    if not (has_own_raft(stage) and _has_peers(stage) and rng.random() < 0.6):
         return [copies, {**_crash(_LEADER)(rng, stage)[0], "at": round(rng.uniform(0.01, 0.5), 3)}]
     # Without a leader for longer than a client waits, some writes are refused for good before their copies arrive.
     no_votes = {"loss": {"to": "members", "kinds": ["raft.vote", "raft.prevote"], "probability": 1}, "for": 1.4}
@@ -186,13 +180,13 @@ _FAULTS = {
     "broken-disk": Fault("A disk is full, fails or tears a write.", _if(_broken_disk, _has_own_disks)),
     "flipped-bits": Fault("A disk flips bits, and is replaced.", _if(_lose_disk("flip"), _can_lose_a_disk), 0.5),
     "lost-disk": Fault("A disk is lost, and is replaced.", _if(_lose_disk("wipe"), _can_lose_a_disk), 0.5),
-    "transfer": Fault("The leader hands over.", _if(_entry({"moveLeader": {}}), _is_ours, _has_peers), 0.05),
-    "member-joins": Fault("A member is added.", _if(_entry({"grow": 1}), _is_ours), 0.3),
-    "member-leaves": Fault("A member is removed.", _if(_member_leaves, _is_ours), 0.3),
-    "member-replaced": Fault("A member is replaced.", _if(_entry({"replaceMember": _ANY}), _is_ours), 0.3),
+    "transfer": Fault("The leader hands over.", _if(_entry({"moveLeader": {}}), has_own_raft, _has_peers), 0.05),
+    "member-joins": Fault("A member is added.", _if(_entry({"grow": 1}), has_own_raft), 0.3),
+    "member-leaves": Fault("A member is removed.", _if(_member_leaves, has_own_raft), 0.3),
+    "member-replaced": Fault("A member is replaced.", _if(_entry({"replaceMember": _ANY}), has_own_raft), 0.3),
     "alarm": Fault(
         "The store refuses writes for lack of space.",
-        _if(lambda rng, _: [{"alarm": {}, "for": _a_while(rng)}], _is_ours),
+        _if(lambda rng, _: [{"alarm": {}, "for": _a_while(rng)}], has_own_raft),
     ),
     **_ambush("vote", "A member loses power right after its vote.", 4.5),
     **_ambush("leader", "A new leader is cut off or loses power at once.", 4),
@@ -290,7 +284,7 @@ _SIZES: Mapping[str, Sequence[float]] = {
 
 
 def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
-    is_small = stage.theme == "network" and _is_ours(stage)  # a single member has only its disk against copies
+    is_small = stage.theme == "network" and has_own_raft(stage)  # a single member has only its disk against copies
     # Most ambushes need three voters that no other fault disturbs.
     lurks = _is_inspected(stage) and stage.theme in ("votes", "logs", "members", "reads")
     sizes = (1, 1, 3, 3, 5) if is_small else (3,) * (12 if lurks else 3) + (4, 5)
@@ -304,7 +298,7 @@ def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
         "nemesis.calm": rng.choice((0.1, 0.2, 0.6) if _is_inspected(stage) else (0.3, 0.8, 1.5)),
         "losesUnsynced": rng.choice((0.3, 1.0)),
     }
-    if not _is_ours(stage):
+    if not has_own_raft(stage):
         return settings
     options = {name: rng.choice(values) for name, values in _SIZES.items()}
     if is_small and rng.random() < 0.5:  # so that a snapshot often lies between a write and its copy
