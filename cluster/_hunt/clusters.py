@@ -109,9 +109,14 @@ def _node_deleted(rng: Random, stage: Stage) -> list[Entry]:
     """The worker is off, because deleting the Node of a running one rightly starts its pods a second time."""
     if stage["cluster.workers"] < 2:
         return []
-    [worker], seconds = _worker(rng, stage), round(rng.uniform(2, 10), 2)
-    deletion = {"delete": {"kind": "Node", "name": worker}, "at": round(rng.uniform(0.1, 1), 2)}
-    return [{"poweroff": worker, "for": seconds}, deletion]
+    [worker], name = _worker(rng, stage), f"gone-{rng.randrange(10**6)}"
+    # A kubelet registers only when it starts, so the power returns after the deletion, however long that takes.
+    steps = [
+        {"poweroff": worker, "name": name},
+        {"delete": {"kind": "Node", "name": worker}, "after": round(rng.uniform(0.1, 1), 2)},
+        {"heal": name, "after": round(rng.uniform(1, 9), 2)},
+    ]
+    return [{"sequence": steps}]
 
 
 def _crowded(rng: Random, stage: Stage) -> list[Entry]:

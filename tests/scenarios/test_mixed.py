@@ -1,9 +1,14 @@
 import json
+from itertools import count
+from random import Random
 
 import pytest
 
 from cluster._hunt.applications import resource, template
+from cluster._hunt.catalogue import Stage, length
+from cluster._hunt.clusters import CATALOGUE
 from cluster.checkers._observation import observation_of
+from cluster.scenario import files
 from tests.cluster.experiments.test_verdicts import play
 from tests.cluster.hunt.plays import play_clean
 
@@ -44,5 +49,39 @@ def test_a_container_is_not_started_again_if_the_power_went_before_its_status_wa
         "{poweroff: worker-0, after: 500ms, for: 1s}",
         "{await: pod once is Failed, within: 10s}",
         checks="one-incarnation",
+    )
+    assert verdict.outcome == "holds", verdict.reason
+
+
+@pytest.mark.parametrize("order", [1, -1], ids=["node first", "claim first"])
+def test_the_data_of_a_disk_may_stay_if_its_node_was_deleted(order):
+    """A hunt found that the check demanded an erasure of which no kubelet could learn."""
+    deletions = ["{delete: {kind: Node, name: worker-0}}", "{delete: {kind: PersistentVolumeClaim, name: pages}}"]
+    run, verdict = play(
+        "cluster: {masters: 1, workers: 1, objects: [claim-and-pod.yaml]}\n",
+        "await: pod site is Ready",
+        "{poweroff: worker-0, name: dark}",
+        "delete: {kind: Pod, name: site, grace: 0s}",
+        *(entry for deletion in deletions[::order] for entry in (deletion, "wait: 1s")),
+        "heal: dark",
+        "wait: 6s",
+        checks="volumes-settle",
+    )
+    assert verdict.outcome == "holds", verdict.reason
+    assert not [record for record in run.records if record[4] == "disk-erased"]
+
+
+def test_a_drawn_deletion_of_a_node_ends_with_its_return_even_if_the_store_delays_it():
+    """A hunt found that the deletion came after the kubelet had registered again, which lost the node for good."""
+    stage = Stage(files.parse("capstan: 1\ncluster: {workers: 2}\nnemesis: all", "s.yaml"), "sim")
+    moves = (CATALOGUE.faults["node-deleted"].entries(Random(key), stage) for key in count())
+    [move] = next(entries for entries in moves if length(entries[0]) < 2)
+    _, verdict = play(
+        "cluster: {masters: 1, workers: 2}\n",
+        "{kill: store-0, for: 3s}",
+        json.dumps(move),
+        "wait: 2s",
+        "{await: nodes ready = 2, within: 5s}",
+        checks="faults-hit",
     )
     assert verdict.outcome == "holds", verdict.reason

@@ -81,7 +81,9 @@ def search(method: Method, scenario: Scenario, bug: Any, first: int, cap: float)
             seconds, runs = seconds + time.process_time() - began, runs + 1
         if is_violated and not _is_violated(fixed):
             return Search(seconds, runs, fixed.seed, false_alarms)
-        false_alarms += is_violated
+        if is_violated:
+            false_alarms += 1
+            print(f"This scenario is violated without any planted bug:\n{fixed.text}", file=sys.stderr)
     return Search(seconds, runs, None, false_alarms)
 
 

@@ -122,6 +122,23 @@ def _is_erasable(volume: Object) -> bool:
     return ours and volume["spec"].get("persistentVolumeReclaimPolicy") == "Delete"
 
 
+def _stranded(run: Run, within: float) -> set[str]:
+    """Returns the volumes whose data rightly stays, because the Node that had to erase it was deleted. The provisioner
+    may need `within` seconds to learn that such a Node is back."""
+    found: set[str] = set()
+    deleted: dict[str, tuple[Object, float]] = {}
+    for event in observer_events(run, VOLUME, "Node"):
+        obj, name = event.object, meta.name_of(event.object)
+        if event.kind == "Node" and event.type == "DELETED":
+            found.update(discarded_disks(obj))
+            deleted[name] = obj, math.inf
+        elif event.kind == "Node" and name in deleted:
+            deleted[name] = obj, min(deleted[name][1], event.time + within)
+        elif event.type == "DELETED" and meta.annotations_of(obj).get(PROVISIONED_BY) == LOCAL_DRIVER:
+            found.update(name for node, until in deleted.values() if event.time < until and reachable_from(obj, node))
+    return found
+
+
 def _check_settled(run: Run, options: Options) -> Finding:
     violations, objects = ViolationCollector("volumes-settle"), ObjectCache()
     changed: dict[str, float] = {}
@@ -160,6 +177,7 @@ def _check_settled(run: Run, options: Options) -> Finding:
     erased = {data["volume"] for _, _, data, _ in journal_events(run, "disk-erased")}
     erased |= {name for node in nodes if not views.node_ready(node) for name in discarded_disks(node)}
     used = {data["volume"] for _, _, data, _ in journal_events(run, "mounted")}
+    used -= _stranded(run, options["within"])
     for volume in removed:
         name = meta.name_of(volume)
         if _is_erasable(volume) and name in used - erased and any(reachable_from(volume, node) for node in nodes):
