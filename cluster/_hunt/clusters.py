@@ -137,9 +137,15 @@ def _on_raft(entry: Callable[[Random, Stage], Entry], masters: int = 1) -> Calla
     return lambda rng, stage: [entry(rng, stage)] if has_own_raft(stage) and stage["cluster.masters"] >= masters else []
 
 
-def _bad_disk(rng: Random, stage: Stage) -> Entry:
+def _bad_disk(rng: Random, stage: Stage) -> list[Entry]:
+    """A member stops when its disk fails, and stays down until something restarts it."""
+    member, seconds = _master(rng, stage, "store"), round(rng.uniform(0.5, 3), 2)
     way = rng.choice([{"way": "slow", "by": 0.3}, {"way": "sync-error"}, {"way": "write-error"}])
-    return {"disk": {"targets": _master(rng, stage, "store"), "probability": 0.5, **way}}
+    entries = [
+        {"disk": {"targets": member, "probability": 0.5, **way}, "for": seconds},
+        {"restart": member, "at": seconds + 0.05},
+    ]
+    return entries if has_own_raft(stage) else []
 
 
 _FAULTS: Mapping[str, Fault] = {
@@ -250,7 +256,7 @@ _FAULTS: Mapping[str, Fault] = {
         (0.1, 2),
         _on_raft(lambda *_: {"kill": {"targets": "members", "disk": "synced"}}),
     ),
-    "bad-disk": lasting("The disk of a member of the store is slow or fails.", (0.5, 3), _on_raft(_bad_disk)),
+    "bad-disk": Fault("The disk of a member of the store is slow or fails, and then the member restarts.", _bad_disk),
     "handover": Fault("The store's leader hands over.", _on_raft(lambda *_: {"moveLeader": {}}, 3)),
     "scaled": edits.SCALE,
     "rollout": edits.ROLLOUT,

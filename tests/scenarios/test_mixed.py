@@ -8,6 +8,8 @@ from cluster._hunt.applications import resource, template
 from cluster._hunt.catalogue import Stage, length
 from cluster._hunt.clusters import CATALOGUE
 from cluster.checkers._observation import observation_of
+from cluster.checkers.registry import evaluate
+from cluster.experiments.runner import simulate
 from cluster.scenario import files
 from tests.cluster.experiments.test_verdicts import play
 from tests.cluster.hunt.plays import play_clean
@@ -71,17 +73,29 @@ def test_the_data_of_a_disk_may_stay_if_its_node_was_deleted(order):
     assert not [record for record in run.records if record[4] == "disk-erased"]
 
 
+def drawn(fault, fits):
+    """Returns the entries of the first move of this fault that fits, for one master and two workers."""
+    stage = Stage(files.parse("capstan: 1\ncluster: {masters: 1, workers: 2}\nnemesis: all", "s.yaml"), "sim")
+    return next(filter(fits, (CATALOGUE.faults[fault].entries(Random(key), stage) for key in count())))
+
+
+def outcome_of(*timeline):
+    text = {"capstan": 1, "cluster": {"masters": 1, "workers": 2}, "timeline": timeline, "checks": ["faults-hit"]}
+    scenario = files.parse(json.dumps({**text, "duration": 8, "settle": 0}), "s.yaml")
+    verdict = evaluate(simulate(scenario, 1), scenario.checks)
+    return verdict.outcome, verdict.reason
+
+
 def test_a_drawn_deletion_of_a_node_ends_with_its_return_even_if_the_store_delays_it():
     """A hunt found that the deletion came after the kubelet had registered again, which lost the node for good."""
-    stage = Stage(files.parse("capstan: 1\ncluster: {workers: 2}\nnemesis: all", "s.yaml"), "sim")
-    moves = (CATALOGUE.faults["node-deleted"].entries(Random(key), stage) for key in count())
-    [move] = next(entries for entries in moves if length(entries[0]) < 2)
-    _, verdict = play(
-        "cluster: {masters: 1, workers: 2}\n",
-        "{kill: store-0, for: 3s}",
-        json.dumps(move),
-        "wait: 2s",
-        "{await: nodes ready = 2, within: 5s}",
-        checks="faults-hit",
-    )
-    assert verdict.outcome == "holds", verdict.reason
+    move = drawn("node-deleted", lambda entries: length(entries[0]) < 2)
+    back = {"await": "nodes ready = 2", "within": 5}
+    outcome, reason = outcome_of({"kill": "store-0", "for": 3}, *move, {"wait": 2}, back)
+    assert outcome == "holds", reason
+
+
+def test_a_drawn_failure_of_a_disk_ends_with_a_running_member():
+    """A hunt found that the only member stayed down, so that the Job of the drawn application never ended."""
+    move = drawn("bad-disk", lambda entries: entries[0]["disk"]["way"] == "write-error" and entries[0]["for"] > 2)
+    outcome, reason = outcome_of(*move, {"wait": 1}, {"await": "store is writable", "within": 5})
+    assert outcome == "holds", reason
