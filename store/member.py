@@ -120,7 +120,7 @@ class Member:
         """The term in which it leads, or 0."""
         self._role = Role.FOLLOWER
         self._last_appended = recovered.entries[-1].index if recovered.entries else 0
-        self.term_guard = TermGuard(host.name, self.node, recovered.hard.term)
+        self.term_guard = TermGuard(host.name, self.node, recovered.hard.term, is_blank=recovered._is_blank)
         self.role_changed_at = 0.0
         self.lessor = Lessor()
         self._maintenance = Maintenance(config, machine, self.lessor, self._now)
@@ -324,6 +324,8 @@ class Member:
         if ready.entries:
             if ready.entries[0].index <= self._last_appended:
                 self.host.mark("entries-overwritten")
+            if not self._last_appended:
+                self.term_guard._admit(self.node.term)
             self._last_appended = ready.entries[-1].index
         if ready.hard is not None or ready.entries:
             self._storage.append(ready.hard, ready.entries)
@@ -476,6 +478,7 @@ class Member:
         self.host.note("installed", {"index": meta.index, "term": meta.term})
         self.host.mark("snapshot-installed")
         self._last_appended = meta.index
+        self.term_guard._admit(self.node.term)
         self.applied = meta.index
         self._duties.installed(meta)
         self._snapshotter.on_install(meta, self._applied_bytes)

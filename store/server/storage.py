@@ -30,6 +30,10 @@ class RecoveredState:
     segments: int
     partial: tuple[SnapshotMeta, int] | None = None
 
+    @property
+    def _is_blank(self) -> bool:
+        return self.snapshot is None and not self.entries
+
 
 class Storage:
     """Made by `Storage.open`. What is appended is durable when `try_sync` returns True or `sync` returns."""

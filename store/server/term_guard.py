@@ -9,7 +9,8 @@ None will be: clients know only terms that have had a leader, and no member, and
 leader in such a term again (term and vote are on its disk). None was, if this member did not lead in that term, or
 remembers the messages of that term. It does not know about terms up to its start, when an earlier boot may have led,
 and about those before its last term as leader. Then the refusal is indefinite, and the client asks the present leader
-(store.happened).
+(store.happened). A member that starts with an empty log may have lost a disk, with which it led in any term. It knows
+about no term until a leader has taken it in, and then about those from that leader's on.
 """
 
 from __future__ import annotations
@@ -45,7 +46,8 @@ class TermGuard:
     """`forgotten_term`: up to this term it is not known which writes were accepted. `term`: the last in which this
     member became leader; 0: none since its start."""
 
-    def __init__(self, name: str, node: NodeView, recovered: int) -> None:
+    def __init__(self, name: str, node: NodeView, recovered: int, *, is_blank: bool = False) -> None:
+        self._is_blank = is_blank
         self.forgotten_term = recovered
         self.term = 0
         self._name = name
@@ -53,7 +55,13 @@ class TermGuard:
         self._messages: dict[tuple[str, int], Session] = {}
         """Those of this term, by (sender, its boot)."""
 
+    def _admit(self, term: int) -> None:
+        """Notes that the log has got entries, or a snapshot, from the leader of this term."""
+        if self._is_blank:
+            self._is_blank, self.forgotten_term = False, term - 1
+
     def start_term(self, term: int) -> None:
+        self._admit(term)
         self.forgotten_term = max(self.forgotten_term, self.term)
         self.term = term
         self._messages = {}
@@ -85,7 +93,7 @@ class TermGuard:
         """For the first copy of a message that names that term: NotLeader; or Dropped, which is indefinite, if another
         copy may have been accepted in a term that this member has forgotten."""
         error = self.not_leader()
-        if named == 0 or named > self.forgotten_term:
+        if named == 0 or (named > self.forgotten_term and not self._is_blank):
             return error
         text = f"{self._name} may have accepted it in term {named}, of which it remembers nothing"
         return StatusError("Dropped", text, error.details)

@@ -50,6 +50,15 @@ def test_terms_up_to_its_start_may_have_been_an_earlier_boots() -> None:
     assert said(leaderships, 1) == ("Dropped", False)
 
 
+def test_a_member_with_an_empty_log_knows_about_no_term_until_it_leads() -> None:
+    raft = Raft(term=2)
+    leaderships = TermGuard("store-0", raft, 2, is_blank=True)
+    assert [said(leaderships, term)[0] for term in (0, 2, 5)] == ["NotLeader", "Dropped", "Dropped"]
+    lead(raft, leaderships, 8)
+    raft.role = Role.FOLLOWER
+    assert [said(leaderships, term)[0] for term in (7, 8, 9)] == ["Dropped", "NotLeader", "NotLeader"]
+
+
 def test_a_leader_takes_its_own_term_and_no_other() -> None:
     raft = Raft()
     leaderships = member(raft)

@@ -198,8 +198,10 @@ def test_a_write_that_was_taken_is_not_handed_to_the_next_leadership(monkeypatch
     play(scenario)
 
 
-def test_what_an_earlier_boot_has_taken_is_not_refused_for_certain() -> None:
-    """The first copy was taken and its answer is lost; the second one meets a boot that has forgotten it."""
+@pytest.mark.parametrize("wipe", [False, True])
+def test_what_an_earlier_boot_has_taken_is_not_refused_for_certain(wipe: bool) -> None:
+    """The first copy was taken and its answer is lost; the second one meets a boot that has forgotten it. A hunt found
+    that it was refused for certain if that boot had an empty disk."""
 
     async def scenario(world: SimWorld) -> None:
         names = await start(world)
@@ -215,7 +217,7 @@ def test_what_an_earlier_boot_has_taken_is_not_refused_for_certain() -> None:
         asked = asyncio.ensure_future(rpc.call(first, "store.put", [term, serial, b"k", b"2", 0, 0], timeout=9.0))
         await eventually(lambda: copies(world, first) == 1, within=1)
         await asyncio.sleep(0.05)
-        await world.restart(first)
+        await world.restart(first, wipe=wipe)
         await world.heal("deaf")
         error = await refused(asked)
         assert (error.reason, error.definite) == ("Dropped", False)
@@ -224,7 +226,7 @@ def test_what_an_earlier_boot_has_taken_is_not_refused_for_certain() -> None:
         assert await rpc.call(at, "store.happened", ["twice", serial], timeout=1.0) is True
         assert await rpc.call(at, "store.happened", ["twice", serial + 1], timeout=1.0) is False
         assert await rpc.call(at, "store.happened", ["nobody", 1], timeout=1.0) is False
-        follower = next(name for name in names if name != at)
+        follower = next(name for name in names if name not in (at, first))
         refusal = await refused(rpc.call(follower, "store.happened", ["twice", serial], timeout=1.0))
         assert refusal.reason == "NotLeader"
 
