@@ -100,11 +100,12 @@ PARTS = {
     ),
     "dns": Part("--rounds 3 --seconds 0.7", (Figure("DNS answers for a known name", "a name asked before"),)),
     "sim": Part(
-        "--rounds 3 --only cluster,runs,memory",
+        "--rounds 3 --only cluster,runs,memory,longest",
         (
             Figure("An idle cluster in the simulator", "whole cluster, kubernetes profile", headline=True),
             Figure("Simulated runs of the store under faults, on one core", "store runs, per core"),
             Figure("Memory of a simulated run of 1,000 s", "memory of a simulated run of 1,000 s"),
+            Figure("Memory of a simulated run of 10,000 s", "memory of a simulated run of 10,000 s"),
         ),
     ),
     "check": Part(
