@@ -2,7 +2,7 @@
 whether failing seeds repeat to the byte, and the memory of a long run.
 
 `--only` takes cluster, runs, compiled, large, replays, memory and longest. The last takes minutes, and runs only if it
-is named."""
+is named, and then once."""
 
 from __future__ import annotations
 
@@ -155,7 +155,7 @@ def run(options: Options) -> list[Row]:
     if not options.only or "memory" in options.only:
         rows.append(_memory_row(LONG, rounds))
     if "longest" in options.only:
-        rows.append(_memory_row(LONGEST, options.times(1)))
+        rows.append(_memory_row(LONGEST, 1))
     return rows
 
 

@@ -354,7 +354,7 @@ SHELLS_BY_FOLDER = {
     "context final_state observer register runner timeline",
     "cluster/experiments/cap": "clients experiment pacelc",
     "cluster/experiments/nemesis": "_store clock disk machine process",
-    "cluster/experiments/nemesis/_ambush": "action elections logs members scene",
+    "cluster/experiments/nemesis/_ambush": "action elections logs members reads scene",
     "cluster/experiments/_inspection": "inspector member recovery",
     "cluster/experiments/workloads": "_mixed _own _past client http lock objects runner watch",
     "cluster/failures": "trial",

@@ -82,7 +82,7 @@ def rivals(workers: int) -> Iterator[Object]:
     """Yields two Deployments, of which each node can run only one pod. The one with the higher priority has none."""
     yield {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "urgent"}, "value": 1000}
     for name, replicas, spec in (("modest", workers, {}), ("urgent", 0, {"priorityClassName": "urgent"})):
-        pods = _with_host_port(template(name, **spec))
+        pods = _with_host_port(template(name, disk=False, **spec))
         yield _workload("Deployment", name, replicas=replicas, template=pods, strategy={"type": "Recreate"})
 
 

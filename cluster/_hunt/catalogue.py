@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import accumulate
 from random import Random
 from typing import Any
 
@@ -171,6 +172,12 @@ def action_of(entry: Entry) -> str:
 
 def length(entry: Entry) -> float:
     """Returns the seconds from an entry's begin to its end, as far as they are written in it."""
-    inner = [each.get("after", 0.0) + length(each) for nest in NESTS for each in entry.get(nest, ())]
+    inner = [each.get("after", 0.0) + length(each) for each in entry.get("parallel", ())]
     own: float = entry.get("for", entry.get("wait", 0.0)) + entry.get("every", 0.0) * (entry.get("repeat", 1) - 1)
-    return own + (sum(inner) if "sequence" in entry else max(inner, default=0.0))
+    return own + (_of_sequence(entry["sequence"]) if "sequence" in entry else max(inner, default=0.0))
+
+
+def _of_sequence(entries: Sequence[Entry]) -> float:
+    """Returns the length of a sequence without waiting entries, in which `after` counts from the last one's begin."""
+    begins = accumulate(each.get("after", 0.0) for each in entries)
+    return max((begin + length(each) for begin, each in zip(begins, entries, strict=True)), default=0.0)

@@ -140,12 +140,12 @@ def _on_raft(entry: Callable[[Random, Stage], Entry], masters: int = 1) -> Calla
 def _bad_disk(rng: Random, stage: Stage) -> list[Entry]:
     """A member stops when its disk fails, and stays down until something restarts it."""
     member, seconds = _master(rng, stage, "store"), round(rng.uniform(0.5, 3), 2)
-    way = rng.choice([{"way": "slow", "by": 0.3}, {"way": "sync-error"}, {"way": "write-error"}])
-    entries = [
-        {"disk": {"targets": member, "probability": 0.5, **way}, "for": seconds},
-        {"restart": member, "at": seconds + 0.05},
+    ways: list[Entry] = [{"way": "slow", "by": 0.3}, {"way": "sync-error"}, {"way": "write-error"}]
+    entries: list[Entry] = [
+        {"disk": {"targets": member, "probability": 0.5, **rng.choice(ways)}, "for": seconds},
+        {"restart": member, "after": round(seconds + 0.05, 2)},
     ]
-    return entries if has_own_raft(stage) else []
+    return [{"sequence": entries}] if has_own_raft(stage) else []
 
 
 _FAULTS: Mapping[str, Fault] = {

@@ -69,13 +69,13 @@ def _of_drawn(steps: _Steps, change: Callable[[_Steps], Iterable[_Steps]]) -> It
 
 
 def _weaker(steps: _Steps) -> Iterator[_Steps]:
+    """A drawn sequence stays whole, because a part of it may break what the whole leaves intact."""
     first = min((step.at or 0.0 for step in steps), default=0.0)
     if first > SHORTEST:
         yield tuple(replace(step, at=round((step.at or 0.0) - first + SHORTEST, 3)) for step in steps)
     for at, step in enumerate(steps):
         # Finer steps would cost many runs, and explain nothing more.
         weaker = [replace(step, lasting=_round(step.lasting / 2))] if step.lasting >= 4 * GRAIN else []
-        weaker += [replace(step, steps=inner) for inner in without(step.steps) if inner]
         weaker += [rounded] if (rounded := _plain(step)) != step else []
         yield from ((*steps[:at], less, *steps[at + 1 :]) for less in weaker)
 

@@ -96,6 +96,6 @@ def test_a_drawn_deletion_of_a_node_ends_with_its_return_even_if_the_store_delay
 
 def test_a_drawn_failure_of_a_disk_ends_with_a_running_member():
     """A hunt found that the only member stayed down, so that the Job of the drawn application never ended."""
-    move = drawn("bad-disk", lambda entries: entries[0]["disk"]["way"] == "write-error" and entries[0]["for"] > 2)
+    move = drawn("bad-disk", lambda entries: "write-error" in str(entries) and entries[0]["sequence"][0]["for"] > 2)
     outcome, reason = outcome_of(*move, {"wait": 1}, {"await": "store is writable", "within": 5})
     assert outcome == "holds", reason
