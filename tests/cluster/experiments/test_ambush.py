@@ -1,15 +1,21 @@
 """Worst moments, lost disks and the inspection of the store, as entries, workloads and checks of a scenario."""
 
+import asyncio
+import math
+from types import SimpleNamespace
+
 import pytest
 
 from cluster.checkers import _inspection as checks
 from cluster.checkers.registry import evaluate
 from cluster.errors import UsageError
 from cluster.experiments.cluster_setup import check_supported
+from cluster.experiments.nemesis._ambush import elections
 from cluster.experiments.nemesis._ambush.action import WAYS
 from cluster.experiments.runner import simulate
 from cluster.scenario import _inspection, files
 from cluster.scenario.actions import ACTIONS
+from cluster.world.sim import SimWorld
 
 STORE = "{only: store, options: {heartbeat: 50ms, election: 200ms, maxAppendBytes: 200, patience: 1}}"
 MIXED = "{type: mixed, clients: 2, rate: 15}"
@@ -99,6 +105,16 @@ def test_writes_are_refused_under_the_alarm():
     assert refused
     assert all(strike.since - 0.01 <= start <= strike.until for start in refused)
     assert verdict.outcome == "holds", verdict.reason
+
+
+def test_an_ambush_does_not_wait_for_the_election_of_a_member_that_leads():
+    """A hunt found runs that never ended, because the rival of the way `lease` had been elected."""
+    with SimWorld(0) as world:
+        leading = SimpleNamespace(until_election=lambda: math.inf)
+        inspector = SimpleNamespace(running=lambda name: leading, fastest=1.0)
+        scene = SimpleNamespace(world=world, timeout=0.2, inspector=inspector)
+        world.run(asyncio.wait_for(elections._just_before_election(scene, "store-0"), 1))
+        assert world.time() == pytest.approx(0.6)
 
 
 def test_a_kill_can_lose_all_unsynced_writes():

@@ -111,7 +111,8 @@ async def _just_before_election(scene: Scene, name: str) -> None:
         left = member.until_election()
         if 0 < left < 0.04:
             return
-        await asyncio.sleep(max(0.005, left / scene.inspector.fastest - 0.04))
+        # A member that has become the leader meanwhile has no election ahead.
+        await asyncio.sleep(max(0.005, min(left / scene.inspector.fastest - 0.04, end - scene.world.time())))
 
 
 async def transfer(scene: Scene) -> None:
