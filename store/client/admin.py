@@ -4,6 +4,7 @@
     await admin.join("store-3", within=30.0)        its process runs already: learner, caught up, voter
 
 A membership change without an answer may have happened: the client looks at the members, and tries again if it has not.
+A leader lists a change as soon as it is in its log, so the client also waits until that leader has committed it.
 Processes and files are the caller's part (cluster/cli/store).
 """
 
@@ -11,6 +12,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Callable
+from contextlib import suppress
 from typing import Any, NamedTuple
 
 from cluster.errors import StatusError
@@ -67,12 +69,14 @@ class AdminClient:
 
     async def members(self, *, timeout: float | None = None) -> Membership:
         """As the leader sees them. StatusError NoQuorum or Timeout when there is none."""
-        within = self.timeout if timeout is None else timeout
+        return (await self._members_and_commit(self.timeout if timeout is None else timeout))[0]
+
+    async def _members_and_commit(self, within: float) -> tuple[Membership, int]:
         answer = await self._router.call_leader("store.member.list", [], within, write=False)
         leader, term, commit, last, rows = answer
         now = Membership(leader, term, last, tuple(MemberInfo(*row) for row in rows))
         self._router.set_members(now.voters, commit)
-        return now
+        return now, commit
 
     async def add(self, name: Address) -> None:
         """As a learner: it gets the log and has no vote. StatusError AlreadyExists."""
@@ -127,18 +131,42 @@ class AdminClient:
         end = loop.time() + self.timeout
         doubt = False
         while True:
-            now = await self.members()
-            if doubt and done(now):
-                return
             try:
+                now = await self.members()
+                if doubt and done(now):
+                    if await self._is_committed(now, end):
+                        return
+                    continue
                 await self._rpc.call(now.leader, kind, [now.term, *body], timeout=ATTEMPT)
                 return await self._refresh_router()
             except StatusError as error:
                 doubt = doubt or not error.definite
                 if (error.definite and not error.retry) or loop.time() >= end:
-                    if doubt and done(await self.members()):  # an earlier attempt has succeeded
-                        return
-                    raise
+                    if not doubt:
+                        raise
+                    return await self._settle(error, done)
+            await asyncio.sleep(PAUSE)
+
+    async def _settle(self, error: StatusError, done: Callable[[Membership], bool]) -> None:
+        """Returns if an attempt without an answer has succeeded, and else raises the error as an indefinite one."""
+        with suppress(StatusError):
+            now = await self.members(timeout=ATTEMPT)
+            if done(now) and await self._is_committed(now, asyncio.get_running_loop().time() + ATTEMPT):
+                return
+        raise StatusError(error.reason, error.message, error.details, definite=False)
+
+    async def _is_committed(self, seen: Membership, end: float) -> bool:
+        """Waits until the leader has committed the log that it had then. Returns False if another one leads, which may
+        have dropped the change. Raises an indefinite Timeout at `end`."""
+        while True:
+            now, commit = await self._members_and_commit(self.timeout)
+            if (now.leader, now.term) != (seen.leader, seen.term):
+                return False
+            if commit >= seen.last:
+                return True
+            if asyncio.get_running_loop().time() >= end:
+                text = f"{now.leader} has not committed the change of the members; see `store member list` later"
+                raise StatusError("Timeout", text)
             await asyncio.sleep(PAUSE)
 
     async def _refresh_router(self) -> None:

@@ -284,6 +284,28 @@ def test_a_new_leader_does_not_count_on_followers_that_have_not_answered(seed: i
     play(scenario, seed)
 
 
+@pytest.mark.parametrize("others_elect", [True, False])
+def test_a_removal_that_only_a_cut_off_leader_has_is_not_reported_as_done(others_elect: bool) -> None:
+    """A hunt found that it was, so that the disk of a member that still had its vote was thrown away."""
+
+    async def scenario(world: SimWorld) -> None:
+        names = await start(world, 4, election=1.5)
+        store, admin = await seats(world, 4, timeout=6.0)
+        await store.put(b"k", b"1", timeout=10.0)
+        await agree(store)
+        old = await leader(store)
+        gone, *others = (name for name in names if name != old)
+        await world.fault(Partition(src=(old,), dst=(gone, *others)))
+        if others_elect:
+            await admin.remove(gone)
+            assert gone not in (await store.status(others[0])).members
+        else:
+            await world.fault(Partition(src=(gone,), dst=tuple(others)))
+            assert not (await refused(admin.remove(gone))).definite
+
+    play(scenario)
+
+
 def test_names_that_are_wrong_are_refused() -> None:
     async def scenario(world: SimWorld) -> None:
         await start(world, 3)
