@@ -25,7 +25,9 @@ def tick(state: State, was_stalled: bool = False) -> None:
     whole machine may have been."""
     if state.now < state.election_at or not state.promotable:
         return
-    if state.role is Role.FOLLOWER and state.grant_grace(was_stalled):
+    if _is_sole_candidate(state):
+        state.reset_election_timer()  # a further term would only need a further sync
+    elif state.role is Role.FOLLOWER and state.grant_grace(was_stalled):
         state.election_at = state.now + 2 * state.config.heartbeat_seconds
     else:
         campaign(state, pre=state.config.pre_vote)
@@ -49,7 +51,20 @@ def campaign(state: State, *, pre: bool, transfer: bool = False) -> None:
             state.immediate.append(PreVote(state.id, peer, state.term + 1, log.last, log.last_term))
         else:
             state.outbox.append(Vote(state.id, peer, state.term, log.last, log.last_term, transfer))
-    _count_votes(state)
+    if pre:
+        _count_votes(state)
+
+
+def _is_sole_candidate(state: State) -> bool:
+    return state.role is Role.CANDIDATE and not state.peers()
+
+
+def _count_own_vote(state: State) -> None:
+    """Lets the only voter lead as soon as its vote is durable. Before that, a crash would let it lead in the same term
+    again, and take a write that it had refused in between."""
+    if _is_sole_candidate(state) and state.durable.term == state.term:
+        _count_votes(state)
+        state.dirty = True
 
 
 # ── terms ────────────────────────────────────────────────────────────────────────────────────────────────────

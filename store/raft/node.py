@@ -436,6 +436,8 @@ class Node:
             state.durable = promises.popleft()[1]
         if 0 < state.installing <= number:
             follower.finish_install(state)
+        if state.role is Role.CANDIDATE:
+            election._count_own_vote(state)
         if state.role is LEADER:
             before = log.commit
             raft_leader.advance_commit(state)

@@ -243,10 +243,15 @@ def test_3_8_each_server_persists_its_current_term_and_vote_before_it_responds()
     ready = node.ready()
     assert ready is not None
     assert ready.changed is not None
-    assert ready.changed.role is Role.LEADER
+    assert ready.changed.role is Role.CANDIDATE, "a hunt found that the only voter led twice in one term"
     assert ready.hard == HardState(1, "a", 0, 1)
     assert ready.must_sync
     assert not ready.immediate
+    node.tick(5.0)
+    assert (node.role, node.term) == (Role.CANDIDATE, 1), "a slow disk must not make it begin again"
+    node.advance(ready)
+    ready = node.ready()
+    assert ready.changed.role is Role.LEADER
     assert not ready.committed
     node.advance(ready)
     after = node.ready()
