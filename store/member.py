@@ -500,4 +500,5 @@ def _raft_config(name: str, config: Config) -> RaftConfig:
         retain_bytes=config.retain_bytes,
         lease_clock_error=config.lease_clock_error,
         commit_delay_seconds=config.commit_delay,
+        wait_for_own_vote=True,  # writes name a term, which must have only one leadership
     )

@@ -42,6 +42,9 @@ class Config:
     lease_clock_error: float = 0.05
     """While one member's clock advances by t, no other's advances by more than t * (1 + this): lease reads (6.4.1) are
     safe only as long as that holds. 0: no leases."""
+    wait_for_own_vote: bool = False
+    """Whether the only voter leads only once its vote is durable. If it leads at once, its log is safe too, but after a
+    crash it may lead in the same term again."""
 
     @property
     def leases(self) -> bool:

@@ -51,7 +51,7 @@ def campaign(state: State, *, pre: bool, transfer: bool = False) -> None:
             state.immediate.append(PreVote(state.id, peer, state.term + 1, log.last, log.last_term))
         else:
             state.outbox.append(Vote(state.id, peer, state.term, log.last, log.last_term, transfer))
-    if pre:
+    if not (state.config.wait_for_own_vote and _is_sole_candidate(state)):
         _count_votes(state)
 
 
@@ -60,8 +60,7 @@ def _is_sole_candidate(state: State) -> bool:
 
 
 def _count_own_vote(state: State) -> None:
-    """Lets the only voter lead as soon as its vote is durable. Before that, a crash would let it lead in the same term
-    again, and take a write that it had refused in between."""
+    """Lets the only voter lead as soon as its vote is durable, if it has waited for that."""
     if _is_sole_candidate(state) and state.durable.term == state.term:
         _count_votes(state)
         state.dirty = True

@@ -10,7 +10,7 @@ import pytest
 
 import store.member
 from cluster.rpc import Rpc
-from cluster.world.faults import Delay, Duplicate, Partition
+from cluster.world.faults import Delay, DiskFault, Duplicate, Partition
 from cluster.world.interface import eventually
 from cluster.world.sim import SimWorld
 from store.client.admin import AdminClient
@@ -258,3 +258,22 @@ def test_without_the_rule_the_copy_happens(monkeypatch: pytest.MonkeyPatch) -> N
     ALL["any-term-taken"].install(monkeypatch)
     with pytest.raises(AssertionError):
         test_what_was_refused_by_an_earlier_boot_of_the_leader_does_not_happen()
+
+
+def test_the_only_member_never_leads_twice_in_one_term() -> None:
+    """A hunt found that it did if it lost power right after its election."""
+
+    def terms(world: SimWorld) -> list[int]:
+        return [r[5]["term"] for r in world.network.records if r[4] == "role" and r[5]["role"] == "leader"]
+
+    async def scenario(world: SimWorld) -> None:
+        await start(world, 1)
+        await (await seat(world, "seat", 1)).put(b"k", b"1")
+        await world.fault(DiskFault(src=("store-0",), way="slow", seconds=0.5))
+        for elections in (2, 3):
+            await world.crash("store-0", lose_unsynced=True)
+            await world.restart("store-0")
+            await eventually(lambda elections=elections: len(terms(world)) == elections, within=10)
+        assert terms(world) == [1, 2, 3]
+
+    play(scenario)

@@ -80,7 +80,6 @@ def test_a_member_that_is_no_voter_waits_for_ever() -> None:
 def test_durable_and_applied_tell_only_of_what_was_handed_out() -> None:
     node = Node(Config("a", ("a",)), Stored(), Random(1), 0.0)
     node.tick(1.0)
-    node.advance(node.ready())
     ready = node.ready()
     assert ready is not None
     assert node.ready() is None
@@ -94,7 +93,7 @@ def test_durable_and_applied_tell_only_of_what_was_handed_out() -> None:
     node.applied_to(1)
     assert node.status().applied == 1
     again.number += 1
-    with pytest.raises(InvariantViolation, match=r"advance\(\) with Ready 4, but 3 is the last one"):
+    with pytest.raises(InvariantViolation, match=r"advance\(\) with Ready 3, but 2 is the last one"):
         node.advance(again)
 
 
