@@ -344,7 +344,9 @@ class Runner:
 
     def _failed(self, key: str, failure: Failure, error: StatusError | None) -> None:
         now = asyncio.get_running_loop().time()
-        if failure.reason != "Conflict" and self._failures.get(key) != failure:
+        # An update of an object that has changed or gone meanwhile only shows that the cache lags.
+        is_outdated = failure.reason == "Conflict" or (failure.reason, failure.verb) == ("NotFound", "update")
+        if not is_outdated and self._failures.get(key) != failure:
             self._host.note(
                 "failure",
                 {

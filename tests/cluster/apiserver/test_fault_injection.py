@@ -198,7 +198,7 @@ def test_a_slow_apiserver_is_slow_over_https_and_ends_in_time() -> None:
         rule = await counter.world.fault(ApiFault(way="slow", seconds=2.0))
         began = counter.world.time()
         assert (await counter.ask("GET", MAPS)).status == 200
-        assert 2.0 <= counter.world.time() - began < 3.0
+        assert began + 2.0 <= counter.world.time() < began + 3.0
         began = counter.world.time()
         assert (await counter.ask("GET", MAPS, timeout="1s")).status == 504
         assert counter.world.time() - began < 1.0
