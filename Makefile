@@ -10,6 +10,8 @@ JOBS ?= $(shell n=$$(nproc); echo $$((n < 8 ? n : 8)))
 CORES = $(if $(shell $(BIN)/python -m cluster.compiled.build --list),compiled,plain)
 PIP := $(BIN)/python -m pip install --disable-pip-version-check
 PYTEST := $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 10
+# Each lane leaves what its tests cost in build/durations. `make soak` has other options here.
+MORE = -p tests.record_durations
 SHARED = $(PYTEST) -n $(JOBS) --dist worksteal $(MORE)
 SIDE_BY_SIDE := --no-print-directory --keep-going --output-sync=recurse
 # Tests start hundreds of commands, and each would compile its modules anew.
@@ -54,8 +56,9 @@ differential: cores
 	@if command -v kube-apiserver >/dev/null; then $(BIN)/python -m tests.differential --seed $(SEED) $(if $(MANIFESTS),--manifests $(MANIFESTS)); \
 		else echo "Skipping the comparison with Kubernetes, because kube-apiserver is not on PATH."; fi
 
+# Writes tests/durations.txt from the records of the last `make test`.
 durations: $(VENV)/.installed
-	$(PYTEST) --seeds 1 -p tests.record_durations -m "not proc"
+	$(BIN)/python -m tests.record_durations
 
 cores: $(VENV)/.installed
 	$(BIN)/python -m cluster.compiled.build
@@ -80,13 +83,13 @@ check: $(VENV)/.installed
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
-	$(BIN)/python -m pytest -q --lane check
+	$(BIN)/python -m pytest -q $(MORE) --lane check
 
 sim: $(VENV)/.installed
 	$(BIN)/python -m pytest -n 2 --seeds $(SEEDS) tests/sim tests/scenarios
 
 proc: bytecode cores
-	$(PYTEST) -n 4 --dist loadfile --no-loadscope-reorder --lane proc
+	$(PYTEST) -n 4 --dist loadfile --no-loadscope-reorder $(MORE) --lane proc
 
 bench: bytecode cores
 	$(BIN)/python launch.py bench all

@@ -68,6 +68,13 @@ def lanes_of_file(file, root=ROOT):
 
 
 def durations():
-    """The CPU seconds that each file's tests without real processes took with one seed, as far as they are recorded."""
-    rows = (line.split() for line in DURATIONS.read_text().splitlines() if not line.startswith("#"))
-    return {file: float(seconds) for seconds, file in rows}
+    """The CPU seconds that each file's tests without real processes took in one lane, as far as they are recorded."""
+    seconds = {}
+    for cpu, _, lane, file in _recorded():
+        if lane != "proc":
+            seconds[file] = max(float(cpu), seconds.get(file, 0.0))
+    return seconds
+
+
+def _recorded():
+    return (line.split() for line in DURATIONS.read_text().splitlines() if not line.startswith("#"))

@@ -1,29 +1,101 @@
-"""The pytest plugin with which `make durations` writes tests/durations.txt."""
+"""The pytest plugin that records what each test costs, and the program that sums the records up in tests/durations.txt.
 
+Each lane writes build/durations/LANE.txt, a line for each test as it ends: CPU seconds, wall seconds and the name.
+A fixture that tests share is charged to the test that sets it up. What an import costs is under the file's own name.
+"""
+
+import ctypes
+import functools
 import os
+import platform
+import struct
+import sys
+import time  # noqa: TID251  # it measures tests and decides none
 from collections import Counter
+from contextlib import contextmanager
 
 import pytest
 
 from tests import lanes
 
+RECORDS = lanes.ROOT / "build/durations"
 HEAD = (
-    "# CPU seconds with one seed. `make durations` writes this file, which orders tests and chooses for `make quick`.\n"
+    "# CPU seconds, wall seconds, lane and file. `make durations` writes this, to order tests and for `make quick`.\n"
 )
-seconds = Counter()
+PERF_EVENT_OPEN = {("linux", "x86_64"): 298, ("linux", "aarch64"): 241}
+SOFTWARE, TASK_CLOCK, INHERIT, EXCLUDE_KERNEL = 1, 1, 1 << 1, 1 << 5
+
+
+@functools.cache
+def task_clock():
+    """Opens the kernel's count of the CPU time of this process and all that it starts, or returns None if it cannot.
+
+    A cluster is a daemon, for which no test waits, so `os.times` never learns what it has used."""
+    if not (call := PERF_EVENT_OPEN.get((sys.platform, platform.machine()))):
+        return None
+    # Users other than root have to exclude the kernel. This clock counts the time spent there all the same.
+    attributes = struct.pack("IIQ24xQ16x", SOFTWARE, 64, TASK_CLOCK, INHERIT | EXCLUDE_KERNEL)
+    this_process, any_cpu, no_group, close_on_exec = map(ctypes.c_long, (0, -1, -1, 8))
+    fd = ctypes.CDLL(None).syscall(ctypes.c_long(call), attributes, this_process, any_cpu, no_group, close_on_exec)
+    return fd if fd >= 0 else None
 
 
 def cpu_seconds():
-    return sum(os.times()[:4])
+    if (fd := task_clock()) is None:
+        return sum(os.times()[:4])
+    return struct.unpack("Q", os.read(fd, 8))[0] / 1e9
+
+
+def record_of(config):
+    return RECORDS / f"{config.getoption('--lane')}.txt"
+
+
+@contextmanager
+def recorded(config, name):
+    cpu, wall = cpu_seconds(), time.monotonic()
+    yield
+    with record_of(config).open("a") as record:
+        record.write(f"{cpu_seconds() - cpu:.3f} {time.monotonic() - wall:.3f} {name}\n")
+
+
+def pytest_configure(config):
+    if not config.getoption("--lane"):
+        raise pytest.UsageError("Durations are recorded by lane; add --lane NAME.")
+    if not hasattr(config, "workerinput"):
+        RECORDS.mkdir(parents=True, exist_ok=True)
+        record_of(config).write_text("")
 
 
 @pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(collector):
+    if not isinstance(collector, pytest.Module):
+        return (yield)
+    with recorded(collector.config, collector.nodeid):
+        return (yield)
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_runtest_protocol(item):
-    began = cpu_seconds()
-    result = yield
-    seconds[lanes.file_of(item)] += cpu_seconds() - began
-    return result
+    with recorded(item.config, item.nodeid):
+        return (yield)
 
 
-def pytest_sessionfinish():
-    lanes.DURATIONS.write_text(HEAD + "".join(f"{each:.1f} {file}\n" for file, each in sorted(seconds.items())))
+def main():
+    if missing := [lane for lane in lanes.LANES if not (RECORDS / f"{lane}.txt").exists()]:
+        sys.exit(f"{RECORDS} has no record of the lane {missing[0]}; run `make {missing[0]}` first.")
+    cpu, wall = Counter(), Counter()
+    for lane in lanes.LANES:
+        for line in (RECORDS / f"{lane}.txt").read_text().splitlines():
+            cpu_used, wall_used, name = line.split(" ", 2)
+            file, is_test, _ = name.partition("::")
+            if is_test:
+                cpu[file, lane] += float(cpu_used)
+                wall[file, lane] += float(wall_used)
+    rows = (f"{cpu[file, lane]:.1f} {wall[file, lane]:.1f} {lane} {file}\n" for file, lane in sorted(cpu))
+    lanes.DURATIONS.write_text(HEAD + "".join(rows))
+    if task_clock() is None:
+        print("The CPU of clusters is left out, because this system refuses perf_event_open; try it as root on Linux.")
+
+
+if __name__ == "__main__":
+    main()

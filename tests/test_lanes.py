@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from tests import lanes, quick
+from tests import lanes, quick, record_durations
 
 PASSES, FAILS = "def test_it():\n    assert 1 + 1 == 2\n", "def test_it():\n    assert 1 + 1 == 3\n"
 # The names of markers are put together here, so that this file is not taken for one that has them.
@@ -19,8 +19,11 @@ MARKED = "import pytest\n@pytest.mark.{}\ndef test_marked():\n    pass\n".format
 def project(tmp_path):
     """A project with our lanes and tests of its own, whose durations are not recorded."""
     (tmp_path / "tests/store").mkdir(parents=True)
-    for name in "__init__.py store/__init__.py conftest.py examples.py lanes.py quick.py durations.txt".split():
-        shutil.copy(lanes.ROOT / "tests" / name, tmp_path / "tests" / name)
+    for path in (lanes.ROOT / "tests").glob("*.py"):
+        if not path.match("test_*.py"):
+            shutil.copy(path, tmp_path / "tests")
+    for name in ("store/__init__.py", "durations.txt"):
+        (tmp_path / "tests" / name).touch()
     shutil.copy(lanes.ROOT / "pyproject.toml", tmp_path)
     return tmp_path
 
@@ -69,6 +72,45 @@ def test_a_test_that_its_lane_would_miss_stops_the_run(project):
     status, text = python(project, "pytest", "--lane", "pure")
     assert status == pytest.ExitCode.USAGE_ERROR
     assert "tests/test_hidden.py::test_it belongs to the lane proc" in text
+
+
+DAEMON = """
+import os, time
+def test_daemon():
+    ended, held = os.pipe()
+    if not (child := os.fork()):
+        if not os.fork():
+            while time.process_time() < 0.5:
+                pass
+        os._exit(0)
+    os.waitpid(child, 0)
+    os.close(held)
+    os.read(ended, 1)
+"""
+
+
+def test_the_durations_of_every_lane_are_recorded_with_the_cpu_of_daemons(project):
+    (project / "tests/test_architecture.py").write_text(PASSES)
+    (project / "tests/store/test_core.py").write_text(PASSES)
+    (project / "tests/test_real.py").write_text("import pytest\npytestmark = pytest.mark.{}\n".format("proc") + DAEMON)
+    for lane in lanes.LANES:
+        status, text = python(project, "tests.record_durations")
+        assert (status, f"run `make {lane}` first" in text) == (1, True), text
+        workers = "1" if lane == "proc" else "0"
+        status, text = python(project, "pytest", "-p", "tests.record_durations", "-n", workers, "--lane", lane)
+        assert status == 0, text
+    status, text = python(project, "tests.record_durations")
+    rows = [line.split() for line in (project / "tests/durations.txt").read_text().splitlines()[1:]]
+    assert [row[2:] for row in rows] == [
+        ["plain", "tests/store/test_core.py"],
+        ["pure", "tests/store/test_core.py"],
+        ["check", "tests/test_architecture.py"],
+        ["proc", "tests/test_real.py"],
+    ]
+    if record_durations.task_clock() is None:
+        assert "The CPU of clusters is left out" in text
+    else:
+        assert float(rows[-1][0]) >= 0.4
 
 
 def test_quick_fails_when_a_test_fails(project):
