@@ -16,6 +16,8 @@ from hypothesis import HealthCheck, settings
 
 from tests import examples, lanes
 
+pytest_plugins = ["tests.skips"]
+
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--lane", choices=lanes.LANES, help="run only the tests of this part of `make test`")

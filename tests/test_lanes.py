@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from tests import lanes, quick, record_durations
+from tests import lanes, quick, record_durations, skips
 
 PASSES, FAILS = "def test_it():\n    assert 1 + 1 == 2\n", "def test_it():\n    assert 1 + 1 == 3\n"
 # The names of markers are put together here, so that this file is not taken for one that has them.
@@ -29,7 +29,9 @@ def project(tmp_path):
 
 
 def python(project, *words):
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
+    environment = {
+        name: value for name, value in os.environ.items() if not name.startswith(("PYTEST_", skips.VARIABLE))
+    }
     environment |= {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_PLUGINS": "xdist.plugin,pytest_timeout"}
     done = subprocess.run([sys.executable, "-m", *words], cwd=project, env=environment, capture_output=True, text=True)
     return done.returncode, done.stdout + done.stderr

@@ -1,12 +1,11 @@
 """What all clients' tests need: the client itself, if it is installed, and a definition with objects to try it on.
 
-Must not know any client. Without a client its tests are skipped, unless CAPSTAN_REQUIRE_CLIENTS is set.
+Must not know any client. Without a client its tests are skipped.
 """
 
 from __future__ import annotations
 
 import importlib
-import os
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -22,14 +21,11 @@ GROUP, VERSION, PLURAL = "clients.example.com", "v1", "ponds"
 
 
 def needed(module: str) -> Any:
-    """The client's module; the test is skipped, or fails where clients are required, when there is none."""
+    """Returns the client's module, or skips the test if it is not installed."""
     try:
         return importlib.import_module(module)
     except ImportError as error:
-        why = f"no {module} ({error}): pip install '.[clients]'"
-        if os.environ.get("CAPSTAN_REQUIRE_CLIENTS"):
-            pytest.fail(why)
-        pytest.skip(why)
+        pytest.skip(f"no {module} ({error}): pip install '.[clients]'")
 
 
 @dataclass(frozen=True, slots=True)

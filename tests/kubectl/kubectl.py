@@ -1,6 +1,6 @@
 """The real kubectl on PATH, pointed at a real cluster, in a folder of its own.
 
-Must not know rows' meaning. Without a kubectl the tests are skipped, unless CAPSTAN_REQUIRE_KUBECTL is set.
+Must not know rows' meaning. Without a kubectl the tests are skipped.
 """
 
 from __future__ import annotations
@@ -29,13 +29,10 @@ LAZY_COLLECTOR = {"GOGC": "off", "GOMEMLIMIT": "128MiB"}
 
 
 def found() -> str:
-    """Where kubectl is; the test is skipped, or fails where one is required, when there is none."""
+    """Returns kubectl's path, or skips the test if there is none."""
     path = shutil.which("kubectl")
     if path is None:
-        why = "no kubectl on PATH (Debian: kubernetes-client)"
-        if os.environ.get("CAPSTAN_REQUIRE_KUBECTL"):
-            pytest.fail(why)
-        pytest.skip(why)
+        pytest.skip("no kubectl on PATH (Debian: kubernetes-client)")
     return path
 
 

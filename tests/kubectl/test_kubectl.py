@@ -87,6 +87,8 @@ def test_every_command_shows_what_it_must(kubectl: Kubectl, story: str) -> None:
     for each in STORIES[story]:
         if minor >= since(each):
             inside.check(each)
+    if left_out := [each.command for each in STORIES[story] if minor < since(each)]:
+        pytest.skip(f"the other rows have passed, but kubectl 1.{minor} is too old for: {'; '.join(left_out)}")
 
 
 def test_a_kustomization(kubectl: Kubectl) -> None:

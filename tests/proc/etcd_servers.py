@@ -30,18 +30,15 @@ from cluster.world.proc.supervisor.os_process import die_with
 from tests.proc.harness import PATIENCE
 from tests.subnets import free_ports
 
-REQUIRED = "CAPSTAN_REQUIRE_ETCD"
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("ETCD_")}
 ENVIRONMENT["ETCD_UNSUPPORTED_ARCH"] = {"aarch64": "arm64"}.get(platform.machine(), "")
 """etcd 3.4 wants to be asked before it runs there; other variables of its own would change the servers."""
 
 
 def need(command: str, package: str) -> str:
-    """Its path. Skips the test without it, or fails when the environment says that it must be there."""
+    """Returns the command's path, or skips the test if there is none."""
     found = shutil.which(command)
     if found is None:
-        if os.environ.get(REQUIRED) == "1":
-            pytest.fail(f"{REQUIRED}=1, and there is no command `{command}`")
         pytest.skip(f"needs the command `{command}` (Debian: {package})")
     return found
 

@@ -27,11 +27,10 @@ from tests.proc.test_campaign_pool import STORY
 from tests.subnets import free_ports
 
 MISSING = importlib.util.find_spec("distributed") is None
-REQUIRED = os.environ.get("CAPSTAN_REQUIRE_DASK") == "1"
 pytestmark = [
     pytest.mark.proc,
     pytest.mark.filterwarnings("ignore"),  # Dask's own, of which there are many
-    pytest.mark.skipif(MISSING and not REQUIRED, reason="Dask is not installed: pip install 'capstan[dask]'"),
+    pytest.mark.skipif(MISSING, reason="Dask is not installed: pip install 'capstan[dask]'"),
 ]
 
 

@@ -12,9 +12,7 @@ from cluster import compiled
 from cluster.compiled.build import SOURCES
 from tests.lanes import asked_seeds
 
-needs_library = pytest.mark.skipif(
-    bool(compiled.obstacle()) and not os.environ.get("CAPSTAN_REQUIRE_CORES"), reason="run `make cores`"
-)
+needs_library = pytest.mark.skipif(bool(compiled.obstacle()), reason="run `make cores`")
 WHICH = "import store.raft.log as m; print('plain' if m.__file__.endswith('.py') else 'compiled')"
 LAYOUT = """
 import importlib, sys

@@ -1,7 +1,6 @@
 """The load of `bench store` against a real etcd of three members, where it is installed."""
 
 import asyncio
-import os
 
 import pytest
 
@@ -12,10 +11,9 @@ from bench.store_loaders import LoadError
 from bench.store_workload import PREFIX
 from cluster.errors import StatusError
 
-REQUIRED = os.environ.get("CAPSTAN_REQUIRE_ETCD") == "1"
 pytestmark = [
     pytest.mark.proc,
-    pytest.mark.skipif(program() is None and not REQUIRED, reason="etcd is not installed (Debian: etcd-server)"),
+    pytest.mark.skipif(program() is None, reason="etcd is not installed (Debian: etcd-server)"),
 ]
 
 
