@@ -16,7 +16,7 @@ from cluster.api import formats
 from cluster.api.defaults import default
 from cluster.api.kinds import KINDS, Kind
 from cluster.api.meta import name_of, namespace_of
-from cluster.apiserver.admission import mutating_policies, policies, serviceaccount, webhooks
+from cluster.apiserver.admission import _deletion_protection, mutating_policies, policies, serviceaccount, webhooks
 from cluster.apiserver.admission.chain import Chain
 from cluster.apiserver.admission.mutating_policies import BoundPolicy
 from cluster.apiserver.admission.quota_accessor import QuotaAccessor
@@ -77,9 +77,10 @@ class AdmissionController:
         """`what`: (operation, subresource). None when nothing in admission concerns such requests, which costs a few
         look-ups."""
         operation, subresource = what
-        if not (self._chain.handles(kind.key, operation, subresource) or self._has_dynamic_admission()):
-            return None
         about = obj if obj is not None else old or {"metadata": {}}
+        is_handled = self._chain.handles(kind.key, operation, subresource) or self._has_dynamic_admission()
+        if not is_handled and not _deletion_protection.is_labelled(about):
+            return None
         namespace = namespace_of(about) if kind.namespaced else ""
         return Review(
             kind,
@@ -114,6 +115,8 @@ class AdmissionController:
 
     async def validate(self, review: Review, call: Call) -> None:
         self._chain.validate(review)
+        if review.kind.key == "Namespace" or _deletion_protection.is_labelled(review.current):
+            _deletion_protection.validate(review, self._chain.sources, self._cache.kinds())
         if not self._has_dynamic_admission():
             return
         if self._any(policies.BINDING):
