@@ -8,7 +8,7 @@ from contextlib import suppress
 from itertools import count
 from pathlib import Path
 
-from cluster.durable import make_folder
+from cluster._state_folder import make_output_folder
 from cluster.world.proc._remove_tree import remove_tree
 from cluster.world.proc.supervisor.os_process import is_alive
 
@@ -22,7 +22,7 @@ OWN_FOLDERS = ("log", "cluster")
 
 def new_folder(base: Path, name: str) -> Path:
     """NAME, or NAME-N with a number above all that are there."""
-    make_folder(base)
+    make_output_folder(base)
     taken = filter(None, (re.fullmatch(rf"{re.escape(name)}(?:-(\d+))?", other) for other in os.listdir(base)))
     for number in count(max((int(match[1] or 0) + 1 for match in taken), default=0)):
         path = base / (f"{name}-{number}" if number else name)

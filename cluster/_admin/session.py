@@ -15,6 +15,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
 from cluster._cluster_names import HUB
+from cluster._state_folder import STATE as STATE
 from cluster.client.client import Client
 from cluster.config import ClusterSpec, Etcd, parse
 from cluster.durable import replace_file
@@ -30,7 +31,6 @@ from cluster.world.proc.world import ProcWorld
 if TYPE_CHECKING:
     from store.engines import Store
 
-STATE = ".capstan"
 SPEC, SPEC_COPY = "cluster.json", "cluster.json.copy"
 CLIENT_MACHINE = "client"
 """The machine that commands run on: outside of the cluster, so that no partition between its machines cuts it off."""

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Protocol
 
 from cluster._hunt.realizing import for_seed
+from cluster._state_folder import make_output_folder
 from cluster.campaign.job import _A_BUG
 from cluster.campaign.result import Result
 from cluster.campaign.shrink import ShrinkResult
@@ -53,7 +54,7 @@ def write_minimal(before: Scenario, shrunk: ShrinkResult, place: Path) -> list[s
     failing = shrunk.failing
     file = place / MINIMAL
     try:
-        place.mkdir(parents=True, exist_ok=True)
+        make_output_folder(place)
         file.write_text(failing.scenario.text)
     except OSError as error:
         raise UsageError(str(error.strerror), place=str(file), remedy="another --out") from None

@@ -13,6 +13,7 @@ import click
 from cluster._admin.run_folders import new_folder
 from cluster._admin.session import STATE
 from cluster._hunt.drawing import catalogue_of, possible_faults
+from cluster._state_folder import RUNS
 from cluster.campaign import _hunt_command, seeds
 from cluster.campaign.command import CampaignOptions, processes
 from cluster.cli import output as out
@@ -92,7 +93,7 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
         more=more,
     )
     limit = math.inf if flags["count"] and not flags["seconds"] else seconds
-    runs = Path(STATE) / "runs"
+    runs = Path(STATE) / RUNS
     options = _hunt_command.HuntOptions(order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)))
     return _hunt_command.run(scenario, options)
 

@@ -19,6 +19,7 @@ import click
 from cluster._admin.boot import temporary_processes
 from cluster._admin.session import CLIENT_MACHINE, STATE, Session, folder
 from cluster._admin.subnets import free_subnet
+from cluster._state_folder import CAP, make_output_folder
 from cluster.addresses import machine_ip
 from cluster.checkers.numbers import counted
 from cluster.cli import output as out
@@ -143,7 +144,7 @@ def print_comparison(reports: Sequence[CapReport], wanted: Comparison) -> None:
 
 
 def _write(wanted: Comparison, reports: Sequence[CapReport], where: Path) -> list[Path]:
-    where.mkdir(parents=True, exist_ok=True)
+    make_output_folder(where)
     replay = f"{program()} cap --engines {','.join(wanted.engines)} --world {wanted.world} --seed {wanted.seed}"
     replay += f" --seconds {wanted.seconds:g} --distance {1000 * wanted.distance:g}"
     text = render_page(CapPage(tuple(reports), wanted.world, wanted.seed, wanted.seconds, wanted.distance, replay))
@@ -337,7 +338,7 @@ def _compare_engines(given: dict[str, Any], seconds: float | None, output: str) 
         SECONDS if seconds is None else seconds,
         given.get("distance", 10.0) / 1000,
     )
-    status = compare(wanted, given.get("where", Path.cwd() / STATE / "cap"), quiet=output == "json")
+    status = compare(wanted, given.get("where", Path.cwd() / STATE / CAP), quiet=output == "json")
     if "engines" not in given:
         sys.stdout.flush()  # the note comes last, where the tables do not scroll it away
         for name, remedy in _missing_engines().items():

@@ -12,6 +12,7 @@ import click
 from cluster._admin.objects.access import read_objects
 from cluster._admin.run_folders import new_folder
 from cluster._admin.session import STATE
+from cluster._state_folder import RUNS
 from cluster.checkers.checker import CheckResult
 from cluster.cli import output as out
 from cluster.cli.check import WORDS, describe
@@ -72,7 +73,7 @@ def check_operator_command(
         for obj in needed:
             cluster.apply(obj)
         cluster.keep()
-        logs = new_folder(Path(STATE) / "runs", "operator")
+        logs = new_folder(Path(STATE) / RUNS, "operator")
         verdict = check_operator(cluster, argv, steps, logs, faults, Options(lag, quiet, within, ignore), show)
     if output:
         print(out.to_json({**to_data(verdict), "run": {"folder": str(logs)}}))

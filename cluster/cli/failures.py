@@ -13,9 +13,10 @@ from pathlib import Path
 import click
 
 from cluster._admin.session import STATE
+from cluster._state_folder import FAILURES, make_output_folder
 from cluster.cli import output as out
 from cluster.cli.progress import progress
-from cluster.durable import make_folder, replace_file
+from cluster.durable import replace_file
 from cluster.errors import UsageError
 from cluster.failures.functions import FUNCTIONS
 from cluster.failures.losses import Case, cases
@@ -35,7 +36,7 @@ from cluster.units import parse_duration
     "--out",
     "page",
     type=click.Path(dir_okay=False, path_type=Path),
-    default=f"{STATE}/failures.html",
+    default=f"{STATE}/{FAILURES}",
     help="HTML file to write.",
 )
 @out.as_json
@@ -49,7 +50,7 @@ def failures_command(
     if not 5 <= settings.lasting <= 3600:
         raise UsageError(f"{lasting} is not possible", place="--for", remedy="5s to 1h")
     try:
-        make_folder(page.parent)
+        make_output_folder(page.parent)
     except OSError as error:
         raise UsageError(f"no folder {page.parent}: {error.strerror}", place="--out", remedy="another path") from None
     if not os.access(page.parent, os.W_OK) or (page.exists() and not page.is_file()):

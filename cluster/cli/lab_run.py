@@ -16,6 +16,7 @@ from click.core import ParameterSource
 
 from cluster._admin.run_folders import new_folder
 from cluster._admin.session import STATE
+from cluster._state_folder import RUNS
 from cluster.checkers.checker import Verdict
 from cluster.checkers.numbers import counted
 from cluster.cli import output as out
@@ -161,7 +162,7 @@ def run_command(output: str, test_count: int, twice: bool, log_stderr: bool, log
         if seed == first:
             size = f"{counted(len(settings.nodes), 'node')}, {settings.time_limit:g} s of requests"
             print(f"{part.title}, seed {seed}: {size} ...", file=sys.stderr)
-        folder = new_folder(Path(STATE) / "runs", f"{settings.workload}-seed{seed}")
+        folder = new_folder(Path(STATE) / RUNS, f"{settings.workload}-seed{seed}")
         try:
             played, verdict = judge(settings, folder, _replay(seed, part.number), twice=twice)
         except UsageError:

@@ -24,6 +24,7 @@ from cluster._admin.run_folders import new_folder
 from cluster._admin.runs import replaying
 from cluster._admin.session import STATE
 from cluster._admin.session import folder as cluster_folder
+from cluster._state_folder import RUNS
 from cluster.checkers.checker import Verdict
 from cluster.checkers.registry import CHECKS
 from cluster.cli import output as out
@@ -181,7 +182,7 @@ def _plain_for_labs(scenario: Scenario) -> None:
 
 
 def _new_folder(scenario: Scenario, world: str, seed: int) -> Path:
-    return new_folder(Path.cwd() / STATE / "runs", f"{scenario.name}-{world}-{seed}")
+    return new_folder(Path.cwd() / STATE / RUNS, f"{scenario.name}-{world}-{seed}")
 
 
 class RunPrinter:

@@ -29,6 +29,7 @@ from pathlib import Path
 from typing import IO, Any, Literal
 
 from cluster._cluster_names import check_member_name
+from cluster._state_folder import make_output_folder
 from cluster.checkers.checker import Verdict
 from cluster.errors import UsageError
 from cluster.experiments._source import source
@@ -65,7 +66,7 @@ def create(directory: Path, meta: Meta, scenario: str, place: str = "") -> None:
         remedy = "choose another folder with --out"
         raise UsageError("there is a run in this folder already", place=str(directory), remedy=remedy)
     try:
-        directory.mkdir(parents=True, exist_ok=True)
+        make_output_folder(directory)
     except OSError as error:
         remedy = "choose another folder with --out"
         raise UsageError(f"cannot be created: {error.strerror}", place=str(directory), remedy=remedy) from None
@@ -86,7 +87,7 @@ def _recorded_by(directory: Path) -> Literal["this", "another", "earlier"]:
 
 def write(run: Run, verdict: Verdict | None, directory: Path) -> None:
     """Write the run, replacing what `create` wrote. `write_reports` adds the reports."""
-    directory.mkdir(parents=True, exist_ok=True)
+    make_output_folder(directory)
     place = scenario_path(directory) if (directory / SUMMARY).exists() else ""
     (directory / SCENARIO).write_text(run.scenario)
     _write_summary(directory, replace(run, meta=replace(run.meta, complete=False)), place)

@@ -261,6 +261,7 @@ def _extract(writer: LayerWriter, source: str, place: str) -> bool:
 
 def _open_to_owner(layer: Path) -> None:
     """Gives what a command has written the modes that `LayerWriter` would."""
+    layer.chmod(layer.stat().st_mode & 0o1777 | 0o700)
     folders = [str(layer)]
     while folders:
         with os.scandir(folders.pop()) as entries:

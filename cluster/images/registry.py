@@ -25,12 +25,14 @@ from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
+from cluster._state_folder import IMAGES, make_private_folder, refuse_foreign
 from cluster.config import parse
+from cluster.durable import make_folder
 from cluster.errors import UsageError
 from cluster.images.reference import Reference
 from cluster.world.proc._remove_tree import remove_tree
 
-REGISTRY = ".images"
+REGISTRY = IMAGES
 """Its folder, beside those of the clusters."""
 _OF_REAL_IMAGES = ("layers", "user", "stop_signal")
 
@@ -78,10 +80,12 @@ class Registry:
         self.root = Path(root)
 
     def references(self) -> list[Reference]:
+        refuse_foreign(self.root)
         return sorted(map(_reference_of, self.root.glob("tags/*:*")))
 
     def find(self, reference: Reference) -> StoredImage | None:
         """UsageError if the image is damaged."""
+        refuse_foreign(self.root)
         hash = reference.digest.partition(":")[2]
         places = [self.root / "ids" / hash, self.root / "digests" / hash] if hash else self._links(reference)
         found = (_read(place.resolve()) for place in places if os.path.lexists(place))
@@ -206,7 +210,8 @@ class Registry:
 
     @contextmanager
     def _locked(self, name: str, how: int = fcntl.LOCK_EX) -> Iterator[None]:
-        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        make_private_folder(self.root)
+        (self.root / name).parent.mkdir(exist_ok=True)
         with (self.root / name).open("w") as lock:
             fcntl.flock(lock, how)
             yield
@@ -214,10 +219,10 @@ class Registry:
     @contextmanager
     def _changing(self) -> Iterator[Path]:
         """One writer at a time, with an empty folder to prepare things in."""
-        for name in ("ids", "tags"):
-            (self.root / name).mkdir(parents=True, exist_ok=True)
         work = self.root / "work"
         with self._locked("lock"):
+            for name in ("ids", "tags"):
+                make_folder(self.root / name)
             remove_tree(work)
             work.mkdir()
             try:

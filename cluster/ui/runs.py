@@ -17,6 +17,7 @@ from typing import Any
 from cluster._admin.run_folders import new_folder
 from cluster._admin.runs import COMPARISON, load_run, replaying
 from cluster._admin.session import STATE
+from cluster._state_folder import RUNS
 from cluster.checkers.registry import CHECKS
 from cluster.errors import UsageError
 from cluster.experiments import run_directory
@@ -126,7 +127,7 @@ class Runs:
         async with self._starting:
             if len(self._running) >= MAX_RUNNING or (on and any(self.jobs[id].on == on for id in self._running)):
                 raise UsageError("other runs are still going on", remedy="wait for them, or stop one")
-            folder = new_folder(Path(STATE) / "runs", f"{scenario.name}-{world}-{seed}")
+            folder = new_folder(Path(STATE) / RUNS, f"{scenario.name}-{world}-{seed}")
             file = str(folder / run_directory.SCENARIO)
             (folder / run_directory.SCENARIO).write_text(text, encoding="utf-8")
             words = ("run", file, "--world", world, f"--seed={seed}", "--out", str(folder), f"--on={on}")

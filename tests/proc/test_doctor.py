@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 
+from cluster._state_folder import guard
 from cluster.cli.main import main
 from cluster.pki.certificate_store import CertificateStore
 from cluster.world.proc.launch import down
@@ -81,6 +82,7 @@ def healthy(tmp_path_factory):
 @pytest.fixture
 def home(healthy, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+    guard(tmp_path / ".capstan")
     home = shutil.copytree(healthy, tmp_path / ".capstan" / "dev")
     yield home
     down(home, wipe=True)

@@ -13,6 +13,7 @@ from cluster._admin.disks import take_census
 from cluster._admin.doctor import running
 from cluster._admin.doctor._policies import check_interception
 from cluster._admin.doctor._runtime import check_namespaces, check_runtime
+from cluster._admin.doctor._shared_folders import check_state_folder
 from cluster._admin.doctor.finding import Finding
 from cluster._admin.doctor.folder import check_audit_policy, check_leftovers, check_private, check_spec, check_writable
 from cluster._admin.doctor.keys import check_issued, check_keys
@@ -50,6 +51,8 @@ async def examine(layout: Layout) -> list[Finding]:
         text = f"the processes of a cluster whose folder was deleted still run (pid {orphans[0].pid})"
         found.append(Finding("error", "leftovers", text, suggest(where, "down"), fix=partial(end_orphans, layout)))
     found += check_writable(layout)
+    with looking_at("folder"):
+        found += check_state_folder(where)
     if not _exists(layout):
         return [*found, *check_limits(ClusterSpec()), *check_namespaces(), *check_interception()]
     with looking_at("folder"):

@@ -23,7 +23,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cluster._cluster_names import in_world, split
-from cluster.durable import make_folder, replace_file, sync_folder
+from cluster._state_folder import PRIVATE, make_private_folder
+from cluster.durable import replace_file, sync_folder
 from cluster.errors import UsageError
 from cluster.program import _cluster_command
 
@@ -190,7 +191,7 @@ class Layout:
         self.page.write_bytes(bytes(4096))
 
     def _make_folders(self) -> None:
-        self.root.chmod(0o700)
+        self.root.chmod(PRIVATE)
         if not self.version.exists():  # first: data without it is refused
             replace_file(self.version, f"{VERSION}\n".encode())
         for name in FOLDERS:
@@ -246,7 +247,7 @@ class Layout:
     def take_lock(self) -> int:
         """A descriptor that holds the folder's lock. Processes that inherit it share the lock, and the kernel frees it
         when the last of them ends. UsageError if the cluster is up."""
-        make_folder(self.root)
+        make_private_folder(self.root)
         fd = os.open(self.lock, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         try:
             fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)

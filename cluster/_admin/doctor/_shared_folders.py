@@ -1,0 +1,23 @@
+"""Checks what the clusters of one project share: the folder `.capstan` and the image store."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from pathlib import Path
+
+from cluster._admin.doctor.finding import Finding, some
+from cluster._admin.session import suggest
+from cluster._state_folder import RUNS, STATE, guard, open_folders, refuse_foreign
+
+
+def check_state_folder(where: Path) -> Iterator[Finding]:
+    """Checks the `.capstan` that holds the cluster's folder `where`. Raises UsageError for another account's folder."""
+    state = where.parent
+    if state.name != STATE or not state.is_dir():
+        return
+    for path in (state, where, state / RUNS):
+        refuse_foreign(path)
+    remedy, fix = suggest(where, "doctor --fix"), partial(guard, state)
+    if shown := [str(path) for path in open_folders(state) if path != where]:  # `check_private` names that one
+        yield Finding("warning", "folder", f"other users have permissions on {some(shown, 5)}", remedy, fix=fix)
