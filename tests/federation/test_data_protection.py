@@ -3,16 +3,19 @@
 import asyncio
 
 import pytest
+import yaml
 
 from cluster.api import meta
 from cluster.api._federation import definitions, names
 from cluster.api.kinds import KINDS
 from cluster.apiserver.admission import _deletion_protection
 from cluster.apiserver.admission.review import CREATE, Review, Sources
+from cluster.controllers._federation import scheduling
 from cluster.errors import StatusError
 from cluster.world.interface import eventually
 from tests.federation.harness import simulate
-from tests.federation.test_placement import policy, ready
+from tests.federation.placement_objects import AGGREGATED, DYNAMIC, binding, cluster
+from tests.federation.test_placement import placed, policy, ready, weighted
 
 LABEL = "resourcetemplate.karmada.io/deletion-protected"
 
@@ -86,3 +89,118 @@ def test_the_label_protects_custom_kinds_in_the_hub_and_nothing_in_a_member():
         await gone(federation, "east", "ConfigMap", "ledger")
 
     simulate(main)
+
+
+DEPLOYMENT = """
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web, namespace: default}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]
+      containers: [{name: web, image: pause, resources: {requests: {cpu: 10m}}}]
+"""
+CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+REQUESTS = {"replicaRequirements": {"resourceRequest": {"pods": "1"}}}
+
+
+async def volumes(federation, kind="Deployment"):
+    """Returns the uids of the members' volumes, once the members have had time to follow the hub."""
+    await asyncio.sleep(20)
+    template = await federation.get("hub", kind, "web")
+    assert template["status"]["observedGeneration"] == meta.generation_of(template)
+    found = {name: (await federation[name].list("PersistentVolume"))["items"] for name in ("east", "west")}
+    return {name: [meta.uid_of(each) for each in items if not meta.deleting(each)] for name, items in found.items()}
+
+
+async def scale(federation, replicas, kind="Deployment", field="replicas"):
+    await federation["hub"].patch(kind, "web", {"spec": {field: replicas}}, namespace="default")
+
+
+@pytest.mark.parametrize(("placement", "each"), [({}, 2), (weighted(east=1, west=1), 1)], ids=["duplicated", "divided"])
+def test_scaling_to_zero_and_back_keeps_the_volumes(placement, each):
+    async def main(federation):
+        await ready(federation)
+        await federation.apply(DEPLOYMENT)
+        await federation["hub"].create(named("PersistentVolumeClaim", "data", "default") | {"spec": CLAIM})
+        await federation["hub"].create(policy(propagateDeps=True, placement=placement))
+        before = await volumes(federation)
+        assert list(map(len, before.values())) == [1, 1]
+
+        await scale(federation, 1)
+        assert await volumes(federation) == before
+        await scale(federation, 0)
+        await placed(federation, east=0, west=0)
+        assert await volumes(federation) == before
+        assert not (await federation["east"].list("Pod", "default"))["items"]
+        await scale(federation, 2)
+        await placed(federation, east=each, west=each)
+        assert await volumes(federation) == before
+
+    simulate(main)
+
+
+def test_a_statefulset_that_owns_its_claims_keeps_them_until_the_policy_excludes_their_member():
+    template = yaml.safe_load(DEPLOYMENT) | {"kind": "StatefulSet"}
+    del template["spec"]["template"]["spec"]["volumes"]
+    template["spec"] |= {
+        "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": CLAIM}],
+        "persistentVolumeClaimRetentionPolicy": {"whenDeleted": "Delete"},
+    }
+
+    async def main(federation):
+        hub, selector = federation["hub"], {"apiVersion": "apps/v1", "kind": "StatefulSet"}
+        await ready(federation)
+        await hub.create(template)
+        await hub.create(policy(selector=selector, placement=weighted(east=1, west=1)))
+        before = await volumes(federation, "StatefulSet")
+        assert list(map(len, before.values())) == [1, 1]
+
+        await scale(federation, 1, "StatefulSet")
+        assert await volumes(federation, "StatefulSet") == before
+        only_west = {"spec": {"placement": {"clusterAffinity": {"clusterNames": ["west"]}}}}
+        await hub.patch(names.PROPAGATION_POLICY, "web", only_west, namespace="default")
+        assert await volumes(federation, "StatefulSet") == {"east": [], "west": before["west"]}
+
+    simulate(main)
+
+
+def test_a_divided_job_without_parallelism_is_paused_and_keeps_its_copies():
+    worker = {"name": "web", "image": "busybox", "command": ["sleep", "1000"], "resources": {"requests": {"cpu": "1m"}}}
+    pod = {"restartPolicy": "Never", "containers": [worker]}
+    spec = {"parallelism": 2, "completions": 4, "template": {"spec": pod}}
+
+    async def main(federation):
+        async def copies():
+            await asyncio.sleep(10)
+            found = [await federation.get(name, "Job", "web") for name in ("east", "west")]
+            return [(meta.uid_of(job), job["spec"]["completions"], job["spec"]["parallelism"]) for job in found]
+
+        await ready(federation)
+        await federation["hub"].create(named("Job", "web", "default") | {"apiVersion": "batch/v1", "spec": spec})
+        selector = {"apiVersion": "batch/v1", "kind": "Job"}
+        await federation["hub"].create(policy(selector=selector, placement=weighted(east=1, west=1)))
+        before = await copies()
+        await scale(federation, 0, "Job", "parallelism")
+        assert await copies() == [(uid, 2, 0) for uid, _, _ in before]
+        await scale(federation, 2, "Job", "parallelism")
+        assert await copies() == before
+
+    simulate(main)
+
+
+@pytest.mark.parametrize("strategy", [{}, DYNAMIC, AGGREGATED])
+@pytest.mark.parametrize("spread", [[], [{"spreadByField": field, "maxGroups": 1} for field in ("region", "cluster")]])
+def test_at_zero_replicas_no_strategy_moves_or_removes_a_copy(strategy, spread):
+    clusters = [cluster("a", room=1, region="eu"), cluster("b", region="us"), cluster("c", region="us")]
+    scaled = binding(0, strategy | {"spreadConstraints": spread}, {"a": 2}, **REQUESTS)
+    assert scheduling.schedule(scaled, clusters).targets == {"a": 0}
+
+
+def test_a_workload_without_claims_leaves_a_member_whose_share_is_zero():
+    moved = binding(2, weighted(a=0, b=1), {"a": 1, "b": 1}, **REQUESTS)
+    assert scheduling.schedule(moved, [cluster("a"), cluster("b")]).targets == {"b": 2}

@@ -41,7 +41,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     if template is None or meta.deleting(template):
         return DONE
     policy = claims.claimant(view, template)
-    needed_by = () if claims.never_placed(template) else view.by_index(names.BINDING, _depends_on, key)
+    needed_by = () if claims.never_placed(template) else view.by_index(names.BINDING, depends_on, key)
     users = [each for each in needed_by if not meta.deleting(each)]
     old = view.get(binding_kind(namespace), namespace, binding_name(template))
     actions = _claim(view, template, policy)
@@ -154,7 +154,7 @@ def _key_of(reference: Object) -> str:
     return f"{kind_key(reference)}/{reference.get('namespace', '')}/{reference['name']}"
 
 
-def _depends_on(binding: Object) -> list[str]:
+def depends_on(binding: Object) -> list[str]:
     """Returns the keys of the objects that go with a binding's template. It is an index."""
     try:
         listed = json.loads(meta.annotations_of(binding).get(DEPENDENCIES, "[]"))
@@ -166,7 +166,7 @@ def _depends_on(binding: Object) -> list[str]:
 
 def _more_kinds(kind: str, obj: Object) -> list[str]:
     if kind in BINDINGS:
-        kinds = (key.partition("/")[0] for key in (_key_of(obj["spec"]["resource"]), *_depends_on(obj)))
+        kinds = (key.partition("/")[0] for key in (_key_of(obj["spec"]["resource"]), *depends_on(obj)))
         return [each for each in kinds if is_propagated(each)]
     return claims.selected_kinds(obj) if kind in claims.POLICIES else []
 
@@ -175,7 +175,7 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
     for obj in (each for each in (old, new) if each is not None):
         if kind in BINDINGS:
             if fields_changed(old, new, "spec", "metadata.labels", "metadata.annotations"):
-                yield from (_key_of(obj["spec"]["resource"]), *_depends_on(obj))
+                yield from (_key_of(obj["spec"]["resource"]), *depends_on(obj))
         elif kind in claims.POLICIES:
             yield from _selected_by(view, obj)
         elif kind in claims.OVERRIDES:

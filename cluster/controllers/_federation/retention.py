@@ -90,6 +90,8 @@ def _service(result: Object, copy: Object) -> None:
 
 def _job(result: Object, copy: Object) -> None:
     spec, own = result["spec"], copy["spec"]
+    if spec.get("parallelism") == 0:  # it has no share of the completions, and a change of them would be refused
+        _take(spec, own, "completions")
     if not spec.get("manualSelector"):
         _take(spec, own, "selector")
         labels = spec["template"].setdefault("metadata", {}).setdefault("labels", {})

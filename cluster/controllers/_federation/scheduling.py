@@ -7,9 +7,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 from cluster.api import meta, views
+from cluster.api.kinds import kind_key
 from cluster.api.meta import Object
 from cluster.controllers._federation import division, spreading
+from cluster.controllers._federation.detector import depends_on
 from cluster.controllers._federation.division import Candidate, Unplaceable
+from cluster.controllers._federation.manifests import REPLICAS
 from cluster.controllers._federation.selection import cluster_matches, field_values, mismatch
 
 DUPLICATED, STATIC, DYNAMIC, AGGREGATED = "Duplicated", "StaticWeight", "DynamicWeight", "Aggregated"
@@ -28,8 +31,9 @@ class Refusal:
 class Decision:
     """The result for a binding. `reason` and `message` are those of its condition Scheduled.
 
-    `targets` has the replicas for each chosen cluster, which are 0 for an object without replicas. `group` is the
-    affinityName of the chosen group. `weights` has the static weights, or each cluster's room where that decides."""
+    `targets` has the replicas for each chosen cluster, which are 0 for an object without replicas, and for a copy that
+    is kept without any. `group` is the affinityName of the chosen group. `weights` has the static weights, or each
+    cluster's room where that decides."""
 
     reason: str
     message: str
@@ -86,7 +90,8 @@ def schedule(binding: Object, clusters: Sequence[Object], *, failover: bool = Fa
     for group in (*groups[start:], *groups[:start]):
         found = {meta.name_of(each): _refusal(spec, group, each, failover) for each in clusters}
         refusals = {name: refusal for name, refusal in found.items() if refusal}
-        decision = _decide(spec, group, [each for each in clusters if not found[meta.name_of(each)]], refusals, afresh)
+        fitting = [each for each in clusters if not found[meta.name_of(each)]]
+        decision = _decide(binding, group, fitting, refusals, afresh)
         if decision.reason == SUCCESS:
             return decision
         failed.append(decision)
@@ -95,7 +100,22 @@ def schedule(binding: Object, clusters: Sequence[Object], *, failover: bool = Fa
     return replace(failed[0], message=". ".join(f"Group {each.group}: {each.message}" for each in failed))
 
 
-def _decide(spec: Object, group: Object, fitting: list[Object], refusals: dict[str, Refusal], afresh: bool) -> Decision:
+def _is_scaled_to_zero(spec: Object) -> bool:
+    return kind_key(spec["resource"]) in REPLICAS and not spec.get("replicas")
+
+
+def _keeps_empty_copies(binding: Object) -> bool:
+    """Returns whether a member whose share falls to zero keeps its copy. Removing a copy removes the claims that
+    went with it, and those that a StatefulSet owns."""
+    spec = binding["spec"]
+    has_claims = any(key.startswith("PersistentVolumeClaim/") for key in depends_on(binding))
+    return has_claims or kind_key(spec["resource"]) == "StatefulSet" or _is_scaled_to_zero(spec)
+
+
+def _decide(
+    binding: Object, group: Object, fitting: list[Object], refusals: dict[str, Refusal], afresh: bool
+) -> Decision:
+    spec = binding["spec"]
     placement, name = spec["placement"], group.get("affinityName", "")
     strategy, replicas = strategy_of(placement), spec.get("replicas", 0)
     if not fitting:
@@ -104,10 +124,14 @@ def _decide(spec: Object, group: Object, fitting: list[Object], refusals: dict[s
         message = f"No cluster fits: {'; '.join(reasons) or 'the federation has no member'}"
         return Decision(NO_FIT, message, refusals=refusals, group=name)
     chosen = candidates = spreading.ranked(_candidate(spec, group, each) for each in fitting)
+    holders = [each for each in candidates if each.held is not None]
     weights: dict[str, int] = {}
     try:
         if placement.get("spreadConstraints") and strategy != STATIC:
-            chosen = spreading.spread(candidates, placement["spreadConstraints"], replicas, strategy != DUPLICATED)
+            if holders and _is_scaled_to_zero(spec):  # every region has room for none, so the scores would move it
+                chosen = holders
+            else:
+                chosen = spreading.spread(candidates, placement["spreadConstraints"], replicas, strategy != DUPLICATED)
         if strategy == DUPLICATED or not is_workload(spec):
             targets = {each.name: replicas for each in chosen}
         elif strategy == STATIC:
@@ -122,7 +146,9 @@ def _decide(spec: Object, group: Object, fitting: list[Object], refusals: dict[s
         return Decision(error.reason, f"It cannot be placed: {error}", {}, refusals, weights, name)
     left_out = Refusal("SpreadConstraint", "spreadConstraints are met without it")
     refusals = refusals | {each.name: left_out for each in candidates if each not in chosen}
-    targets = {cluster: count for cluster, count in sorted(targets.items()) if count or not is_workload(spec)}
+    kept = {each.name: 0 for each in holders if each in chosen} if _keeps_empty_copies(binding) else {}
+    given = {cluster: count for cluster, count in targets.items() if count or not is_workload(spec)}
+    targets = dict(sorted((kept | given).items()))
     return Decision(SUCCESS, f"It goes to {describe_targets(targets)}", targets, refusals, weights, name)
 
 
