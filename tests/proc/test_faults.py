@@ -3,25 +3,26 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import os
 import signal
 import socket
+import sys
 from collections.abc import Sequence
+from contextlib import closing
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any
 
 import pytest
 import zmq
 
 from cluster.wire import encode
 from cluster.world.faults import Partition, to_data
-from cluster.world.host import Envelope
 from cluster.world.interface import Spec, eventually
 from cluster.world.journal import DELIVER, DROP, SEND, read
 from cluster.world.proc.journal import Journal
 from cluster.world.proc.supervisor.control_protocol import encode_frame
-from cluster.world.proc.transport import peer_socket
+from cluster.world.proc.transport import network_state, peer_socket
 from cluster.world.proc.transport.bus import BusOptions, ZmqBus
 from cluster.world.proc.transport.curve_auth import CurveAuth
 from cluster.world.proc.transport.network_state import NetworkState, VersionPage
@@ -238,38 +239,132 @@ def test_evidence_of_a_crashed_process_is_kept() -> None:
         play(directory, scenario)
 
 
-def test_new_faults_apply_within_the_same_turn_of_the_loop(tmp_path: Path) -> None:
-    async def body() -> None:
-        page = tmp_path / "page"
+CUT = to_data(Partition(src=("left",), dst=("right",), id="f1"))
+LETTER = encode("k", "b", "a", 1, 1, 0, 0.0, 1, None)
+
+
+class LoneHost:
+    """The host `a`, whose supervisor the test plays. Its clock advances by one whenever it is read."""
+
+    def __init__(self, folder):
+        page, self.path = folder / "page", folder / "a.1"
         page.write_bytes(bytes(4096))
-        mine, supervisors = socket.socketpair()
-        network = NetworkState(mine, on_end=lambda: None)
-        rules: list[Any] = []
-        network.configure(
+        self.path.write_bytes(b"")
+        self.page, self.version, self.got = VersionPage(page), 0, []
+        mine, self.supervisors = socket.socketpair()
+        self.network = NetworkState(mine, on_end=lambda: None)
+        self.network.configure(
             {"name": "a", "machine": "left", "epoch": 0.0, "page": str(page), "version": 0, "lamport": 0}
-            | {"peers": {"a": ["left", "127.0.0.1", 0], "b": ["right", "127.0.0.1", 9]}, "rules": rules}
+            | {"peers": {"a": ["left", "127.0.0.1", 0], "b": ["right", "127.0.0.1", 9]}, "rules": []}
             | {"skew": [0.0, 1.0, 0.0]}
         )
-        journal = Journal(tmp_path / "a.1")
-        gate = CurveAuth()
-        bus = ZmqBus(gate, BusOptions("a", 1, "seed"), network, journal)
-        network.attach(asyncio.get_running_loop())
-        got: list[Envelope] = []
-        bus.listen(got.append)
-        letter = encode("k", "b", "a", 1, 1, 0, 0.0, 1, None)
-        bus._receive(letter)
-        cut = to_data(Partition(src=("left",), dst=("right",), id="f1"))
-        VersionPage(page).raise_to(1)
-        supervisors.sendall(encode_frame({"op": "rules", "version": 1, "lamport": 5, "rules": [cut]}))
-        bus._receive(letter)  # no turn of the loop has passed
-        bus.send("b", "k", None)
-        bus.close()
-        gate.close()
-        network.close()
-        supervisors.close()
-        journal.close()
-        assert len(got) == 1
+        self.network.time = itertools.count(1).__next__
+        self.journal, self.gate = Journal(self.path), CurveAuth()
+        self.bus = ZmqBus(self.gate, BusOptions("a", 1, "seed"), self.network, self.journal)
+        self.network.attach(asyncio.get_running_loop())
+        self.bus.listen(self.got.append)
+        self.receive = self.bus._receive
+
+    def announce(self, *rules):
+        """Does what the supervisor does for a process whose socket is full, and returns the frame that has to wait."""
+        self.version += 1
+        self.page.raise_to(self.version)
+        self.page.mark_sent(self.version)
+        return encode_frame({"op": "rules", "version": self.version, "lamport": 5, "rules": list(rules)})
+
+    def direct(self, *rules):
+        """Puts these rules in force, and returns the time."""
+        self.supervisors.sendall(self.announce(*rules))
+        return self.network.time()
+
+    def records(self, event):
+        return [record for record in read(self.path.read_bytes()) if record[4] == event]
+
+    def close(self):
+        for each in (self.bus, self.gate, self.network, self.supervisors, self.journal):
+            each.close()
+
+
+def test_new_faults_apply_within_the_same_turn_of_the_loop(tmp_path: Path) -> None:
+    async def body():
+        with closing(LoneHost(tmp_path)) as host:
+            host.receive(LETTER)
+            host.direct(CUT)
+            host.receive(LETTER)  # no turn of the loop has passed
+            host.bus.send("b", "k", None)
+        assert len(host.got) == 1
+        assert [(r[6], r[8]) for r in host.records(DROP)] == [("b", "f1"), ("b", "f1")]
 
     asyncio.run(body())
-    drops = [(r[6], r[8]) for r in read((tmp_path / "a.1").read_bytes()) if r[4] == DROP]
-    assert drops == [("b", "f1"), ("b", "f1")]
+
+
+def stop_at_line(number, function, meanwhile):
+    """Calls `function`, and `meanwhile` before the line of that number among those that it runs, as a SIGSTOP would
+    allow. Returns the result of `meanwhile`, or None if the function had ended before."""
+    lines, results, before = itertools.count(), [], sys.gettrace()
+
+    def trace(frame, event, argument):
+        if event == "line" and next(lines) == number:
+            results.append(meanwhile())
+        return trace
+
+    sys.settrace(trace)
+    try:
+        function()
+    finally:
+        sys.settrace(before)
+    return results[0] if results else None
+
+
+@pytest.mark.parametrize("is_behind", [False, True])
+@pytest.mark.parametrize("heals", [False, True])
+def test_no_delivery_falls_into_a_cut_wherever_the_receiver_was_stopped(tmp_path, heals, is_behind):
+    old, new = ([CUT], []) if heals else ([], [CUT])
+
+    async def deliveries(line):
+        with closing(LoneHost(tmp_path)) as host:
+            host.direct(*old)
+            if not is_behind:
+                host.network.refresh()
+            changed = stop_at_line(line, lambda: host.receive(LETTER), lambda: host.direct(*new))
+        assert len(host.records(DELIVER)) == len(host.got)
+        return changed, [record[0] for record in host.records(DELIVER)]
+
+    counts = set()
+    for line in itertools.count():
+        changed, times = asyncio.run(deliveries(line))
+        if changed is None:
+            break
+        assert all((time > changed) == heals for time in times), f"stopped before line {line}"
+        counts.add(len(times))
+    assert counts == {0, 1}
+
+
+def test_a_fault_that_did_not_fit_into_the_socket_of_a_paused_process_is_waited_for(tmp_path, monkeypatch):
+    async def body():
+        with closing(LoneHost(tmp_path)) as host:
+            unsent = host.announce(CUT)
+
+            def while_it_waits(sock):
+                host.supervisors.sendall(unsent)
+                return is_readable(sock)
+
+            monkeypatch.setattr(network_state, "becomes_readable", while_it_waits)
+            host.receive(LETTER)
+        assert (host.got, len(host.records(DROP))) == ([], 1)
+
+    is_readable = network_state.becomes_readable
+    asyncio.run(body())
+
+
+def test_a_supervisor_that_stands_still_is_waited_for_only_once(tmp_path, monkeypatch):
+    async def body():
+        with closing(LoneHost(tmp_path)) as host:
+            host.announce(CUT)
+            host.receive(LETTER)
+            host.receive(LETTER)
+        assert (len(host.got), len(waits)) == (2, 1)
+
+    waits = []
+    monkeypatch.setattr(network_state, "becomes_readable", waits.append)
+    asyncio.run(body())

@@ -57,6 +57,7 @@ class Broadcaster:
         message = {**message, "version": self.version, "lamport": self._event_log.lamport}
         for channel in self._registry.channels():
             channel.protocol.send(message)
+        self._page.mark_sent(self.version)
         had_rules = bool(self._container_rules)
         if message["op"] == "rules":
             self._container_rules = [rule for rule in message["rules"] if rule["type"] in CONTAINER_RULES]

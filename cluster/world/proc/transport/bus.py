@@ -138,7 +138,7 @@ class ZmqBus:
         if journal.messages:
             journal.add((network.time(), lamport, self._name, self._boot, SEND, kind, dst, id, corr, len(frame)))
         if network.cell[0] != network.version:
-            network.refresh()
+            network.catch_up()
         peer_socket = self._peer_sockets.get(dst)
         if peer_socket is None:
             peer_socket = self._open(dst)
@@ -312,6 +312,12 @@ class ZmqBus:
 
     def _deliver(self, envelope: Envelope) -> None:
         network, src = self._network, envelope.src
+        # The time is read first. Read after the comparison, it could lie within a cut that began in between.
+        now = network.time()
+        if network.cell[0] != network.version:
+            now = network.catch_up()
+            if self._closed:
+                return
         link = self._links_in.get(src)
         if link is None:
             peer = network.peers.get(src)
@@ -320,14 +326,14 @@ class ZmqBus:
                 return
             link = self._links_in[src] = Link(src, peer.machine, self._name, self._machine)
         if network.rules.rules:
-            rule = network.rules.blocking_partition(link, envelope.kind, network.time(), count=True)
+            rule = network.rules.blocking_partition(link, envelope.kind, now, count=True)
             if rule:
                 self.lost(envelope.kind, src, envelope.id, rule)
                 return
         lamport = network.lamport = max(network.lamport, envelope.lamport) + 1
         journal = self._journal
         if journal.messages:
-            head = (network.time(), lamport, self._name, self._boot)
+            head = (now, lamport, self._name, self._boot)
             journal.add((*head, DELIVER, envelope.kind, src, envelope.boot, envelope.id))
         if self._receiver is not None:
             self._receiver(envelope)

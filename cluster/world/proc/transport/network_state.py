@@ -12,7 +12,8 @@ The supervisor keeps it up to date by directives on the control socket, which no
 
 `version` is also in a page of shared memory, where it is raised before a directive is sent. The bus compares it before
 each send and each delivery, and reads the control socket if it has changed. So a process that was paused (SIGSTOP),
-even in the middle of a batch, obeys new rules from its next message on.
+even in the middle of a batch, obeys new rules from its next message on. A delivery takes place at the moment of that
+comparison, since the process can be paused again at any instruction after it.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from __future__ import annotations
 import asyncio
 import mmap
 import os
+import select
 import socket
 import time
 from collections.abc import Callable, Mapping
@@ -36,6 +38,8 @@ from cluster.world.ruleset import Count, RuleSet
 
 EVIDENCE_EVERY = 0.5
 """Seconds between reports of what rules hit, while there are any: what a SIGKILL may lose."""
+BACKLOG_WAIT = 2.0
+"""Seconds that a process waits for directives that did not fit into its socket, in case the supervisor stands still."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +72,8 @@ class WorldTime:
 
 
 class VersionPage:
-    """One counter in memory that all processes of the cluster share (a mapped file)."""
+    """Two counters in memory that all processes of the cluster share (a mapped file): the newest version that has been
+    announced, and the newest that has been sent."""
 
     def __init__(self, path: Path) -> None:
         fd = os.open(path, os.O_RDWR | os.O_CLOEXEC)
@@ -80,6 +85,17 @@ class VersionPage:
 
     def raise_to(self, version: int) -> None:
         self.cell[0] = version
+
+    def mark_sent(self, version: int) -> None:
+        """Says that this version is in each process's socket, or follows as soon as there is room."""
+        self.cell[1] = version
+
+
+def becomes_readable(sock: socket.socket) -> bool:
+    """Blocks until the socket can be read, or returns False after BACKLOG_WAIT seconds."""
+    poll = select.poll()
+    poll.register(sock, select.POLLIN)
+    return bool(poll.poll(BACKLOG_WAIT * 1000))
 
 
 class NetworkState:
@@ -100,7 +116,7 @@ class NetworkState:
         self.lamport = 0
         """The latest Lamport time seen here; the bus raises it with each message."""
         self.time = WorldTime(0.0)
-        self.cell = memoryview(bytearray(8)).cast("Q")
+        self.cell = memoryview(bytearray(16)).cast("Q")
         self.on_directive: Callable[[Message], None] = lambda message: None
         self.lossless = False
         """`send` waits for the supervisor to read."""
@@ -108,6 +124,10 @@ class NetworkState:
         self._on_end = on_end
         self._reader = FrameReader()
         self._waiting: list[Message] = []
+        self._arrived = 0
+        """The newest version that has been read from the socket, even if it is still being applied."""
+        self._given_up_at = -1
+        """The value of `_arrived` at which a wait for more was in vain."""
         self._known_ips: set[str] = set()
         self._on_rules: list[Callable[[], None]] = []
         self._on_peers: list[Callable[[str], None]] = []
@@ -148,7 +168,7 @@ class NetworkState:
         self.lamport = settings["lamport"]
         self._apply({"op": "peers", "set": settings["peers"], "gone": []})
         self.skew = tuple(settings["skew"])
-        self.version = settings["version"]
+        self.version = self._arrived = settings["version"]
         self._rules(settings["rules"])
 
     def attach(self, loop: asyncio.AbstractEventLoop) -> None:
@@ -169,6 +189,21 @@ class NetworkState:
 
     # ── directives ───────────────────────────────────────────────────────────────────────────────────────────
 
+    def catch_up(self) -> float:
+        """Applies every directive that has been sent, and returns a time at which there was no further one.
+
+        The socket of a process that was paused for long is full, and the newest directives are still with the
+        supervisor. This blocks until they have come."""
+        while True:
+            now, arrived, sent = self.time(), self._arrived, self.cell[1]
+            self.refresh()
+            if self._arrived != arrived:
+                continue
+            if arrived >= sent or arrived == self._given_up_at or self._ended:
+                return now
+            if not becomes_readable(self._sock):
+                self._given_up_at = arrived
+
     def refresh(self) -> None:
         """Apply every directive that has arrived."""
         while not self._ended:
@@ -182,6 +217,8 @@ class NetworkState:
                 self._end()
                 return
             self._waiting += self._reader.feed(data)
+        if self._waiting:
+            self._arrived = self._waiting[-1]["version"]
         while self._waiting:
             message = self._waiting.pop(0)
             self._apply(message)
