@@ -76,7 +76,7 @@
   why: requests are not forwarded
 
 - what: the server's own APIServices, ServiceCIDR and IPAddresses
-  here: computed for each get and list, not in watches; further ServiceCIDRs are not used
+  here: computed for each get and list and for the start of a watch, which does not report their later changes; further ServiceCIDRs are not used
   why: the Services' range is fixed at `up`
 
 - what: a terminating namespace

@@ -131,7 +131,9 @@ class ReadVerbs:
         """All objects of a kind that has computed ones, sorted by name."""
         if not kind.read_only:
             await self._catch_up(call.args.revision(), call.time_left())
-        computed = await self.list_computed(kind, call.time_left())
+        return self._with_stored(kind, await self.list_computed(kind, call.time_left()))
+
+    def _with_stored(self, kind: Kind, computed: Sequence[Object]) -> Sequence[VersionedObject]:
         found = {name_of(obj): VersionedObject(obj, self._cache.revision) for obj in computed}
         if not kind.read_only:
             found |= {name_of(stored.obj): stored for stored in self._cache.objects(kind.key)}
@@ -190,11 +192,12 @@ class ReadVerbs:
                 ended.set_exception(error)
 
         await self._catch_up(revision, sink.timeout)
+        computed = await self.list_computed(kind, sink.timeout) if kind.key in PARTLY_COMPUTED else ()
         self._cacher.report_stale_read(sink.user, "watch", kind.key)
         self._check_readable(kind, selection, args)
         watcher = CacheWatcher(kind.key, selection, sink.send, end, sink.codec, sink.user)
         # No await from here to `add`: an event in between would be lost.
-        events = self._first(kind, selection, revision, sink)
+        events = self._first(kind, selection, revision, sink, computed)
         for at in range(0, len(events), CHUNK):
             sink.send(events[at : at + CHUNK])
         del events  # else they would be kept for as long as the watch
@@ -212,14 +215,20 @@ class ReadVerbs:
             key = f"{selection.namespace}/{name}" if name and selection.namespace else ""
             self._cache.check(kind.key, selection.namespace, key)
 
-    def _first(self, kind: Kind, selection: Selection, revision: int | None, sink: WatchSink) -> Events:
-        """The first events of a watch: all changes since `revision`, or all objects."""
+    def _first(
+        self, kind: Kind, selection: Selection, revision: int | None, sink: WatchSink, computed: Sequence[Object]
+    ) -> Events:
+        """The first events of a watch: all changes since `revision`, or all objects. Clients take the latter in place
+        of a list, so they include the `computed` ones."""
         codec = sink.codec
         if sink.changes_only or (revision and not sink.send_initial_events_end):
             changes = self._cache.since(kind.key, revision or self._cache.revision)
             if name := selection.fields.exact("metadata.name"):  # each kubelet's watch would match all Nodes' changes
                 changes = [change for change in changes if change.key.endswith(name)]
             events = [encode_event(codec, seen, change) for change in changes if (seen := selection.event_type(change))]
+        elif computed:
+            objects = (each.obj for each in self._with_stored(kind, computed))
+            events = [codec.event("ADDED", obj) for obj in objects if selection.matches(obj)]
         else:
             events = [codec.event("ADDED", stored.obj) for stored in self._cache.list(kind.key, selection)]
         if sink.send_initial_events_end:

@@ -2,14 +2,21 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
+from itertools import takewhile
 from typing import Any
 
+import pytest
+
+from cluster.api.kinds import KINDS
 from cluster.apiserver.registry.computed_kinds import api_services, component_status, lease_health
+from cluster.apiserver.registry.reads import PARTLY_COMPUTED
 from tests.cluster.apiserver.rest.test_handlers import TABLE, Browser, browse
 
 Object = dict[str, Any]
 CS, SERVICES = "/api/v1/componentstatuses", "/apis/apiregistration.k8s.io/v1/apiservices"
+SERVICE = {"metadata": {"name": "web"}, "spec": {"ports": [{"port": 80}]}}
 
 
 def lease(holder: str, renewed: str) -> Object:
@@ -74,5 +81,39 @@ def test_every_group_version_has_an_apiservice() -> None:
         await browser.ask("DELETE", SERVICES)
         assert [item["metadata"]["name"] for item in (await browser.ask("GET", SERVICES))["items"]] == names
         assert json.dumps(api_services((), "")) == "[]"
+
+    browse(scenario)
+
+
+WATCH_LIST = {"sendInitialEvents": "true", "resourceVersionMatch": "NotOlderThan", "allowWatchBookmarks": "true"}
+"""Since 1.35, kubectl and other Go clients send this watch in place of a list."""
+
+
+async def first_objects(browser, path, query):
+    events, watching = await browser.watch(path, timeoutSeconds="1", **query)
+    await watching
+    before_bookmark = takewhile(lambda event: event["type"] == "ADDED", events)
+    return [event["object"]["metadata"]["name"] for event in before_bookmark]
+
+
+@pytest.mark.parametrize("query", [{}, WATCH_LIST], ids=["watch", "watch-list"])
+def test_a_watch_of_any_kind_begins_with_the_objects_of_its_list(query):
+    async def scenario(browser):
+        ranges = {"metadata": {"name": "more"}, "spec": {"cidrs": ["127.9.0.0/24"]}}
+        await browser.ask("POST", "/apis/networking.k8s.io/v1/servicecidrs", ranges)
+        await browser.ask("POST", "/api/v1/namespaces/default/services", SERVICE)
+        listed, watched = {}, {}
+
+        async def compare(kind):
+            path = f"/{'apis' if kind.group else 'api'}/{kind.api_version}/{kind.plural}"
+            listed[kind.key] = [item["metadata"]["name"] for item in (await browser.ask("GET", path))["items"]]
+            watched[kind.key] = await first_objects(browser, path, query)
+
+        await asyncio.gather(*(compare(kind) for kind in KINDS.values() if "watch" in kind.verbs))
+        assert watched == listed
+        assert watched["ServiceCIDR"] == ["kubernetes", "more"]
+        assert all(watched[key] for key in PARTLY_COMPUTED)
+        one = {"fieldSelector": "metadata.name=v1.apps"}
+        assert await first_objects(browser, SERVICES, query | one) == ["v1.apps"]
 
     browse(scenario)
