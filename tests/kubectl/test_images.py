@@ -25,7 +25,8 @@ TYPO = (
     row("set image deployment/lesson nginx=nginx:1.161"),
     until("get pods", "0/1 +ImagePullBackOff"),
     until("get deployment lesson", "^lesson +3/3 +1 +3 "),
-    until("describe pods", r"nginx:1.161: not found \(the versions", "Error: ErrImagePull"),
+    # Since 1.36, kubectl shows the Events of several objects only when it is asked to.
+    until("describe pods --show-events", r"nginx:1.161: not found \(the versions", "Error: ErrImagePull"),
     row("rollout undo deployment/lesson"),
     row("rollout status deployment/lesson", "successfully rolled out"),
 )
