@@ -2,7 +2,7 @@
 
 `.capstan` holds keys, Secrets and the programs that pods run. It and each folder of Capstan's in it have mode 0700,
 also if an earlier release made them. That closes everything below them, so that files there can keep the modes that a
-container expects. Nothing that belongs to another account is used.
+container expects. Nothing that belongs to another account is used, and git ignores the whole folder.
 
 The user's own folders stay as they are: those that an option such as `--out` names, and a folder with other files to
 which the user has linked `.capstan`.
@@ -10,6 +10,7 @@ which the user has linked `.capstan`.
 
 from __future__ import annotations
 
+import errno
 import os
 import stat
 from contextlib import suppress
@@ -22,6 +23,7 @@ STATE = ".capstan"
 IMAGES, RUNS, CAP, FAILURES = ".images", "runs", "cap", "failures.html"
 """The entries of `.capstan` besides the folders of clusters."""
 PRIVATE = 0o700
+_GITIGNORE = ".gitignore"
 _MARKS = ("lock", "layers.lock", "cluster.json")
 """The folder of a cluster or of an image store has one of these files from its first moment on."""
 
@@ -60,6 +62,27 @@ def guard(state: Path) -> None:
     for folder in open_folders(state):
         with suppress(FileNotFoundError):  # a cluster is being wiped
             folder.chmod(PRIVATE)
+    if is_open_to_git(state):
+        _ignore_all(state / _GITIGNORE)
+
+
+def is_open_to_git(state: Path) -> bool:
+    """Returns whether `.capstan` lacks its `.gitignore`. One that the user has edited counts as present."""
+    try:
+        is_missing = (state / _GITIGNORE).lstat().st_size == 0
+    except FileNotFoundError:
+        is_missing = True
+    return is_missing and _is_only_capstans(state)
+
+
+def _ignore_all(file: Path) -> None:
+    # It is written in place, since several commands may do this at once. If it stays empty, the next one fills it.
+    try:
+        with open(os.open(file, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600), "wb") as opened:
+            opened.write(b"*\n")
+    except OSError as error:
+        if error.errno not in (errno.ENOSPC, errno.EDQUOT):  # the commands that make room must work on a full disk
+            raise
 
 
 def open_folders(state: Path) -> list[Path]:
@@ -103,7 +126,7 @@ def _is_marked(folder: Path) -> bool:
 def _is_capstans(entry: Path) -> bool:
     """Returns whether Capstan has made this entry of `.capstan`. A link counts only if it leads to a cluster's folder
     or to an image store."""
-    return _is_marked(entry) or (entry.name in (IMAGES, RUNS, CAP, FAILURES) and not entry.is_symlink())
+    return _is_marked(entry) or (entry.name in (IMAGES, RUNS, CAP, FAILURES, _GITIGNORE) and not entry.is_symlink())
 
 
 def _is_only_capstans(state: Path) -> bool:

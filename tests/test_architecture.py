@@ -20,6 +20,7 @@ MAX_FILE, MAX_FUNCTION = 800, 100
 
 GROUND = (
     "cluster._cluster_names",
+    "cluster._formats",
     "cluster._name_ranges",
     "cluster._spool",
     "cluster._state_folder",
@@ -72,6 +73,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._moved_table": (),
     "cluster._simulated": ("cluster.api", "cluster.images._entry_point", "cluster.images.catalogue"),
     "cluster._upstream": ("cluster.controllers", *REACH),
+    "cluster._formats": ("cluster.errors",),
     "cluster._spool": ("cluster.errors",),
     "cluster._state_folder": ("cluster.durable", "cluster.errors"),
     "cluster.backoff": (),

@@ -74,6 +74,7 @@ def has_run(path: Path) -> bool:
 
 def load_spec(path: Path, name: str = SPEC) -> ClusterSpec:
     """The cluster's spec, as `up` has saved it."""
+    Layout.of(path).refuse_newer()
     file = path / name
     try:
         return parse(ClusterSpec, json.loads(file.read_bytes()), place=name)

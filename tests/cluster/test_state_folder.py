@@ -33,6 +33,14 @@ def test_new_folders_are_private():
     assert modes("project", "project/.capstan", "project/.capstan/runs") == [0o755, 0o700, 0o700]
 
 
+@pytest.mark.parametrize(("before", "after"), [("", "*\n"), ("dev/\n", "dev/\n")])
+def test_an_empty_gitignore_is_filled_and_an_edited_one_stays(before, after):
+    files(".capstan/.gitignore")
+    Path(".capstan/.gitignore").write_text(before)
+    make_private_folder(Path(".capstan/dev"))
+    assert Path(".capstan/.gitignore").read_text() == after
+
+
 def test_the_folders_of_an_earlier_release_become_private_and_the_users_do_not():
     files(".capstan/.images/lock", ".capstan/runs/a/run.json", ".capstan/old/cluster.json", ".capstan/mine/notes")
     make_output_folder(Path(".capstan/mine/run"))

@@ -35,7 +35,7 @@ def test_the_cap_experiment_on_real_processes(tmp_path: Path) -> None:
     assert eventual["lost"]
     assert all(row["answered"] for row in raft["latency"])
     assert "chose consistency" in (tmp_path / "page" / "cap.html").read_text()
-    assert list((tmp_path / ".capstan").iterdir()) == [], "its stores are gone"
+    assert [path.name for path in (tmp_path / ".capstan").iterdir()] == [".gitignore"], "its stores are gone"
 
 
 @pytest.fixture

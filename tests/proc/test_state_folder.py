@@ -3,6 +3,7 @@
 import json
 import os
 import stat
+import subprocess
 
 import pytest
 
@@ -56,6 +57,10 @@ def test_what_a_command_leaves(project, lines):
     assert len(folders) > 1 or (state / "failures.html").exists(), printed
     assert [stat.S_IMODE(folder.stat().st_mode) for folder in folders] == [0o700] * len(folders)
 
+    subprocess.run(["git", "init", "-q"], cwd=project, check=True)
+    added = subprocess.run(["git", "add", "-A", "-n"], cwd=project, check=True, capture_output=True, text=True).stdout
+    assert ("Dockerfile" in added, ".capstan" in added) == (True, False), added
+
     # Root could remove them in any case, so the modes decide.
     for path in state.rglob("*"):
         mode = path.lstat().st_mode
@@ -64,6 +69,8 @@ def test_what_a_command_leaves(project, lines):
 
     for folder in folders:
         folder.chmod(0o755)
+    (state / ".gitignore").unlink()
     problems = " ".join(about_folders(shell)).replace(",", "").split()
+    assert ".gitignore" in problems
     assert [folder for folder in folders if str(folder) not in problems] == []
     assert about_folders(shell, "--fix") == []

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from cluster._admin.doctor.finding import Finding, some
 from cluster._admin.session import suggest
-from cluster._state_folder import RUNS, STATE, guard, open_folders, refuse_foreign
+from cluster._state_folder import RUNS, STATE, guard, is_open_to_git, open_folders, refuse_foreign
 
 
 def check_state_folder(where: Path) -> Iterator[Finding]:
@@ -21,3 +21,6 @@ def check_state_folder(where: Path) -> Iterator[Finding]:
     remedy, fix = suggest(where, "doctor --fix"), partial(guard, state)
     if shown := [str(path) for path in open_folders(state) if path != where]:  # `check_private` names that one
         yield Finding("warning", "folder", f"other users have permissions on {some(shown, 5)}", remedy, fix=fix)
+    if is_open_to_git(state):
+        text = f"{state} has no .gitignore, so `git add` would take the keys in it"
+        yield Finding("warning", "folder", text, remedy, fix=fix)

@@ -23,13 +23,15 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cluster._cluster_names import in_world, split
+from cluster._formats import check_format, version_in
 from cluster._state_folder import PRIVATE, make_private_folder
 from cluster.durable import replace_file, sync_folder
 from cluster.errors import UsageError
 from cluster.program import _cluster_command
 
-VERSION = "capstan 1"
-"""Of the layout of the folder; a folder of another version is refused."""
+FORMAT = 1
+"""The version of the folder, and of all in it that has none of its own, such as volumes, keys and links to members."""
+VERSION = f"capstan {FORMAT}"
 _HALF_WIPED = "half wiped"
 """Stands in the version file while `down --wipe` works, and after it if it had to leave something."""
 MAX_SOCKET_PATH = 100
@@ -192,7 +194,7 @@ class Layout:
 
     def _make_folders(self) -> None:
         self.root.chmod(PRIVATE)
-        if not self.version.exists():  # first: data without it is refused
+        if not self.version.exists():  # first: data without it may be taken for a stranger's
             replace_file(self.version, f"{VERSION}\n".encode())
         for name in FOLDERS:
             (self.root / name).mkdir(exist_ok=True)
@@ -224,15 +226,22 @@ class Layout:
             if self.is_working_directory() or not self.lock.exists():
                 self.clear_all()
 
+    def refuse_newer(self) -> None:
+        """Raises UsageError if a newer Capstan has written the folder. Damage is left to `check_version`."""
+        with suppress(OSError):
+            found = version_in(self.version.read_text(errors="replace").removeprefix("capstan "))
+            if isinstance(found, int) and found > 0:
+                check_format("the cluster's folder", found, FORMAT, str(self.version))
+
     def check_version(self) -> None:
         """UsageError if the folder has data of another version, or is not a cluster's."""
+        self.refuse_newer()
         try:
             found = self.version.read_text(errors="replace").strip()
         except FileNotFoundError:
-            if (self.root / "data").exists():
-                found = "no version"
-            else:
-                return
+            if (self.root / "boots").is_dir() or not (self.root / "data").exists():
+                return  # a cluster without a version has version 1
+            found = "no version"
         if found == _HALF_WIPED:
             text = "`down --wipe` has removed only a part of this cluster"
             raise UsageError(text, place=str(self.root), remedy="repeat it; it names what is left", status=1)
