@@ -92,7 +92,7 @@ def _pull_command(image: str, plain_http: bool) -> None:
             end = "\r" if live and have < size else "\n"
             print(line.ljust(50 if live else 0), end=end, file=sys.stderr, flush=True)
 
-    pulled = pull(registry, reference, plain_http=plain_http, progress=progress)
+    pulled = pull(registry, reference, plain_http=plain_http, verify=True, progress=progress)
     registry.prune()
     _report("pulled", reference._familiar(), pulled)
 

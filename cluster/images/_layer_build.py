@@ -16,6 +16,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 
 from cluster.errors import UsageError
+from cluster.images._damage import require_whole
 from cluster.images._layer import MAX_LAYER_BYTES, LayerWriter, inside, write_entry
 from cluster.images._oci import MAX_LAYERS, this_platform
 from cluster.images._stack import Entry, Stack, children
@@ -101,9 +102,10 @@ class LayerBuilder(_Builder):
                 return config
         if name == "scratch":
             return ImageConfig(layers=self._stage.empty())
-        found = self._registry.find(Reference.parse(name))
+        found = self._registry.find(reference := Reference.parse(name))
         if found is None or not found.config.layers:
             raise UsageError(f"{name} is neither a stage nor a real image", remedy="`image pull` or `image load` it")
+        require_whole(self._registry, reference, found)
         return found.config
 
     def _arg(self, text: str) -> None:

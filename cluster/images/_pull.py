@@ -27,10 +27,12 @@ def pull(
     *,
     secrets: Sequence[bytes] = (),
     plain_http: bool = False,
+    verify: bool = False,
     progress: Progress = lambda digest, have, size: None,
 ) -> StoredImage:
-    """Asks what the name means now, and downloads the layers that are missing. Raises UsageError.
+    """Asks what the name means now, and downloads the layers that are missing or damaged. Raises UsageError.
 
+    An image that is there already is searched for damage only with `verify`, since a node may pull it for every pod.
     Of several processes that pull one image, one downloads it and the others wait."""
     host, path = reference._host_and_path()
     remote = Remote(host, path, partial(login_for, host, secrets), plain_http=plain_http)
@@ -54,7 +56,9 @@ def pull(
         with staging(registry) as stage, registry._locked(f"downloads/{turn}.lock"):
             data = remote.configuration(manifest.config)
             configuration = oci.configuration_of(data, manifest.config.digest, len(manifest.layers))
-            config = stage.unpack(configuration, [Blob(partial(downloaded, layer)) for layer in manifest.layers])
+            blobs = [Blob(partial(downloaded, layer)) for layer in manifest.layers]
+            is_known = (registry.root / "ids" / turn).exists()
+            config = stage.unpack(configuration, blobs, trusting=is_known and not verify)
             return stage.commit(configuration.digest, config, [reference], manifest.digests, pulled=True)
     except BadImage as error:
         raise UsageError(str(error), place=str(reference), remedy=error.remedy, status=1) from None

@@ -31,7 +31,7 @@ def is_whiteout(status: os.stat_result) -> bool:
     return stat.S_ISCHR(status.st_mode) and status.st_rdev == 0
 
 
-def _is_opaque(folder: str) -> bool:
+def is_opaque(folder: str) -> bool:
     try:
         return os.getxattr(folder, OPAQUE, follow_symlinks=False) == b"y"
     except OSError:
@@ -53,7 +53,7 @@ def child(folders: Sequence[str], name: str) -> Entry | None:
             break
         top = top or status
         merged.append(path)
-        if _is_opaque(path):
+        if is_opaque(path):
             break
     return None if top is None else Entry(merged[0], top, tuple(merged))
 

@@ -14,6 +14,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from cluster.images._layer import MAX_LAYER_BYTES, LayerWriter, size_of, unpack_layer
+from cluster.images._layer_store import LayerStore, seal
 from cluster.images._oci import Configuration, check_digest
 from cluster.images._streams import BadImage, Decompressed, Digesting, Readable
 from cluster.images.reference import Reference
@@ -41,21 +42,25 @@ class Staging:
     def __init__(self, registry: Registry, folder: Path) -> None:
         self._registry = registry
         self.folder = folder
+        self._whole: set[str] = set()
 
     def path(self, name: str) -> Path:
-        shared = self._registry.root / "layers" / name
-        return shared if shared.is_dir() else self.folder / name
+        staged = self.folder / name
+        return staged if staged.is_dir() else self._registry.root / "layers" / name
 
     def paths(self, names: Sequence[str]) -> list[Path]:
         return list(map(self.path, names))
 
-    def unpack(self, image: Configuration, blobs: Sequence[Blob], *, check_known: bool = False) -> ImageConfig:
-        """Unpacks the layers that are not there yet. `check_known` reads the others too, for their digests. Raises
-        BadImage."""
+    def unpack(
+        self, image: Configuration, blobs: Sequence[Blob], *, check_known: bool = False, trusting: bool = False
+    ) -> ImageConfig:
+        """Unpacks each layer that the registry lacks or cannot prove to be whole. Raises BadImage.
+
+        `check_known` reads the other blobs too, for their digests. `trusting` takes stored layers without a look."""
         names: list[str] = []
         for number, (blob, diff_id) in enumerate(zip(blobs, image.diff_ids, strict=True), 1):
             name = layer_name(names, diff_id)
-            is_new = not self.path(name).is_dir()
+            is_new = not (self.path(name).is_dir() if trusting else self._has_whole(name))
             if is_new or check_known:
                 try:
                     self._read(blob, diff_id, self.folder / name if is_new else None, self.paths(names))
@@ -67,9 +72,14 @@ class Staging:
     def empty(self) -> tuple[str, ...]:
         """Returns the layers of an image without files. It needs one, or it would count as built on a built-in one."""
         name = layer_name((), "")
-        if not self.path(name).is_dir():
+        if not self._has_whole(name):
             LayerWriter(self.folder / name, ()).finish()
         return (name,)
+
+    def _has_whole(self, name: str) -> bool:
+        if name not in self._whole and LayerStore(self._registry.root).condition(name) == "whole":
+            self._whole.add(name)
+        return name in self._whole or (self.folder / name).is_dir()
 
     def _read(self, blob: Blob, diff_id: str, target: Path | None, lower: Sequence[Path]) -> None:
         with blob.open() as file:
@@ -87,7 +97,9 @@ class Staging:
     ) -> StoredImage:
         """Moves an image into the registry. `digests` are those of its manifests, by which a pod may name it too."""
         layers = self.paths(config.layers)
-        return self._registry._add_real(id, replace(config, size=size_of(layers)), layers, names, digests, pulled)
+        staged = [layer for layer in layers if layer.parent == self.folder]
+        seal(staged)
+        return self._registry._add_real(id, replace(config, size=size_of(layers)), staged, names, digests, pulled)
 
 
 @contextmanager

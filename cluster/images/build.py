@@ -16,6 +16,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 
 from cluster.errors import UsageError
+from cluster.images._damage import require_whole
 from cluster.images._staging import staging
 from cluster.images.catalogue import CATALOGUE, PATH, why_missing
 from cluster.images.reference import Reference
@@ -191,6 +192,7 @@ class _Builder:
             raise UsageError("several stages need real images", remedy="`image pull` or `image load` those of FROM")
         reference = Reference.parse(self._words(text)[0])
         if own := self._registry.find(reference):
+            require_whole(self._registry, reference, own)
             shutil.copytree(own.files, self._files, dirs_exist_ok=True)
             self.config, self._bytes = own.config, own.config.size
             self._why_built_in = f": {reference} was built on the built-in image {own.config.base}"

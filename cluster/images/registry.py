@@ -9,7 +9,9 @@ A real image has no `files`. Its `image.json` names folders of the user's regist
     layers/NAME/...     digests/DIGEST -> ../ids/ID     holders/NODE -> the registry of a node
 
 A node's `ids/ID` is then a link to the user's, and that image is not pruned until the node's folder is gone. `digests`
-has those of manifests; the tag of an image that was pulled points there.
+has those of manifests; the tag of an image that was pulled points there. `_layer_store` describes the layers.
+
+Everything is synced before it gets its name. The file VERSION has the format; a registry without it is of format 1.
 """
 
 from __future__ import annotations
@@ -27,13 +29,16 @@ from pathlib import Path
 
 from cluster._state_folder import IMAGES, make_private_folder, refuse_foreign
 from cluster.config import parse
-from cluster.durable import make_folder
+from cluster.durable import make_folder, replace_file, sync_folder
 from cluster.errors import UsageError
+from cluster.images._layer_store import LayerStore
+from cluster.images._trees import sync_trees
 from cluster.images.reference import Reference
 from cluster.world.proc._remove_tree import remove_tree
 
 REGISTRY = IMAGES
 """Its folder, beside those of the clusters."""
+_FORMAT = 1
 _OF_REAL_IMAGES = ("layers", "user", "stop_signal")
 
 
@@ -80,39 +85,45 @@ class Registry:
         self.root = Path(root)
 
     def references(self) -> list[Reference]:
-        refuse_foreign(self.root)
+        self._check_usable()
         return sorted(map(_reference_of, self.root.glob("tags/*:*")))
 
     def find(self, reference: Reference) -> StoredImage | None:
         """UsageError if the image is damaged."""
-        refuse_foreign(self.root)
+        self._check_usable()
         hash = reference.digest.partition(":")[2]
         places = [self.root / "ids" / hash, self.root / "digests" / hash] if hash else self._links(reference)
         found = (_read(place.resolve()) for place in places if os.path.lexists(place))
         return next((image for image in found if image is not None), None)
 
     def add(self, reference: Reference, config: ImageConfig, files: Path) -> StoredImage:
-        """Copies `files`. An image whose last tag is taken by this one stays until `prune`."""
+        """Copies `files`, unless a whole copy is there. An image whose last tag this one takes stays until `prune`."""
         text = _text(config)
         folder = self.root / "ids" / _digest(text, files)
         with self._changing() as work:
-            if not folder.exists():
+            if not has_its_files(folder):
                 shutil.copytree(files, work / "image" / "files")
+                (work / "image" / "image.json").write_text(text)
+                sync_trees([work / "image"])
+                if os.path.lexists(folder):
+                    folder.rename(work / "damaged")
                 (work / "image").rename(folder)
-            (work / "image.json").write_text(text)
-            (work / "image.json").replace(folder / "image.json")
+                sync_folder(folder.parent)
             if not reference.digest:
                 self._tag(reference, f"ids/{folder.name}", work)
         return StoredImage(folder, config)
 
     def untag(self, reference: Reference) -> None:
         for link in self._links(reference):
-            link.unlink(missing_ok=True)
+            with suppress(FileNotFoundError):
+                link.unlink()
+                sync_folder(link.parent)
 
     def prune(self) -> None:
         """Remove the images that have no tag and that no node has, and the layers of no image."""
         with self._changing() as work:
-            kept = {link.resolve().name for link in self.root.glob("tags/*")} | self._held()
+            held = self._held()
+            kept = {link.resolve().name for link in self.root.glob("tags/*")} | held
             for folder in list(self.root.glob("ids/*")):
                 if folder.name not in kept:
                     folder.rename(work / folder.name)
@@ -121,11 +132,12 @@ class Registry:
                     link.unlink()
             # A load, pull or build in progress may count on any layer. A damaged image may have any, too.
             with suppress(BlockingIOError, UsageError), self._locked("layers.lock", fcntl.LOCK_EX | fcntl.LOCK_NB):
-                images = [_read(folder) for folder in self.root.glob("ids/*")]
-                used = {name for image in images if image for name in image.config.layers}
-                for folder in (*self.root.glob("layers/*"), *self.root.glob("staging/*")):
-                    if folder.name not in used:
-                        folder.rename(work / folder.name)
+                images = [image for folder in self.root.glob("ids/*") if (image := _read(folder))]
+                used = {name for image in images for name in image.config.layers}
+                mounted = {name for image in images if image.folder.name in held for name in image.config.layers}
+                LayerStore(self.root).discard(work, used=used, mounted=mounted)
+                for folder in self.root.glob("staging/*"):
+                    folder.rename(work / folder.name)
 
     def _drop_downloads(self) -> None:
         """Removes unfinished downloads, unless a pull is running."""
@@ -136,21 +148,18 @@ class Registry:
         self,
         id: str,
         config: ImageConfig,
-        layers: Sequence[Path],
+        staged: Sequence[Path],
         names: Sequence[Reference],
         digests: Sequence[str],
         pulled: bool,
     ) -> StoredImage:
-        """Adds a real image, and moves those of its `layers` in that are not there yet."""
+        """Adds a real image, and moves its `staged` layers in, which must be sealed."""
         image = StoredImage(self.root.resolve() / "ids" / id.partition(":")[2], config)
         with self._changing() as work:
-            for folder in (image.folder, self.root / "layers", self.root / "digests"):
-                folder.mkdir(exist_ok=True)
-            for source, target in zip(layers, image.layers, strict=True):
-                if not target.exists():
-                    source.rename(target)
-            (work / "image.json").write_text(_text(config))
-            (work / "image.json").replace(image.folder / "image.json")
+            LayerStore(self.root).adopt(staged)
+            for folder in (image.folder, self.root / "digests"):
+                make_folder(folder)
+            replace_file(image.folder / "image.json", _text(config).encode())
             own, aliases = f"ids/{image.folder.name}", [f"digests/{each.partition(':')[2]}" for each in digests]
             for alias in aliases:
                 _point(self.root / alias, f"../{own}", work)
@@ -175,12 +184,12 @@ class Registry:
             if not image.folder.exists():
                 raise FileNotFoundError(errno.ENOENT, "the image has just been removed", str(image.folder))
             here, holders = self.root.resolve(), owner.root / "holders"
-            holders.mkdir(exist_ok=True)
+            make_folder(holders)
             way = os.path.relpath(here, holders)
             _point(holders / hashlib.sha256(os.fsencode(way)).hexdigest()[:32], way, owners_work)
             _point(here / "ids" / image.folder.name, os.path.relpath(image.folder, here / "ids"), work)
             if reference.digest:
-                (here / "digests").mkdir(exist_ok=True)
+                make_folder(here / "digests")
                 _point(here / "digests" / reference.digest.partition(":")[2], f"../ids/{image.folder.name}", work)
             else:
                 self._tag(reference, f"ids/{image.folder.name}", work)
@@ -205,12 +214,28 @@ class Registry:
         links = map(self._link, dict.fromkeys((reference, *reference._spellings())))
         return [link for link in links if len(link.name) <= 255]
 
+    def _check_usable(self) -> None:
+        """Raises UsageError if the registry belongs to another account, or is of a format that is not known here."""
+        refuse_foreign(self.root)
+        file = self.root / "VERSION"
+        try:
+            found = file.read_text(errors="replace").strip()
+        except (FileNotFoundError, NotADirectoryError):
+            return
+        if not found.isdecimal():
+            raise UsageError("this is no version number", place=str(file), remedy="remove the file", status=1)
+        if int(found) > _FORMAT:
+            text = f"the images are stored in format {found}, and this Capstan reads format {_FORMAT}"
+            remedy = "upgrade Capstan, or delete that folder and load the images again"
+            raise UsageError(text, place=str(self.root), remedy=remedy, status=1)
+
     def _using_layers(self) -> AbstractContextManager[None]:
         return self._locked("layers.lock", fcntl.LOCK_SH)
 
     @contextmanager
     def _locked(self, name: str, how: int = fcntl.LOCK_EX) -> Iterator[None]:
         make_private_folder(self.root)
+        self._check_usable()
         (self.root / name).parent.mkdir(exist_ok=True)
         with (self.root / name).open("w") as lock:
             fcntl.flock(lock, how)
@@ -223,12 +248,23 @@ class Registry:
         with self._locked("lock"):
             for name in ("ids", "tags"):
                 make_folder(self.root / name)
+            if not (self.root / "VERSION").exists():
+                replace_file(self.root / "VERSION", b"%d\n" % _FORMAT)
             remove_tree(work)
             work.mkdir()
             try:
                 yield work
             finally:
                 remove_tree(work)
+
+
+def has_its_files(folder: Path) -> bool:
+    """Returns whether the folder of an image on a built-in base still holds what its ID was computed from."""
+    try:
+        text = (folder / "image.json").read_text()
+        return (folder / "files").is_dir() and _digest(text, folder / "files") == folder.name
+    except (OSError, ValueError):
+        return False
 
 
 def _reference_of(link: Path) -> Reference:
@@ -252,6 +288,7 @@ def _point(link: Path, target: str, work: Path) -> None:
     """Makes or replaces a symbolic link in one step."""
     (work / "link").symlink_to(target)
     (work / "link").replace(link)
+    sync_folder(link.parent)
 
 
 def _text(config: ImageConfig) -> str:

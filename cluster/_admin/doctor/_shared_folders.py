@@ -8,7 +8,9 @@ from pathlib import Path
 
 from cluster._admin.doctor.finding import Finding, some
 from cluster._admin.session import suggest
-from cluster._state_folder import RUNS, STATE, guard, is_open_to_git, open_folders, refuse_foreign
+from cluster._state_folder import IMAGES, RUNS, STATE, guard, is_open_to_git, open_folders, refuse_foreign
+from cluster.images._damage import AGAIN, damaged_images
+from cluster.images.registry import Registry
 
 
 def check_state_folder(where: Path) -> Iterator[Finding]:
@@ -24,3 +26,10 @@ def check_state_folder(where: Path) -> Iterator[Finding]:
     if is_open_to_git(state):
         text = f"{state} has no .gitignore, so `git add` would take the keys in it"
         yield Finding("warning", "folder", text, remedy, fix=fix)
+
+
+def check_images(where: Path) -> Iterator[Finding]:
+    """Checks the image store beside the cluster's folder `where`. Raises UsageError if it cannot be used at all."""
+    registry = Registry(where.parent / IMAGES)
+    for reference, damage in damaged_images(registry):
+        yield Finding("error", "images", f"the image {reference} is damaged: {damage}", AGAIN)

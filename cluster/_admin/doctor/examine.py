@@ -13,7 +13,7 @@ from cluster._admin.disks import take_census
 from cluster._admin.doctor import running
 from cluster._admin.doctor._policies import check_interception
 from cluster._admin.doctor._runtime import check_namespaces, check_runtime
-from cluster._admin.doctor._shared_folders import check_state_folder
+from cluster._admin.doctor._shared_folders import check_images, check_state_folder
 from cluster._admin.doctor.finding import Finding
 from cluster._admin.doctor.folder import check_audit_policy, check_leftovers, check_private, check_spec, check_writable
 from cluster._admin.doctor.keys import check_issued, check_keys
@@ -35,6 +35,10 @@ def _exists(layout: Layout) -> bool:
 
 async def examine(layout: Layout) -> list[Finding]:
     """Errors first. Without a cluster: whether the machine can run one."""
+    return await _examine(layout, is_member=False)
+
+
+async def _examine(layout: Layout, *, is_member: bool) -> list[Finding]:
     where, found = layout.root, list[Finding]()
 
     @contextmanager
@@ -53,6 +57,9 @@ async def examine(layout: Layout) -> list[Finding]:
     found += check_writable(layout)
     with looking_at("folder"):
         found += check_state_folder(where)
+    if not is_member:  # it shares the images of its hub, and reading them takes time
+        with looking_at("images"):
+            found += check_images(where)
     if not _exists(layout):
         return [*found, *check_limits(ClusterSpec()), *check_namespaces(), *check_interception()]
     with looking_at("folder"):
@@ -90,7 +97,7 @@ async def _examine_members(hub: Layout, known: Collection[str]) -> list[Finding]
     return [
         replace(finding, problem=f"{name}: {finding.problem}")
         for name, member in hub._members().items()
-        for finding in await examine(member)
+        for finding in await _examine(member, is_member=True)
         if finding.area not in ("processes", "faults") and finding.problem not in known
     ]
 

@@ -28,6 +28,8 @@ FEW_INODES = 100
 
 
 def check_spec(where: Path) -> Iterator[Finding]:
+    """Raises UsageError for the folder of a newer Capstan, whose files must not be mended as if they were damaged."""
+    Layout.of(where).refuse_newer()
     try:
         load_spec(where)
     except UsageError as error:

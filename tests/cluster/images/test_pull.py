@@ -224,3 +224,10 @@ def test_a_kubelet_pulls_with_the_secret_of_its_pod(host):
         cluster.wait(lambda: event("with", "Successfully pulled"))
         assert cluster.load_image(archive(Path())) == ("app:1",)
         assert len(list((cluster.folder.parent / ".images/ids").iterdir())) == 1
+
+
+def test_a_pull_replaces_a_damaged_layer(host):
+    name = f"{host}/public/app:1"
+    assert pull(name) == 0
+    (local_registry().find(Reference.parse(name)).layers[0] / "data").write_bytes(b"")
+    assert (pull(name), data_of(name)) == (0, DATA)
