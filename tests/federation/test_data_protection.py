@@ -204,3 +204,24 @@ def test_at_zero_replicas_no_strategy_moves_or_removes_a_copy(strategy, spread):
 def test_a_workload_without_claims_leaves_a_member_whose_share_is_zero():
     moved = binding(2, weighted(a=0, b=1), {"a": 1, "b": 1}, **REQUESTS)
     assert scheduling.schedule(moved, [cluster("a"), cluster("b")]).targets == {"b": 2}
+
+
+def test_an_eviction_that_is_taken_back_keeps_the_volume():
+    async def main(federation):
+        hub = federation["hub"]
+        await ready(federation)
+        await federation.apply(DEPLOYMENT)
+        await hub.create(named("PersistentVolumeClaim", "data", "default") | {"spec": CLAIM})
+        await hub.create(policy(propagateDeps=True, placement={"clusterAffinity": {"clusterNames": ["east"]}}))
+        before = await volumes(federation)
+        assert len(before["east"]) == 1
+
+        await hub.patch(names.CLUSTER, "east", {"spec": {"taints": [{"key": "down", "effect": "NoExecute"}]}})
+        await placed(federation, "NoClusterFit")
+        await asyncio.sleep(5)
+        await hub.patch(names.CLUSTER, "east", {"spec": {"taints": None}})
+        await placed(federation, east=2)
+        assert await volumes(federation) == before
+        assert not meta.deleting(await federation.get("east", "PersistentVolumeClaim", "data"))
+
+    simulate(main, failover=True)

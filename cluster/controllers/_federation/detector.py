@@ -103,8 +103,7 @@ def _write_binding(template: Object, policy: Object | None, users: list[Object],
     spec.pop("requiredBy", None)
     if users:
         spec["requiredBy"] = [
-            {"namespace": namespace, "name": meta.name_of(user), "clusters": user["spec"].get("clusters", [])}
-            for user in users
+            {"namespace": namespace, "name": meta.name_of(user), "clusters": _with_copies(user)} for user in users
         ]
     spec["resource"] = meta.object_reference(template)
     del spec["resource"]["resourceVersion"]  # it changes with each status that is gathered
@@ -116,6 +115,14 @@ def _write_binding(template: Object, policy: Object | None, users: list[Object],
             changes.setdefault("annotations", {})[note] = text or None
     new = {**head, "metadata": merge(head["metadata"], changes), "spec": spec}
     return [Create(new)] if old is None else [Update(new)] * (new != old)
+
+
+def _with_copies(binding: Object) -> list[Object]:
+    """Returns the binding's targets, and the clusters in which an evicted copy still runs and needs its claims."""
+    targets = binding["spec"].get("clusters", [])
+    tasks = binding["spec"].get("gracefulEvictionTasks") or ()
+    evicted = {task["fromCluster"] for task in tasks if task.get("purgeMode") != "Directly"}
+    return [*targets, *({"name": name} for name in sorted(evicted - {each["name"] for each in targets}))]
 
 
 def _without(spec: Object, *fields: str) -> Object:
