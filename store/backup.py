@@ -15,6 +15,8 @@ import hashlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
+from cluster._formats import check_format
+from cluster.errors import UsageError
 from cluster.wire import pack, unpack
 from cluster.world.host import Disk
 from store.mvcc.space import Space
@@ -24,7 +26,10 @@ from store.server.storage import Storage
 from store.snapshot.format import Fetch, Reader, SnapshotError, Writer
 from store.wal.records import MALFORMED
 
-MAGIC = b"capstBK1"
+FORMAT = 1
+"""The version of the file, and of the `setup` in its head. It is the last character of MAGIC."""
+_NAME = b"capstBK"
+MAGIC = b"%s%d" % (_NAME, FORMAT)
 BUMP = 1_000_000_000
 """Revisions that a restore skips (etcd advises more than are written between backup and restore)."""
 _SHA_SIZE = 32
@@ -145,7 +150,13 @@ async def restore(
 
 
 def _reader(file: BackupFile) -> Reader:
-    if file.size < len(MAGIC) + _SHA_SIZE or file.fetch(0, len(MAGIC)) != MAGIC:
+    magic = file.fetch(0, len(MAGIC))
+    if magic.startswith(_NAME) and (digit := magic.removeprefix(_NAME)).isdigit() and digit != b"0":
+        try:
+            check_format("the backup", int(digit), FORMAT, "")
+        except UsageError as error:
+            raise BackupError(file.name, error.args[0], error.remedy) from None
+    if file.size < len(MAGIC) + _SHA_SIZE or magic != MAGIC:
         raise BackupError(
             file.name, "this is no backup of a store at byte 0", "name a file that `store backup` has made"
         )

@@ -18,6 +18,7 @@ from pathlib import Path
 
 from cluster._admin.context import LiveContext
 from cluster._admin.session import Session, suggest
+from cluster._formats import FIELD, check_format
 from cluster.config import parse
 from cluster.durable import replace_file
 from cluster.errors import UsageError
@@ -26,6 +27,7 @@ from cluster.gym.round import Round
 from cluster.gym.strike import draw_places, strike
 from cluster.program import _command_line
 
+FORMAT = 1
 OPEN, CLOSED, LOCK = "gym.json", "gym-closed.json", "gym.lock"
 """While OPEN exists, other commands and the live page hide faults. LOCK also marks a cluster as the gym's."""
 
@@ -42,18 +44,27 @@ def context_of(session: Session, seed: int) -> LiveContext:
 def load(where: Path) -> Round:
     for file in (where / OPEN, where / CLOSED):
         try:
-            return parse(Round, json.loads(file.read_bytes()))
+            data = json.loads(file.read_bytes())
         except FileNotFoundError:
             continue
+        except ValueError as error:
+            raise _damaged(file, error) from None
+        check_format("the round", data.pop(FIELD, None) if isinstance(data, dict) else None, FORMAT, str(file))
+        try:
+            return parse(Round, data)
         except (ValueError, UsageError) as error:
-            remedy = suggest(where, "down --wipe")
-            raise UsageError(f"damaged: {error}", place=str(file), remedy=remedy) from None
+            raise _damaged(file, error) from None
     raise UsageError(f"there is no round in {where.name!r}", remedy=f"`{gym_words(where, 'start')}`")
+
+
+def _damaged(file: Path, error: Exception) -> UsageError:
+    return UsageError(f"damaged: {error}", place=str(file), remedy=suggest(file.parent, "down --wipe"))
 
 
 def save(where: Path, played: Round) -> None:
     is_open = played.outcome == "open"
-    replace_file(where / (OPEN if is_open else CLOSED), json.dumps(asdict(played)).encode(), sync=False)
+    text = json.dumps({FIELD: FORMAT, **asdict(played)})
+    replace_file(where / (OPEN if is_open else CLOSED), text.encode(), sync=False)
     if not is_open:
         (where / OPEN).unlink(missing_ok=True)
 

@@ -15,6 +15,7 @@ from pathlib import Path
 from random import Random
 from typing import Any, TypeVar, get_type_hints
 
+from cluster._formats import FIELD, check_format
 from cluster.documents import encoding, reader
 from cluster.errors import UsageError
 from cluster.labs.process import values
@@ -23,6 +24,8 @@ from cluster.program import program
 _INSTALLED = Path(__file__).resolve().with_name("course")
 COURSE = _INSTALLED if _INSTALLED.is_dir() else _INSTALLED.parents[2] / "labs"
 """The folder of the shipped labs: `labs/` in a checkout, and a copy of it in an installed package."""
+FORMAT = 1
+"""The version of the form of a lab's folder. `Lab.version` is the teacher's number for its content."""
 OTHER_RULES = "other-rules"
 """The check for all rules that have none of their own."""
 MAX_FILES, MAX_BYTES = 50, 256 << 10
@@ -185,7 +188,9 @@ def build(kind: type[T], data: Any, place: str, **given: Any) -> T:
 
 def load_lab(folder: Path) -> Lab:
     place = str(folder / "lab.yaml")
-    lab = build(Lab, read_mapping(folder / "lab.yaml"), place, folder=folder.resolve())
+    stated = read_mapping(folder / "lab.yaml")
+    check_format("the lab", stated.pop(FIELD, None), FORMAT, place)
+    lab = build(Lab, stated, place, folder=folder.resolve())
     for name, data in lab.checks.items():
         lab.checks[name] = build(Check, data if isinstance(data, dict) else {"points": data}, f"{place}: {name}")
     for holds, problem in (

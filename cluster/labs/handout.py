@@ -11,11 +11,12 @@ from contextlib import contextmanager
 from pathlib import Path
 from string import Template
 
+from cluster._formats import FIELD
 from cluster.documents.reader import read_text
 from cluster.errors import UsageError
 from cluster.labs.definition import COURSE, Lab, shipped_lab
 from cluster.labs.grading import QUESTION_POINTS, own_seed
-from cluster.labs.submission import ANSWERS, IDENTITY
+from cluster.labs.submission import ANSWERS, FORMAT, IDENTITY
 from cluster.labs.trials.registry import RULES
 
 
@@ -41,13 +42,14 @@ def start(
     displaced = {f"{name}.skeleton": skeleton[name] for name in carried if (lab.folder / "skeleton" / name).is_file()}
     address, author = (json.dumps(text, ensure_ascii=False) for text in (_address(lab, folder), student))
     noted = [name for name in dict.fromkeys((*_ours_before, *ours)) if name in carried]
+    identity = f"{FIELD}: {FORMAT}\nlab: {address}\nstudent: {author}\n"
     questions = "".join(f"\n# {text}\n{name}:\n" for name, text in lab.questions.items())
     files = {
         **skeleton,
         **carried,
         **displaced,
         "README.md": _text(lab, student),
-        IDENTITY: f"lab: {address}\nstudent: {author}\n" + f"ours: {json.dumps(noted)}\n" * bool(noted),
+        IDENTITY: identity + f"ours: {json.dumps(noted)}\n" * bool(noted),
         ANSWERS: f"# Predict the run of seed {own_seed(student)}. `lab check` corrects you.\n{questions}",
     }
     with _new_folder(folder) as draft:

@@ -10,6 +10,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
+from cluster._formats import FIELD, check_format
 from cluster.errors import UsageError
 from cluster.labs import grading
 from cluster.labs._handins.exports import HandIn, one_hand_in
@@ -20,6 +21,8 @@ from cluster.labs.process.client import SolutionProcess, one_line
 from cluster.labs.simulation import Solution
 
 IDENTITY, ANSWERS = "student.yaml", "answers.yaml"
+FORMAT = 1
+"""The version of a student's folder, which its student.yaml states."""
 _COPY = re.compile(r"( ?\(\d+\)|-\d+|( -)? copy( \d+)?)(?=\.\w+$)")
 """Browsers and file managers add this to the name of a second copy, as in `raft (1).py`."""
 
@@ -116,6 +119,10 @@ def _submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
         identity = parse_mapping(files.get(IDENTITY, ""), IDENTITY)
     except UsageError as error:
         identity, unreadable[IDENTITY] = {}, str(error)
+    try:
+        check_format("the student's folder", identity.get(FIELD), FORMAT, IDENTITY)
+    except UsageError as error:
+        return Submission(place, {}, "", one_line(str(identity.get("student") or name)), one_line(str(error)))
     ours = list(map(str, identity["ours"])) if isinstance(identity.get("ours"), list) else []
     notes += [one_line(f"started with our {' and '.join(ours)}")] * bool(ours)
     named, student = str(identity.get("lab") or ""), one_line(str(identity.get("student") or ""))

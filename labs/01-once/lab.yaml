@@ -1,3 +1,4 @@
+format: 1
 title: Exactly once, over a network that loses and repeats
 version: 2
 hours: 3

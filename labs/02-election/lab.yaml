@@ -1,3 +1,4 @@
+format: 1
 title: Elect a leader
 version: 2
 hours: 6

@@ -1,3 +1,4 @@
+format: 1
 title: Replicate one log
 version: 2
 hours: 8

@@ -1,3 +1,4 @@
+format: 1
 title: Survive the loss of power
 version: 2
 hours: 8

@@ -1,3 +1,4 @@
+format: 1
 title: Reads, and both answers to a partition
 version: 2
 hours: 6

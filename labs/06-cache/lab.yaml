@@ -1,3 +1,4 @@
+format: 1
 title: A cache that lists, watches and begins again
 version: 2
 hours: 4

@@ -1,3 +1,4 @@
+format: 1
 title: One pod on each node
 version: 2
 hours: 5

@@ -1,3 +1,4 @@
+format: 1
 title: Place pods on nodes
 version: 2
 hours: 5

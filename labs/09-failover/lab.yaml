@@ -1,3 +1,4 @@
+format: 1
 title: Lost nodes, and a leader with a lease
 version: 2
 hours: 6

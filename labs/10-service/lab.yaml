@@ -1,3 +1,4 @@
+format: 1
 title: The proxy behind a Service
 version: 2
 hours: 4

@@ -1,3 +1,4 @@
+format: 1
 title: Find the missing rule
 hours: 4
 hidden: 50

@@ -1,3 +1,4 @@
+format: 1
 title: A key-value store on your Raft
 version: 2
 hours: 8

@@ -1,3 +1,4 @@
+format: 1
 title: Snapshots and a log that stays short
 hours: 12
 builds_on: {raft.py: 04-disks, kv.py: 12-kv}

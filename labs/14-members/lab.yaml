@@ -1,3 +1,4 @@
+format: 1
 title: Change the members
 version: 2
 hours: 12

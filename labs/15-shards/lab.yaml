@@ -1,3 +1,4 @@
+format: 1
 title: Shards that move, and transactions across two
 version: 2
 hours: 16

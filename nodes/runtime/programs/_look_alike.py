@@ -9,6 +9,8 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
 
+from cluster._formats import check_format
+from cluster.errors import UsageError
 from cluster.world.proc.network.ports import _CONTAINED
 
 Main = Callable[[list[str]], int]
@@ -24,6 +26,14 @@ def lacks(image: str, what: str) -> str:
         f"Capstan's built-in {image} does not support {what}. "
         f"Use the real image: `capstan image pull {image}`, or `capstan image load FILE`"
     )
+
+
+def require_format(image: str, found: object, newest: int, file: Path) -> None:
+    """Raises StartError unless this release reads that version of the image's data."""
+    try:
+        check_format(f"the data of the built-in {image}", found, newest, str(file))
+    except UsageError as error:
+        raise StartError(str(error)) from None
 
 
 def image_path(path: str) -> Path:

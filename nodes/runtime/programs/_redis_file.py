@@ -1,7 +1,7 @@
 """Keeps the keys of the built-in redis in a file, when and as often as Redis would. The format is not Redis's.
 
-The file is a series of msgpack lists of entries. A snapshot is one list. With `appendonly` each command or transaction
-adds a list, so a torn end loses whole transactions only.
+The file is a msgpack map with its version, and then a series of lists of entries. A snapshot is one list. With
+`appendonly` each command or transaction adds a list, so a torn end loses whole transactions only.
 """
 
 from __future__ import annotations
@@ -13,13 +13,15 @@ from typing import BinaryIO
 
 import msgpack
 
-from nodes.runtime.programs._look_alike import StartError, lacks
+from cluster._formats import FIELD
+from nodes.runtime.programs._look_alike import StartError, lacks, require_format
 from nodes.runtime.programs._redis_options import Options
 
 Entry = tuple[bytes, bytes | None, float | None]
 """A key, its value (None: deleted) and when it expires."""
 
 NAME = "capstan-redis.data"
+FORMAT = 1
 REAL_FILES = ("dump.rdb", "appendonly.aof", "appendonlydir")
 
 
@@ -42,9 +44,12 @@ class KeyFile:
         if self._path.exists():
             with self._path.open("rb") as file:
                 try:
-                    for entries in msgpack.Unpacker(file, max_buffer_size=0):
-                        yield from ((key, value, expires) for key, value, expires in entries)
-                except (ValueError, TypeError):
+                    for part in msgpack.Unpacker(file, max_buffer_size=0):
+                        if isinstance(part, dict):
+                            require_format("redis", part[FIELD], FORMAT, self._path)
+                        else:
+                            yield from ((key, value, expires) for key, value, expires in part)
+                except (ValueError, TypeError, KeyError):
                     raise StartError(f"{self._path} is damaged; remove it to start without its keys") from None
 
     def save(self, entries: list[Entry]) -> None:
@@ -53,6 +58,7 @@ class KeyFile:
         self._options.folder.mkdir(parents=True, exist_ok=True)
         fresh = self._path.with_suffix(".new")
         with fresh.open("wb") as file:
+            file.write(msgpack.packb({FIELD: FORMAT}))
             file.write(msgpack.packb(entries))
             file.flush()
             os.fsync(file.fileno())

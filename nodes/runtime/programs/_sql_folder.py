@@ -14,11 +14,14 @@ from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 
-from nodes.runtime.programs._look_alike import StartError, files_at, image_path, lacks
+from cluster._formats import version_in
+from nodes.runtime.programs._look_alike import StartError, files_at, image_path, lacks, require_format
 from nodes.runtime.programs.sql import Databases, SqlSession
 
 INIT_SCRIPTS = "/docker-entrypoint-initdb.d"
 ACCOUNTS = "accounts.json"
+FORMAT = 1
+FORMAT_FILE = "capstan-format"
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +48,8 @@ class Product:
 def open_folder(product: Product, folder: str, setup: Setup) -> tuple[Databases, Setup]:
     """Returns the databases, and the setup of their first start. Raises StartError."""
     databases, place = Databases(folder), image_path(folder)
+    if (file := place / FORMAT_FILE).exists():
+        require_format(product.image, version_in(file.read_text(errors="replace")), FORMAT, file)
     for name in product.real_files:
         if (place / name).exists():
             raise StartError(lacks(product.image, f"the data of the real program ({folder}/{name})"))
@@ -80,14 +85,19 @@ def _initialize(product: Product, folder: str, setup: Setup) -> None:
         for name in databases.names():  # turns the write-ahead log on, before clients would race for that
             with closing(SqlSession(databases, name, "")):
                 pass
-        with open(os.open(work / ACCOUNTS, os.O_WRONLY | os.O_CREAT, 0o600), "w") as file:
-            json.dump({"database": setup.database, "passwords": setup.passwords}, file)
-            file.flush()
-            os.fsync(file.fileno())
+        _write(work / ACCOUNTS, json.dumps({"database": setup.database, "passwords": setup.passwords}))
+        _write(work / FORMAT_FILE, f"{FORMAT}\n")
         for made in sorted(work.iterdir(), key=lambda each: each == databases.file(product.system)):
             made.replace(work.parent / made.name)
     finally:
         shutil.rmtree(work, ignore_errors=True)
+
+
+def _write(path: Path, text: str) -> None:
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT, 0o600), "w") as file:
+        file.write(text)
+        file.flush()
+        os.fsync(file.fileno())
 
 
 def _scripts(image: str) -> list[Path]:

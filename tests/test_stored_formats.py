@@ -1,0 +1,158 @@
+"""Each stored format has the version that the manual lists. Data without one opens, and newer data is left alone."""
+
+import asyncio
+import json
+import re
+from dataclasses import asdict
+from pathlib import Path
+
+import msgpack
+import pytest
+
+from cluster._admin import backup, boot
+from cluster._admin.doctor.examine import examine
+from cluster._admin.session import load_spec, save_spec
+from cluster._formats import check_format
+from cluster.config import ClusterSpec
+from cluster.errors import UsageError
+from cluster.gym import _state as gym
+from cluster.gym.round import Round
+from cluster.labs import handout
+from cluster.labs.definition import load_lab, shipped_lab
+from cluster.labs.submission import read_submission
+from cluster.world.proc.layout import Layout
+from nodes.runtime.programs._look_alike import StartError
+from nodes.runtime.programs._redis_file import NAME, KeyFile
+from nodes.runtime.programs._redis_options import Options
+from nodes.runtime.programs._sql_folder import FORMAT_FILE, Product, Setup, open_folder
+from store.backup import BackupHead, write_backup
+from store.server.state_machine import StateMachine
+
+ROOT = Path(__file__).resolve().parents[1]
+MODULES = {
+    "cluster folder": "cluster.world.proc.layout",
+    "write-ahead log": "store.wal.format",
+    "snapshot": "store.snapshot.format",
+    "store state": "store.snapshot.state",
+    "backup": "store.backup",
+    "data of the built-in redis": "nodes.runtime.programs._redis_file",
+    "data of the built-in mysql and postgres": "nodes.runtime.programs._sql_folder",
+    "image store": "cluster.images.registry",
+    "gym round": "cluster.gym._state",
+    "run folder": "cluster.experiments.run_directory",
+    "verdict": "cluster.report.verdict",
+    "history in JSON lines": "cluster.history.record",
+    "history in msgpack": "cluster.history.msgpack_format",
+    "scenario": "cluster.scenario.sections",
+    "lab": "cluster.labs.definition",
+    "student's folder": "cluster.labs.submission",
+}
+NOT_STORED = {"cluster.wire"}
+NEWER = "has format 2, and this Capstan reads formats up to 1; it is left as it is: use a newer Capstan"
+
+
+def test_the_table_of_the_manual_has_every_version_that_the_code_has():
+    section = (ROOT / "docs/operations.md").read_text().partition("### Stored formats")[2].partition("\n## ")[0]
+    listed = {MODULES[name]: version for name, version in re.findall(r"(?m)^\| (.+?) \| (\d+) \|", section)}
+    constants = [
+        (".".join(file.relative_to(ROOT).with_suffix("").parts), version)
+        for package in ("cluster", "store", "nodes")
+        for file in (ROOT / package).rglob("*.py")
+        for version in re.findall(r"(?m)^\w*(?:FORMAT|VERSION) = (\d+)$", file.read_text())
+    ]
+    assert sorted(listed.items()) == sorted(each for each in constants if each[0] not in NOT_STORED)
+    assert len(listed) == len(MODULES)
+
+
+@pytest.mark.parametrize("found", [0, "1", True, 1.0, []])
+def test_a_version_is_a_positive_number(found):
+    with pytest.raises(UsageError, match="file: the data has .* as its version; put the right number back"):
+        check_format("the data", found, 1, "file")
+
+
+def assert_refused(folder, read, error=UsageError):
+    def contents():
+        return {path: path.is_file() and path.read_bytes() for path in folder.rglob("*")}
+
+    before = contents()
+    with pytest.raises(error, match=NEWER):
+        read()
+    assert contents() == before
+
+
+def restate(file, old, new):
+    assert file.read_bytes().count(old) == 1
+    file.write_bytes(file.read_bytes().replace(old, new))
+
+
+def test_a_cluster_folder(tmp_path):
+    layout = Layout.of(tmp_path)
+    layout.prepare()
+    layout.clear_all()
+    save_spec(tmp_path, ClusterSpec())
+    restate(layout.version, b"capstan 1", b"capstan 2")
+    for read in (layout.check_version, lambda: load_spec(tmp_path), lambda: boot.plan(tmp_path, {})):
+        assert_refused(tmp_path, read)
+    assert_refused(tmp_path, lambda: asyncio.run(examine(layout)))
+    layout.version.unlink()
+    layout.check_version()
+    assert load_spec(tmp_path) == ClusterSpec()
+
+
+def test_a_backup(tmp_path):
+    file = tmp_path / "backup"
+    file.write_bytes(b"".join(write_backup(BackupHead("dev", 1, 1, 7, 0.0), StateMachine().dump())))
+    assert backup.inspect(file)["revision"] == 7
+    restate(file, b"capstBK1", b"capstBK2")
+    assert_refused(tmp_path, lambda: backup.inspect(file))
+
+
+def test_the_data_of_redis(tmp_path):
+    keys, entries = KeyFile(Options(folder=tmp_path)), [(b"key", b"value", None)]
+    keys.save(entries)
+    assert list(keys.read()) == entries
+    restate(tmp_path / NAME, msgpack.packb({"format": 1}), msgpack.packb({"format": 2}))
+    assert_refused(tmp_path, lambda: list(keys.read()), StartError)
+    (tmp_path / NAME).write_bytes(msgpack.packb(entries) * 2)
+    assert list(keys.read()) == entries * 2
+
+
+def test_the_data_of_an_sql_server(tmp_path, monkeypatch):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    product, first = Product("postgres", "postgres", (), None), Setup("shop", {"ada": "secret"})
+    open_folder(product, "/data", first)
+    restate(tmp_path / "data" / FORMAT_FILE, b"1", b"2")
+    assert_refused(tmp_path, lambda: open_folder(product, "/data", first), StartError)
+    (tmp_path / "data" / FORMAT_FILE).unlink()
+    assert open_folder(product, "/data", Setup("other", {}))[1] == first
+
+
+def test_a_round_of_the_gym(tmp_path):
+    played = Round("incident", 1, 0.0, 5.0)
+    gym.save(tmp_path, played)
+    assert gym.load(tmp_path) == played
+    restate(tmp_path / gym.OPEN, b'"format": 1', b'"format": 2')
+    assert_refused(tmp_path, lambda: gym.load(tmp_path))
+    (tmp_path / gym.OPEN).write_text(json.dumps(asdict(played)))
+    assert gym.load(tmp_path) == played
+
+
+def test_a_lab(tmp_path):
+    lab, folder = shipped_lab("1"), tmp_path / "mine"
+    handout.copy_lab(lab, folder)
+    restate(folder / "lab.yaml", b"format: 1\n", b"format: 2\nof_tomorrow: true\n")
+    assert_refused(folder, lambda: load_lab(folder))
+    restate(folder / "lab.yaml", b"format: 2\nof_tomorrow: true\n", b"")
+    assert load_lab(folder).checks == lab.checks
+
+
+def test_the_folder_of_a_student(tmp_path):
+    folder = tmp_path / "mine"
+    handout.start(shipped_lab("1"), "ada", folder)
+    written = read_submission(folder)
+    restate(folder / "student.yaml", b"format: 1\n", b"format: 2\n")
+    newer = read_submission(folder)
+    assert (newer.student, newer.files, NEWER in newer.error) == ("ada", {}, True)
+    restate(folder / "student.yaml", b"format: 2\n", b"")
+    plain = read_submission(folder)
+    assert (plain.lab, plain.error, plain.files.keys()) == (written.lab, "", written.files.keys())
