@@ -14,6 +14,7 @@ from cluster._admin.session import STATE
 from cluster.cli import output as out
 from cluster.errors import UsageError
 from cluster.images._load import load, new_name
+from cluster.images._prune import prune_all
 from cluster.images._pull import pull
 from cluster.images.build import _declared_arguments, build
 from cluster.images.catalogue import CATALOGUE, why_missing
@@ -153,9 +154,11 @@ def rm_command(images: tuple[str, ...]) -> None:
 
 @image_command.command("prune")
 def _prune_command() -> None:
-    """Free the disk space of removed images that only deleted clusters had kept, and of unfinished downloads."""
-    local_registry().prune()
-    local_registry()._drop_downloads()
+    """Free the disk space of removed images that only deleted clusters had kept, and of unfinished loads and pulls."""
+    pruned = prune_all(local_registry())
+    counts = {"image": pruned.images, "layer": pruned.layers, "unfinished change": pruned.leftovers}
+    removed = ", ".join(f"{count} {word}{'s' * (count > 1)}" for word, count in counts.items() if count)
+    print(f"removed {removed} ({_size(pruned.size)})" if removed else "nothing to remove")
 
 
 def _size(count: int) -> str:

@@ -7,7 +7,6 @@ parent folders, hard links), and an overlay refuses the same folder twice.
 from __future__ import annotations
 
 import hashlib
-import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, replace
@@ -19,7 +18,6 @@ from cluster.images._oci import Configuration, check_digest
 from cluster.images._streams import BadImage, Decompressed, Digesting, Readable
 from cluster.images.reference import Reference
 from cluster.images.registry import ImageConfig, Registry, StoredImage
-from cluster.world.proc._remove_tree import remove_tree
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,11 +103,6 @@ class Staging:
 @contextmanager
 def staging(registry: Registry) -> Iterator[Staging]:
     """Yields a Staging, and keeps all layers from being pruned meanwhile. What was not committed is removed at the end,
-    or by a later prune."""
-    with registry._using_layers():
-        (registry.root / "staging").mkdir(exist_ok=True)
-        folder = Path(tempfile.mkdtemp(dir=registry.root / "staging"))
-        try:
-            yield Staging(registry, folder)
-        finally:
-            remove_tree(folder)
+    or by the next change of the registry if this process is killed."""
+    with registry.staging_folder() as folder:
+        yield Staging(registry, folder)

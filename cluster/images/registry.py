@@ -22,8 +22,9 @@ import hashlib
 import json
 import os
 import shutil
+import tempfile
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
@@ -32,6 +33,7 @@ from cluster.config import parse
 from cluster.durable import make_folder, replace_file, sync_folder
 from cluster.errors import UsageError
 from cluster.images._layer_store import LayerStore
+from cluster.images._leftovers import abandoned_stagings, working_in
 from cluster.images._trees import sync_trees
 from cluster.images.reference import Reference
 from cluster.world.proc._remove_tree import remove_tree
@@ -136,10 +138,8 @@ class Registry:
                 used = {name for image in images for name in image.config.layers}
                 mounted = {name for image in images if image.folder.name in held for name in image.config.layers}
                 LayerStore(self.root).discard(work, used=used, mounted=mounted)
-                for folder in self.root.glob("staging/*"):
-                    folder.rename(work / folder.name)
 
-    def _drop_downloads(self) -> None:
+    def drop_downloads(self) -> None:
         """Removes unfinished downloads, unless a pull is running."""
         with suppress(BlockingIOError), self._locked("layers.lock", fcntl.LOCK_EX | fcntl.LOCK_NB):
             remove_tree(self.root / "downloads")
@@ -229,8 +229,16 @@ class Registry:
             remedy = "upgrade Capstan, or delete that folder and load the images again"
             raise UsageError(text, place=str(self.root), remedy=remedy, status=1)
 
-    def _using_layers(self) -> AbstractContextManager[None]:
-        return self._locked("layers.lock", fcntl.LOCK_SH)
+    @contextmanager
+    def staging_folder(self) -> Iterator[Path]:
+        """Yields an empty folder for new layers, and keeps all layers from being pruned meanwhile."""
+        with self._locked("layers.lock", fcntl.LOCK_SH), ExitStack() as stack:
+            with self._changing():  # else another change could take the folder for a leftover before it is locked
+                make_folder(self.root / "staging")
+                folder = Path(tempfile.mkdtemp(dir=self.root / "staging"))
+                stack.enter_context(working_in(folder))
+                stack.callback(remove_tree, folder)
+            yield folder
 
     @contextmanager
     def _locked(self, name: str, how: int = fcntl.LOCK_EX) -> Iterator[None]:
@@ -243,14 +251,18 @@ class Registry:
 
     @contextmanager
     def _changing(self) -> Iterator[Path]:
-        """One writer at a time, with an empty folder to prepare things in."""
+        """One writer at a time, with an empty folder to prepare things in. Removes what killed commands have left."""
         work = self.root / "work"
         with self._locked("lock"):
             for name in ("ids", "tags"):
                 make_folder(self.root / name)
             if not (self.root / "VERSION").exists():
                 replace_file(self.root / "VERSION", b"%d\n" % _FORMAT)
-            remove_tree(work)
+            for folder in (work, *abandoned_stagings(self.root)):
+                remove_tree(folder)
+            if work.exists():  # what cannot be removed must not stop pods from starting; `doctor` reports it
+                make_folder(self.root / "staging")
+                work.rename(self.root / "staging" / os.urandom(8).hex())
             work.mkdir()
             try:
                 yield work

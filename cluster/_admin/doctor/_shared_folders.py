@@ -10,6 +10,8 @@ from cluster._admin.doctor.finding import Finding, some
 from cluster._admin.session import suggest
 from cluster._state_folder import IMAGES, RUNS, STATE, guard, is_open_to_git, open_folders, refuse_foreign
 from cluster.images._damage import AGAIN, damaged_images
+from cluster.images._leftovers import leftovers
+from cluster.images._prune import bytes_in, prune_all
 from cluster.images.registry import Registry
 
 
@@ -33,3 +35,7 @@ def check_images(where: Path) -> Iterator[Finding]:
     registry = Registry(where.parent / IMAGES)
     for reference, damage in damaged_images(registry):
         yield Finding("error", "images", f"the image {reference} is damaged: {damage}", AGAIN)
+    if left := leftovers(registry.root):
+        text = f"an unfinished load, pull or build has left {bytes_in(left) / 1e6:.0f} MB in {registry.root}"
+        remedy = f"{suggest(where, 'doctor --fix')} or `image prune` removes that"
+        yield Finding("warning", "leftovers", text, remedy, fix=partial(prune_all, registry))
