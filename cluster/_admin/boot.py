@@ -52,11 +52,10 @@ from cluster.topology import (
 )
 from cluster.world.proc._programs import check_programs
 from cluster.world.proc._remove_tree import remove_tree
-from cluster.world.proc.launch import down, end_orphans, is_running, launch
+from cluster.world.proc.launch import clear_up, down, end_orphans, is_running, launch
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.retention import JOURNAL_FILE_BYTES
 from cluster.world.proc.supervisor.registry import ProcConfig
-from cluster.world.proc.supervisor.strays import end_strays_of_cluster
 from cluster.world.proc.world import ProcWorld
 from store.engines import engine
 
@@ -180,8 +179,7 @@ def stop(where: Path, *, wipe: bool = False) -> None:
         if not _is_cluster(where):
             raise UsageError(f"there is no cluster {where.name!r} here", remedy="nothing to stop", status=1)
         if not wipe:
-            for each in (Layout.of(where), *Layout.of(where)._members().values()):
-                end_strays_of_cluster(each.root)
+            clear_up(Layout.of(where))
             remedy = f"{suggest(where, 'down --wipe')} deletes its files"
             raise UsageError(f"cluster {where.name!r} is down already", remedy=remedy, status=1)
     down(where, wipe=wipe)

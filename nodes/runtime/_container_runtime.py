@@ -2,7 +2,7 @@
 
 It differs from the runtime `process` in how a container is described to the fork server, which makes the namespaces
 (cluster/world/proc/_sandbox). Beside its log, a container's folder has `layer`, into which it writes, the overlay's
-`work`, and the files that are mounted into it, such as `hosts`.
+`work`, and the files that are mounted into it, such as `hosts`. The first two are removed when the container ends.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from typing import Any
 from cluster.addresses import _MACHINE_LOCALHOST
 from cluster.images.catalogue import CATALOGUE, PATH
 from cluster.images.registry import StoredImage
+from cluster.world.proc._leftovers import LAYER, PAUSE_FOLDER, WORK
 from cluster.world.proc._machine_resolver import machine_resolver
 from cluster.world.proc._remove_tree import remove_tree
 from cluster.world.proc._sandbox.launch import open_terminal
@@ -57,8 +58,8 @@ class ContainerRuntime(ProcessRuntime):
         real = built is not None and bool(built.layers)
         chosen, env = self._program(spec, built)
         sandbox = Sandbox(
-            str(folder / "layer"),
-            str(folder / "work"),
+            str(folder / LAYER),
+            str(folder / WORK),
             hostname=isolation.hostname or spec.pod_name,
             user=_user(spec, built.config.user if built else "", real=real),
             capabilities=_capabilities(isolation),
@@ -167,18 +168,18 @@ class ContainerRuntime(ProcessRuntime):
 
     async def _pause(self, spec: ContainerSpec) -> str:
         """Starts the process that is PID 1 of a pod whose containers share their processes, unless it runs."""
-        id, folder = f"{spec.key.pod}/pause", self._files.root / spec.key.pod / ".pause"
+        id, folder = f"{spec.key.pod}/pause", self._files.root / spec.key.pod / PAUSE_FOLDER
         listed = await self._client.call({"op": "list", "machine": self._machine})
         if any(entry["id"] == id for entry in listed["containers"]):
             return id
         await asyncio.to_thread(_make_layer, folder, None)
-        sandbox = asdict(Sandbox(str(folder / "layer"), str(folder / "work"), capabilities=()))
+        sandbox = asdict(Sandbox(str(folder / LAYER), str(folder / WORK), capabilities=()))
         request = {"op": "start", "id": id, "machine": self._machine, "builtin": PAUSE, "sandbox": sandbox}
         await self._client.call({**request, "transient": True})
         return id
 
     async def remove_pod(self, pod: str) -> None:
-        if (self._files.root / pod / ".pause").exists():
+        if (self._files.root / pod / PAUSE_FOLDER).exists():
             with suppress(RuntimeFailure):
                 await self._client.call({"op": "signal", "id": f"{pod}/pause", "signal": int(signal.SIGKILL)})
         await super().remove_pod(pod)
@@ -207,12 +208,12 @@ class ContainerRuntime(ProcessRuntime):
 def _make_layer(folder: Path, built: StoredImage | None) -> None:
     """Makes a container's empty writable layer. An image on a built-in base has no layers of its own, so its files are
     copied in."""
-    for name in ("layer", "work"):
+    for name in (LAYER, WORK):
         remove_tree(folder / name)
         (folder / name).mkdir(parents=True)
     for entry in built.files.iterdir() if built is not None else ():
         # On most machines /bin and /lib are links into /usr, which a folder of that name would hide.
-        target = folder / "layer" / os.path.realpath(f"/{entry.name}").lstrip("/")
+        target = folder / LAYER / os.path.realpath(f"/{entry.name}").lstrip("/")
         (target if entry.is_dir() else target.parent).mkdir(parents=True, exist_ok=True)
         if entry.is_dir():
             unpack(entry, target)

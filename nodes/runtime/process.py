@@ -29,6 +29,7 @@ from cluster.images._entry_point import is_absent
 from cluster.images.catalogue import PATH
 from cluster.images.registry import StoredImage
 from cluster.world._container_rules import KEPT_DOWN
+from cluster.world.proc._leftovers import discard_layer
 from cluster.world.proc.layout import NETWORK_SOCKET
 from cluster.world.proc.network import seccomp
 from cluster.world.proc.network.interceptor import Origin
@@ -91,6 +92,7 @@ class ProcessRuntime:
         self._files = ContainerFiles(root)
         self._containers: dict[ContainerKey, Container] = {}
         self._ends: dict[ContainerKey, asyncio.Event] = {}
+        self._discarding: dict[ContainerKey, asyncio.Future[None]] = {}
         self._images: dict[str, int] = {}
         self._built = NodeImages(source or ImageSource(), Path(root) / ".images")
         self._tools = Path(root) / ".bin"
@@ -108,7 +110,8 @@ class ProcessRuntime:
             if container is not None:
                 self._containers[container.key] = replace(container, before_boot=bool(entry.get("before_boot")))
                 self._images[container.image] = 0
-                keep_exit(self._files, container)
+                if container.state == "exited":
+                    self._note_end(container)
         for container in kept_exits(self._files):
             # The fork server forgets a container only at a power-off, but it never knew one that could not start.
             forgotten = container.reason != "StartError"
@@ -185,8 +188,14 @@ class ProcessRuntime:
         now = time.time()
         ended = Container(spec.key, "exited", now, spec.image, id, spec.ip, now, 128, 0, "StartError", text)
         self._containers[spec.key] = ended
-        keep_exit(self._files, ended)
+        self._note_end(ended)
         return ended
+
+    def _note_end(self, container: Container) -> None:
+        """Writes down how a container has ended, and begins to remove its layer."""
+        keep_exit(self._files, container)
+        if (key := container.key) not in self._discarding:
+            self._discarding[key] = asyncio.get_running_loop().run_in_executor(None, discard_layer, self._files.of(key))
 
     async def _describe(
         self, spec: ContainerSpec, built: StoredImage | None, kept: dict[str, Any]
@@ -468,7 +477,7 @@ class ProcessRuntime:
         if before.state == "exited":
             return
         self._containers[key] = self._explained(_ended(before, message))
-        keep_exit(self._files, self._containers[key])
+        self._note_end(self._containers[key])
         waiting = self._ends.pop(key, None)
         if waiting is not None:
             waiting.set()
@@ -493,6 +502,9 @@ class ProcessRuntime:
         except RuntimeFailure as failure:
             if failure.reason != "ESRCH":
                 raise
+        if key in self._discarding:  # or it could remove the layer of the next container with this key
+            await asyncio.shield(self._discarding[key])
+            self._discarding.pop(key, None)
         self._containers.pop(key, None)
 
 

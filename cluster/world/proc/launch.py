@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import fcntl
 import os
 import shlex
 import signal
 import time
 from collections.abc import Callable, Mapping
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
@@ -15,6 +16,7 @@ from typing import Any
 from cluster.config import parse
 from cluster.durable import replace_file
 from cluster.errors import UsageError
+from cluster.world.proc._leftovers import clear_leftovers
 from cluster.world.proc._platform import require_linux
 from cluster.world.proc._remove_tree import remove_tree
 from cluster.world.proc.layout import _HALF_WIPED, Layout
@@ -129,14 +131,14 @@ def _start(layout: Layout, config: ProcConfig, lock: int, cores: str) -> None:
 
 
 def down(directory: Path | str, *, wipe: bool = False) -> None:
-    """SIGKILL to all processes, and wait until they have ended; `wipe`: remove the folder too. UsageError if the
-    cluster is not up, unless there is something to wipe, and if the wipe leaves something."""
+    """SIGKILL to all processes, and wait until they have ended. Then it clears up after the containers, or with `wipe`
+    removes the folder. UsageError if the cluster is not up, unless there is something to wipe, and if the wipe leaves
+    something."""
     layout = Layout.of(directory)
     layout._refuse_member("does not stop alone", "federation down")
     members = layout._members().values()
     if not is_running(layout):
-        for each in (layout, *members):
-            end_strays_of_cluster(each.root)
+        (_end_strays if wipe else clear_up)(layout)
     roots = root_processes(layout.root)
     if roots or layout.is_up():
         end_orphans(layout)
@@ -155,7 +157,33 @@ def down(directory: Path | str, *, wipe: bool = False) -> None:
         for each in (*members, layout):
             _wipe(each)
     else:
+        _clear_files(layout)
+
+
+def clear_up(layout: Layout) -> None:
+    """Ends the stray processes of a cluster that is down, however it ended, and clears up its folder as `down` does."""
+    _end_strays(layout)
+    if layout.version.exists():
+        _clear_files(layout)
+
+
+def _end_strays(layout: Layout) -> None:
+    for each in (layout, *layout._members().values()):
+        end_strays_of_cluster(each.root)
+
+
+def _clear_files(layout: Layout) -> None:
+    """Removes the sockets and the containers' leftovers, of a hub's members too."""
+    with ExitStack() as stack:
+        try:
+            # A shared lock keeps `up` from starting containers meanwhile, and does not make the cluster seem up.
+            with suppress(FileNotFoundError):
+                fcntl.flock(stack.enter_context(layout.lock.open("rb")), fcntl.LOCK_SH | fcntl.LOCK_NB)
+        except BlockingIOError:  # an `up` has come in between, and the files are in use again
+            return
         layout.clear_all()
+        for each in (layout, *layout._members().values()):
+            clear_leftovers(each.root)
 
 
 def _wipe(layout: Layout) -> None:

@@ -12,7 +12,9 @@ import stat
 import tempfile
 from collections.abc import Sequence
 from contextlib import ExitStack, suppress
+from pathlib import Path
 
+from cluster.world.proc._remove_tree import make_accessible
 from cluster.world.proc._sandbox import kernel
 from cluster.world.proc._sandbox.spec import Sandbox
 
@@ -34,6 +36,8 @@ def mount_overlay(lower: Sequence[str], upper: str, work: str) -> None:
         # Without `volatile` the end of each container would sync the whole disk, for a layer that is thrown away.
         options = f"userxattr,volatile,upperdir={top},workdir={scratch},lowerdir={':'.join(rest)}"
         kernel.mount("overlay", upper, options)
+    # The kernel has filled `work` with entries of mode 000, at which the user's `rm -rf` would stop after a crash.
+    make_accessible(Path(work))
 
 
 def build_machine_root(sandbox: Sandbox, cwd: str) -> list[str]:

@@ -9,6 +9,7 @@ from typing import Any
 
 from cluster._cluster_names import split
 from cluster.config import parse
+from cluster.world.proc._leftovers import clear_leftovers
 from cluster.world.proc.journal import journal_files
 from cluster.world.proc.layout import Layout
 from cluster.world.proc.supervisor.registry import HostRecord, ProcConfig
@@ -54,6 +55,7 @@ class Members:
             if split(file.host)[0] == name:
                 file.path.unlink(missing_ok=True)
         member, lock = self._held.pop(name)
+        await asyncio.to_thread(clear_leftovers, member.root)
         supervisor.layout._unlink(member)
         os.close(lock)
         return True
