@@ -12,12 +12,15 @@ from pathlib import Path
 
 import pytest
 
-from tests.proc.harness import Shell
+from cluster.world.proc._sandbox import support
+from tests import debian_images
+from tests.proc.harness import Shell, until
+from tests.subnets import SUBNET
 
 pytestmark = pytest.mark.proc
 
 ROOT = Path(__file__).resolve().parents[2]
-RELEASE = "7bdfb46"
+FIRST, WITH_FEDERATIONS = "7bdfb46", "6f8253fc"
 OBJECTS = """
 apiVersion: v1
 kind: ConfigMap
@@ -43,6 +46,51 @@ spec:
     metadata: {labels: {app: web}}
     spec: {containers: [{name: web, image: nginx}]}
 """
+FEDERATED = """
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: notes}
+spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: notes}
+spec:
+  selector: {matchLabels: {app: notes}}
+  template:
+    metadata: {labels: {app: notes}}
+    spec:
+      terminationGracePeriodSeconds: 0
+      volumes: [{name: notes, persistentVolumeClaim: {claimName: notes}}]
+      containers:
+      - name: notes
+        image: notes:1
+        command: [sh, -c, "cat built >> notes/starts; echo $(cat notes/starts) end; exec sleep 1000"]
+        startupProbe: {exec: {command: [test, -s, notes/starts]}, periodSeconds: 1, failureThreshold: 300}
+        envFrom: [{secretRef: {name: password}}]
+        volumeMounts: [{name: notes, mountPath: FOLDER/notes}]
+---
+apiVersion: policy.karmada.io/v1alpha1
+kind: PropagationPolicy
+metadata: {name: notes}
+spec:
+  propagateDeps: true
+  resourceSelectors: [{apiVersion: apps/v1, kind: Deployment}]
+  placement: {}
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: password}
+stringData: {value: "correct horse"}
+"""
+HUNTED = """
+capstan: 1
+cluster: {only: store, masters: 3, engine: eventual}
+workload: {type: register, clients: 6, keys: 1, rate: 20}
+nemesis: {for: 1s}
+settle: 100ms
+checks: [linearizable]
+"""
 KINDS = ("configmap", "secret", "deployment", "serviceaccount", "clusterrole", "namespace")
 
 
@@ -59,10 +107,14 @@ class Release:
             assert done.status == status, f"{words}: {done.status}\n{done.text}"
             return done.out
         environment = {**os.environ, "PYTHONPATH": str(self.source), "PYTHONWARNINGS": "ignore"}
+        environment.pop("PYTHONDONTWRITEBYTECODE", None)  # or each of its processes compiles the release again
         command = [sys.executable, str(self.source / "launch.py"), *words]
         done = subprocess.run(command, cwd=self.folder, env=environment, capture_output=True, text=True)
         assert done.returncode == status, f"{words}: {done.returncode}\n{done.stdout}\n{done.stderr}"
         return done.stdout
+
+    def data(self, *words, status=0):
+        return json.loads(self.run(*words, "-o", "json", status=status))
 
     def objects(self, cluster):
         """What a user has stored, without what controllers go on writing."""
@@ -76,17 +128,26 @@ class Release:
         return found
 
 
-@pytest.fixture(scope="module")
-def releases(tmp_path_factory):
-    packed = subprocess.run(["git", "-C", str(ROOT), "archive", RELEASE], capture_output=True)
+def beside_today(commit, folder):
+    """Returns an earlier release and today's, which work in the same folder."""
+    packed = subprocess.run(["git", "-C", str(ROOT), "archive", commit, ":!tests", ":!docs"], capture_output=True)
     if packed.returncode:
-        pytest.skip(f"the history of this checkout does not reach back to {RELEASE}")
-    folder = tmp_path_factory.mktemp("upgrade")
+        pytest.skip(f"the history of this checkout does not reach back to {commit}")
     with tarfile.open(fileobj=io.BytesIO(packed.stdout)) as archive:
         archive.extraction_filter = getattr(tarfile, "data_filter", None)  # from Python 3.11.4 on
         archive.extractall(folder / "earlier")
     (folder / "work").mkdir()
     return Release(folder / "earlier", folder / "work"), Release(ROOT, folder / "work")
+
+
+@pytest.fixture(scope="module")
+def releases(tmp_path_factory):
+    return beside_today(FIRST, tmp_path_factory.mktemp("upgrade"))
+
+
+@pytest.fixture(scope="module")
+def later_releases(tmp_path_factory):
+    return beside_today(WITH_FEDERATIONS, tmp_path_factory.mktemp("upgrade"))
 
 
 def assert_all_kept(before, after):
@@ -147,3 +208,60 @@ def test_scenario_files_of_an_earlier_release(releases):
     files = sorted((earlier.source / "scenarios").glob("*.yaml"))
     printed = today.run("scenario", "check", *map(str, files))
     assert [file.name for file in files if file.name not in printed] == []
+
+
+def shown_starts(release, count):
+    """Waits until the pod of `notes` in east prints its image's file once for each start on its volume."""
+    wanted = "layer " * count + "end"
+    until(lambda: wanted in Shell(release.folder, "east").attempt("logs", "deployment/notes").out, wanted)
+
+
+def test_a_federation_with_images_and_a_volume(later_releases):
+    """A member's folder is that of an ordinary cluster, so this also covers such a cluster with loaded images."""
+    if why := support.unavailable():
+        pytest.skip(f"namespaces are forbidden: {why}")
+    earlier, today = later_releases
+    (earlier.folder / "objects.yaml").write_text(FEDERATED.replace("FOLDER", str(earlier.folder)))
+    (earlier.folder / "Dockerfile").write_text(f"FROM busybox:debian\nWORKDIR {earlier.folder}\nRUN echo layer > built")
+    earlier.run("image", "load", str(debian_images.archive("busybox")))
+    earlier.run("image", "build", "-t", "notes:1", ".")
+    images = earlier.data("image", "ls")
+    small = ("--members", "east", "--workers", "1", "--profile", "kubernetes", "--no-dns", "--subnet", str(SUBNET))
+    try:
+        earlier.run("federation", "up", *small, "--label", "east:tier=a")
+        earlier.run("apply", "-f", "objects.yaml")
+        earlier.run("rollout", "status", "deployment/notes")
+        before = {cluster: earlier.objects(cluster) for cluster in ("dev", "east")}
+        placement = earlier.data("get", "clusters,propagationpolicies,resourcebindings,works", "-A")["items"]
+        earlier.run("federation", "down")
+
+        assert today.data("image", "ls") == images
+        today.run("federation", "up")
+        shown_starts(today, 2)
+        for cluster, objects in before.items():
+            assert_all_kept(objects, today.objects(cluster))
+        assert ("secret", "default", "password") in before["east"]
+        now = today.data("get", "clusters,propagationpolicies,resourcebindings,works", "-A")["items"]
+        assert identities(now) == identities(placement)
+        today.run("delete", "secret", "password")
+        Shell(today.folder, "east").shows("not found", "get", "secret", "password")
+    finally:
+        Shell(today.folder).attempt("down", "--wipe")
+
+
+def identities(items):
+    return [(item["metadata"]["uid"], item["metadata"].get("labels"), item["spec"]) for item in items]
+
+
+def test_the_folder_of_a_hunt(later_releases):
+    earlier, today = later_releases
+    (earlier.folder / "hunted.yaml").write_text(HUNTED)
+    briefly = ("--seeds", "0:1", "--jobs", "1", "--shrink-for", "100ms")
+    earlier.run("hunt", "hunted.yaml", *briefly, "--out", "found", status=1)
+    (finding,) = (earlier.folder / "found").iterdir()
+    recorded = json.loads((finding / "run" / "verdict.json").read_text())
+    again = today.data("check", str(finding / "run"), status=1)
+    assert [(each["check"], each["said"]) for each in again["checks"]] == [("linearizable", "violated")]
+    assert again["reason"] == recorded["reason"]
+    today.run("report", str(finding / "run"))
+    assert "violated" in today.run("run", str(finding / "minimal.yaml"), "--world", "sim", status=1)
