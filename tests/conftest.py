@@ -16,7 +16,7 @@ from hypothesis import HealthCheck, settings
 
 from tests import examples, lanes
 
-pytest_plugins = ["tests.skips"]
+pytest_plugins = ["tests.skips", "tests.proc.accounts"]
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

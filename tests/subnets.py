@@ -3,7 +3,6 @@
 import fcntl
 import itertools
 import socket
-import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -19,7 +18,10 @@ NUMBERS = (*range(1, 20), *range(220, 255))
 def _claim() -> tuple[int, IO[str]]:
     """A number, and the locked file that keeps other processes from it until it is closed."""
     for number in NUMBERS:
-        file = (Path(tempfile.gettempdir()) / f"capstan-test-subnet-{number}").open("w")
+        path = Path("/tmp", f"capstan-test-subnet-{number}")  # the same for all accounts, whatever their TMPDIR
+        with suppress(FileExistsError):
+            path.touch(exist_ok=False)
+        file = path.open()  # only for reading, since it may be another account's
         try:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
             # A test run that was killed may have left its cluster behind.

@@ -27,9 +27,14 @@ LAUNCH = str(Path(__file__).resolve().parents[2] / "launch.py")
 CLUSTER = "cluster.world.proc"
 
 
-@functools.cache
 def server():
-    """Starts this process's server at the first call, and returns the socket for requests. It ends with the socket."""
+    """Returns the socket for requests to the server of this process and its present account (`accounts.py`)."""
+    return _server(os.geteuid())
+
+
+@functools.cache
+def _server(uid):
+    """Starts a server, which ends with its socket."""
     ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
     with theirs:
         process = subprocess.Popen(

@@ -5,7 +5,6 @@ import os
 import stat
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 
 import pytest
@@ -20,7 +19,6 @@ pytestmark = pytest.mark.proc
 APPLICATIONS = Path(__file__).with_name("applications")
 OPTIONS = ("--workers", "2", "--dns")
 """The options of `up`. With `--dns` given, kube-dns asks no server outside of the cluster."""
-UNPRIVILEGED = ("setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups")
 FORBID = 'echo 0 >/proc/sys/user/max_user_namespaces && exec "$@"'
 WITHOUT_NAMESPACES = ("unshare", "--user", "--map-root-user", "sh", "-c", FORBID, "sh")
 """A prefix that runs a command where user namespaces are forbidden. It sets that limit in a user namespace of its own,
@@ -28,7 +26,7 @@ so the machine's setting stays as it is."""
 
 
 class Wrapped(Shell):
-    """A shell whose commands are started by another program, such as one that changes the user."""
+    """A shell whose commands are started by another program, such as `unshare`."""
 
     def __init__(self, folder, wrapper):
         super().__init__(folder)
@@ -113,14 +111,20 @@ def sql(shell, pod, query):
     return shell.attempt("exec", pod, "-c", "postgres", "--", "psql", "-U", "postgres", "-qtAc", query).text.strip()
 
 
-def check_nginx(shell):
+def test_the_manifests_do_not_know_where_they_run():
+    texts = [file.read_text().lower() for file in APPLICATIONS.iterdir()]
+    assert texts
+    assert not [text for text in texts if "capstan" in text or "$home" in text]
+
+
+def test_nginx_is_configured_by_a_config_map(shell):
     [pod] = ready(shell, "web-")
     assert fetch(shell, "http://web") == "Welcome to the shop."
     assert fetch(shell, "http://web.default.svc.cluster.local/host") == pod["metadata"]["name"]
     shell.shows('"GET /host HTTP/1.1" 200', "logs", "deployment/web")  # the image's log is a link to /dev/stdout
 
 
-def check_redis(shell):
+def test_the_data_of_redis_outlives_its_pod(shell):
     [old] = ready(shell, "cache-0")
     assert redis(shell, "set", "basket", "three apples") == "OK"
     inside(shell, "cache-0", "touch", "/scratch")
@@ -129,29 +133,6 @@ def check_redis(shell):
     assert new["metadata"]["uid"] != old["metadata"]["uid"]
     assert redis(shell, "get", "basket") == "three apples"
     assert "No such file" in shell.run("exec", "cache-0", "--", "ls", "/scratch", status=1)
-
-
-def check_postgres(shell):
-    _, replica = ready(shell, "db-", 2)
-    assert sql(shell, "db-0", "create table fruit as select 'quince' as name") == ""
-    shows("quince", lambda: sql(shell, "db-1", "select name from fruit"))
-    assert sql(shell, "db-1", "select sender_host, sender_port from pg_stat_wal_receiver") == "db-0.db|5432"
-    assert sql(shell, "db-0", "select client_addr from pg_stat_replication") == replica["status"]["podIP"]
-    assert "read-only transaction" in sql(shell, "db-1", "delete from fruit")
-
-
-def test_the_manifests_do_not_know_where_they_run():
-    texts = [file.read_text().lower() for file in APPLICATIONS.iterdir()]
-    assert texts
-    assert not [text for text in texts if "capstan" in text or "$home" in text]
-
-
-def test_nginx_is_configured_by_a_config_map(shell):
-    check_nginx(shell)
-
-
-def test_the_data_of_redis_outlives_its_pod(shell):
-    check_redis(shell)
 
 
 def test_each_replica_reaches_its_own_sidecar_on_localhost(shell):
@@ -170,7 +151,12 @@ def test_an_init_container_takes_its_ordinal_from_hostname(shell):
 
 
 def test_a_replica_of_postgres_finds_its_primary_by_name(shell):
-    check_postgres(shell)
+    _, replica = ready(shell, "db-", 2)
+    assert sql(shell, "db-0", "create table fruit as select 'quince' as name") == ""
+    shows("quince", lambda: sql(shell, "db-1", "select name from fruit"))
+    assert sql(shell, "db-1", "select sender_host, sender_port from pg_stat_wal_receiver") == "db-0.db|5432"
+    assert sql(shell, "db-0", "select client_addr from pg_stat_replication") == replica["status"]["podIP"]
+    assert "read-only transaction" in sql(shell, "db-1", "delete from fruit")
 
 
 def test_entry_points_drop_from_root(shell):
@@ -178,6 +164,7 @@ def test_entry_points_drop_from_root(shell):
     users = "for p in $(pidof {}); do awk '{{ print $1 }}' /proc/$p/uid_map /proc/$p/gid_map | xargs; done | sort -u"
     ready(shell, "", 7)
     assert inside(shell, "cache-0", "id", "-u") == "0"
+    assert inside(shell, "cache-0", "cat", "/proc/1/uid_map").split()[0] == "999"
     assert inside(shell, "cache-0", "sh", "-c", users.format("redis-server")) == "999 999"
     assert inside(shell, "deployment/web", "sh", "-c", users.format("nginx")).splitlines() == ["0 0", "101 101"]
     assert inside(shell, "cache-0", "awk", "/^CapEff/ { print $2 }", "/proc/1/status") == "0" * 16
@@ -241,26 +228,14 @@ def test_a_pod_that_deletes_all_it_sees_leaves_the_users_folder_alone(shell, ima
     assert ("Read-only file system" if sees else "wrote index.html\n") in log
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="all of these tests run as an ordinary user")
-def test_an_ordinary_user_runs_them_too():
-    need_containers()
-    # Only root can enter pytest's folders. In a long path the cluster's sockets would be in a folder for each user.
-    with tempfile.TemporaryDirectory(dir="/tmp") as folder:
-        os.chown(folder, 65534, 65534)
-        user = Wrapped(Path(folder), UNPRIVILEGED)
-        if user.attempt("--help").status:
-            pytest.skip("only root can read this checkout or its Python")
-        for name in debian_images.NAMES:
-            user.run("image", "load", debian_images.archive(name))
-        with user.up(*OPTIONS, "--subnet", OTHER_SUBNET):
-            shell = Shell(user.folder)  # its commands cost less, and the containers are the cluster's all the same
-            shell.run("apply", "-f", APPLICATIONS)
-            ready(shell, "client")
-            for check in (check_nginx, check_redis, check_postgres):
-                check(shell)
-            assert inside(shell, "cache-0", "cat", "/proc/1/uid_map").split()[0] == "999"
-            assert {path.lstat().st_uid for path in shell.home.rglob("dump.rdb")} == {65534}
-        assert not user.home.exists()
+def test_postgres_accepts_the_modes_of_its_data_after_down_and_up(shell):
+    """It comes last, because it restarts every container."""
+    ready(shell, "db-", 2)
+    assert sql(shell, "db-0", "create table lasting as select 'medlar' as name") == ""
+    shell.run("down")
+    assert {path.lstat().st_uid for path in shell.home.rglob("PG_VERSION")} == {os.getuid()} != {0}
+    shell.run("up")
+    shows("medlar", lambda: sql(shell, "db-0", "table lasting"))
 
 
 def test_without_namespaces_up_falls_back_and_a_real_image_waits(tmp_path):
