@@ -155,6 +155,7 @@ def test_a_member_leaves_and_a_join_that_fails_keeps_its_data(shell):
     with capstan.Federation.connect(directory=shell.folder) as federation:
         federation["west"].apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "own"}})
         federation.leave("west", stop=True, within=PATIENCE)
+        assert not list(shell.home.parent.glob("west/containers/*/*/*/[0-9]/layer"))
         assert not [name for name in shell.control("hosts") if name.startswith("west.")]
         assert "west" not in (shell.home / "kubeconfig").read_text().split()
         with pytest.raises(capstan.UsageError, match=r"not accepted its Cluster.*west has not joined"):
@@ -164,6 +165,7 @@ def test_a_member_leaves_and_a_join_that_fails_keeps_its_data(shell):
 
 def test_a_federation_goes_on_with_its_data_and_a_wipe_spares_a_cluster_that_has_left(shell):
     shell.run("federation", "down")
+    assert not list(shell.home.parent.glob("east/containers/*/*/*/[0-9]/layer"))
     with capstan.Federation.up(directory=shell.folder) as federation:
         assert federation.members == ("east",)
         assert federation["east"].get("deployment", "web")
