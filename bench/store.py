@@ -23,6 +23,7 @@ from bench.store_loaders import System
 from bench.store_results import ETCD, TOOL, Results, rate, rows_of
 from bench.store_workload import KINDS
 from cluster._admin.session import STATE
+from cluster._state_folder import BENCH_STORE, make_output_folder
 from cluster.errors import StatusError, UsageError
 from store.engines import ENGINES
 
@@ -70,7 +71,7 @@ class Comparison:
         self.results = Results()
 
     async def run(self) -> list[Row]:
-        self._folder.mkdir(parents=True, exist_ok=True)
+        make_output_folder(self._folder)
         kind = on_disk(self._folder)
         try:
             await self._ours.start()
@@ -210,4 +211,4 @@ class Comparison:
 
 
 def run(options: Options) -> list[Row]:
-    return asyncio.run(Comparison(options, Path.cwd() / STATE / "bench-store").run())
+    return asyncio.run(Comparison(options, Path.cwd() / STATE / BENCH_STORE).run())

@@ -20,10 +20,11 @@ from cluster.durable import make_folder, sync_folder
 from cluster.errors import UsageError
 
 STATE = ".capstan"
-IMAGES, RUNS, CAP, FAILURES = ".images", "runs", "cap", "failures.html"
+IMAGES, RUNS, CAP, FAILURES, BENCH_STORE = ".images", "runs", "cap", "failures.html", "bench-store"
 """The entries of `.capstan` besides the folders of clusters."""
 PRIVATE = 0o700
 _GITIGNORE = ".gitignore"
+_KNOWN = (IMAGES, RUNS, CAP, FAILURES, BENCH_STORE, _GITIGNORE)
 _MARKS = ("lock", "layers.lock", "cluster.json")
 """The folder of a cluster or of an image store has one of these files from its first moment on."""
 
@@ -126,7 +127,7 @@ def _is_marked(folder: Path) -> bool:
 def _is_capstans(entry: Path) -> bool:
     """Returns whether Capstan has made this entry of `.capstan`. A link counts only if it leads to a cluster's folder
     or to an image store."""
-    return _is_marked(entry) or (entry.name in (IMAGES, RUNS, CAP, FAILURES, _GITIGNORE) and not entry.is_symlink())
+    return _is_marked(entry) or (entry.name in _KNOWN and not entry.is_symlink())
 
 
 def _is_only_capstans(state: Path) -> bool:

@@ -53,7 +53,7 @@ def _seal_of(staged: Path) -> Path:
 
 
 class LayerStore:
-    """The layers below `root`. Whoever calls `adopt` or `discard` holds the store's lock."""
+    """The layers below `root`. Call `adopt` and `discard` with the store's lock held."""
 
     def __init__(self, root: Path) -> None:
         self._layers, self._checksums, self._replaced = root / "layers", root / "checksums", root / "replaced"

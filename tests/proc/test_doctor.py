@@ -153,7 +153,7 @@ def test_wipe_takes_a_damaged_cluster_and_nothing_but_a_cluster(home):
     (home.parent / "runs" / "mine").mkdir(parents=True)
     run("down --wipe --name runs", 1)
     run("down --wipe")
-    assert os.listdir(home.parent) == ["runs"]
+    assert sorted(os.listdir(home.parent)) == [".gitignore", "runs"]
 
 
 def test_expiry_permissions_and_leftovers(home):

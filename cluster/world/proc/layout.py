@@ -193,7 +193,8 @@ class Layout:
         self.page.write_bytes(bytes(4096))
 
     def _make_folders(self) -> None:
-        self.root.chmod(PRIVATE)
+        make_private_folder(self.root)
+        self.root.chmod(PRIVATE)  # also outside of a `.capstan`
         if not self.version.exists():  # first: data without it may be taken for a stranger's
             replace_file(self.version, f"{VERSION}\n".encode())
         for name in FOLDERS:
