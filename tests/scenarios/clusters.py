@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -43,6 +44,9 @@ FOLLOWED = (
     "Event",
 )
 NGINX = {"app": "nginx"}
+STEADY = replace(PROFILES["fast"], leader_lease=7.5, leader_renew_deadline=5.0, leader_retry=1.0)
+"""The profile `fast` for runs in which no leader is lost. Leaders renew their Leases ten times less often, and those
+renewals are most of the work of an idle cluster."""
 
 
 def manifest(name: str) -> list[Object]:
@@ -229,8 +233,15 @@ Scenario = Callable[[Cluster], Awaitable[None]]
 
 def run_scenario(scenario: Scenario, seed: int = 0, profile: str = "fast", **shape: Any) -> None:
     """Boot a cluster with 3 masters and 3 workers (or another `shape`), run the scenario, and check the invariants."""
-    spec = ClusterSpec(profile=profile, timing=PROFILES[profile], runtime="simulated", **shape)
+    _run(scenario, seed, ClusterSpec(profile=profile, timing=PROFILES[profile], runtime="simulated", **shape))
 
+
+def run_steady(scenario: Scenario, seed: int = 0, **shape: Any) -> None:
+    """Like `run_scenario`, but cheaper, for a scenario that leaves the leaders alone: see `STEADY`."""
+    _run(scenario, seed, ClusterSpec(profile="fast", timing=STEADY, runtime="simulated", **shape))
+
+
+def _run(scenario: Scenario, seed: int, spec: ClusterSpec) -> None:
     with SimWorld(seed) as world:
         cluster = Cluster(world, spec)
 

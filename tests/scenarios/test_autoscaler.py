@@ -11,7 +11,7 @@ from cluster.api.meta import condition, name_of
 from cluster.api.views import pod_node
 from cluster.world.faults import Loss
 from nodes.runtime.simulated_load import ANNOTATION
-from tests.scenarios.clusters import Cluster, Object, run_scenario
+from tests.scenarios.clusters import Cluster, Object, run_steady
 
 WEB = {"app": "web"}
 
@@ -63,7 +63,7 @@ def test_a_deployment_grows_with_its_load_and_shrinks_later(seed: int) -> None:
         assert found["desiredReplicas"] == 1
         assert (condition({"status": found}, "ScalingActive") or {})["reason"] == "ValidMetricFound"
 
-    run_scenario(scenario, seed, masters=1)
+    run_steady(scenario, seed, masters=1)
 
 
 @pytest.mark.costly
@@ -81,7 +81,7 @@ def test_missing_samples_do_not_shrink_a_workload(seed: int) -> None:
         await cluster.world.heal(loss)
         await cluster.until(lambda: cluster.settled(WEB, 2), "two pods: 20 % of a target of 50 %", within=60.0)
 
-    run_scenario(scenario, seed, masters=1)
+    run_steady(scenario, seed, masters=1)
 
 
 def test_to_zero_and_back_by_a_metric_from_outside() -> None:
@@ -106,7 +106,7 @@ def test_to_zero_and_back_by_a_metric_from_outside() -> None:
         assert cluster.pods(WEB) == [], "a user wants none"
         assert (condition({"status": await status(cluster)}, "ScalingActive") or {})["reason"] == "ScalingDisabled"
 
-    run_scenario(scenario, masters=1)
+    run_steady(scenario, masters=1)
 
 
 def test_a_metric_of_the_pods_themselves() -> None:
@@ -120,7 +120,7 @@ def test_a_metric_of_the_pods_themselves() -> None:
         await cluster.until(lambda: len(cluster.pods(WEB)) == 4, "35 requests, 10 for each pod")
         assert "New size: 4; reason: pods metric requests above target" in cluster.said("SuccessfulRescale")
 
-    run_scenario(scenario, masters=1)
+    run_steady(scenario, masters=1)
 
 
 @pytest.mark.parametrize(
@@ -148,7 +148,7 @@ def test_a_metric_that_cannot_be_read_says_why(metric: Object, reason: str, text
         assert active["message"].startswith(f"the HPA was unable to compute the replica count: {text}")
         assert len(cluster.pods(WEB)) == 2
 
-    run_scenario(scenario, masters=1)
+    run_steady(scenario, masters=1)
 
 
 def test_a_target_outside_of_its_bounds_is_corrected_without_a_metric() -> None:
@@ -158,7 +158,7 @@ def test_a_target_outside_of_its_bounds_is_corrected_without_a_metric() -> None:
         await cluster.until(lambda: "New size: 3; reason: Current number of replicas above Spec.MaxReplicas"
                             in cluster.said("SuccessfulRescale"), "the correction")  # fmt: skip
 
-    run_scenario(scenario, masters=1)
+    run_steady(scenario, masters=1)
 
 
 def test_a_target_that_does_not_exist() -> None:
@@ -169,4 +169,4 @@ def test_a_target_that_does_not_exist() -> None:
         await asyncio.sleep(5.0)
         assert (condition({"status": await status(cluster)}, "AbleToScale") or {})["status"] == "True"
 
-    run_scenario(scenario, masters=1)
+    run_steady(scenario, masters=1)

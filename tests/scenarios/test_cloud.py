@@ -10,7 +10,7 @@ from cluster.controllers.cloud.node import SHUTDOWN, UNINITIALIZED
 from cluster.errors import StatusError
 from cluster.world.faults import ApiFault, CloudFault, Partition
 from cluster.world.interface import eventually
-from tests.scenarios.clusters import run_scenario
+from tests.scenarios.clusters import run_steady
 
 NAME = "my-nginx"
 BOTH = ["worker-0", "worker-1"]
@@ -18,7 +18,7 @@ BOTH = ["worker-0", "worker-1"]
 
 def in_a_cloud(scenario):
     def test():
-        run_scenario(scenario, masters=1, workers=2, cloud=True)
+        run_steady(scenario, masters=1, workers=2, cloud=True)
 
     return test
 

@@ -7,7 +7,7 @@ import asyncio
 from cluster.api.meta import labels_of, name_of, uid_of
 from cluster.api.views import pod_node, pod_ready, taints
 from cluster.world.faults import Partition
-from tests.scenarios.clusters import Cluster, run_scenario
+from tests.scenarios.clusters import Cluster, run_steady
 from tests.scenarios.event_log import Object
 
 AGENT = {"app": "log-agent"}
@@ -58,7 +58,7 @@ def test_pods_follow_nodes_that_join_and_leave() -> None:
         assert {uid_of(pod) for pod in c.pods(AGENT)} == stable
         assert len(c.event_log.kind("Node")) == 3
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_a_node_that_returns_under_its_name_gets_a_pod() -> None:
@@ -70,7 +70,7 @@ def test_a_node_that_returns_under_its_name_gets_a_pod() -> None:
         await c.until(lambda: complete(c, 3), "it has one again")
         assert c.placed(AGENT) == THREE
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_a_rolling_update_takes_one_node_after_the_other() -> None:
@@ -91,7 +91,7 @@ def test_a_rolling_update_takes_one_node_after_the_other() -> None:
         hashes = {labels_of(pod)["controller-revision-hash"] for pod in c.pods(AGENT)}
         assert len(hashes) == 1
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_an_unreachable_node_keeps_its_pod_and_a_tainted_one_loses_it() -> None:
@@ -112,7 +112,7 @@ def test_an_unreachable_node_keeps_its_pod_and_a_tainted_one_loses_it() -> None:
         await c.client.patch("Node", "worker-0", {"spec": {"taints": None}})
         await c.until(lambda: complete(c, 3), "and back")
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_node_selector() -> None:
@@ -126,7 +126,7 @@ def test_node_selector() -> None:
         await c.client.patch("Node", "worker-2", {"metadata": {"labels": {"disk": "ssd"}}})
         await c.until(lambda: complete(c, 2) and c.placed(AGENT) == ["worker-1", "worker-2"], "there too")
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_no_pod_is_deleted_while_all_nodes_are_unreachable() -> None:
@@ -142,4 +142,4 @@ def test_no_pod_is_deleted_while_all_nodes_are_unreachable() -> None:
         await c.until(lambda: complete(c, 3), "as before")
         assert [name_of(pod) for pod in c.pods(AGENT)] == before
 
-    run_scenario(scenario)
+    run_steady(scenario)

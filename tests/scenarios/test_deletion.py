@@ -10,7 +10,7 @@ import pytest
 from cluster.api.kinds import KINDS
 from cluster.api.meta import deleting, finalizers_of, name_of, owners_of, uid_of
 from cluster.errors import StatusError
-from tests.scenarios.clusters import NGINX, Cluster, manifest, run_scenario
+from tests.scenarios.clusters import NGINX, Cluster, manifest, run_scenario, run_steady
 
 Object = dict[str, Any]
 
@@ -57,7 +57,7 @@ def test_background_deletion_removes_the_owner_first() -> None:
         assert c.get("Service", "nginx")["spec"]["clusterIP"]
         await c.until(lambda: c.addresses() == [], "the Service stays, without endpoints")
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_foreground_deletion_removes_the_owner_last() -> None:
@@ -69,7 +69,7 @@ def test_foreground_deletion_removes_the_owner_last() -> None:
         await c.until(lambda: gone(c), "all of it is gone")
         assert order(c) == ["Pod", "ReplicaSet", "Deployment"]
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_orphaned_dependents_remain() -> None:
@@ -88,7 +88,7 @@ def test_orphaned_dependents_remain() -> None:
         assert [uid_of(pod) for pod in c.pods()] == [uid_of(pod) for pod in pods]
         assert len(c.event_log.kind("ReplicaSet")) == 1
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_a_deleted_namespace_removes_its_objects() -> None:
@@ -118,7 +118,7 @@ def test_a_deleted_namespace_removes_its_objects() -> None:
         assert (await c.client.list("Pod", "shop"))["items"] == []
         await c.client.create(config_map("settings", "shop"))
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_a_namespace_waits_for_finalizers_in_it() -> None:
@@ -134,7 +134,7 @@ def test_a_namespace_waits_for_finalizers_in_it() -> None:
         await c.client.patch("ConfigMap", "held", {"metadata": {"finalizers": None}}, namespace="shop")
         await vanishes(c, "Namespace", "shop", "")
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_an_object_remains_until_its_finalizer_is_removed() -> None:
@@ -157,7 +157,7 @@ def test_an_object_remains_until_its_finalizer_is_removed() -> None:
         await c.client.patch("ConfigMap", "held", {"metadata": {"finalizers": []}}, namespace="default")
         assert not await exists(c, "ConfigMap", "held")
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_a_deleted_pod_with_a_finalizer_stops_and_remains_in_the_api() -> None:
@@ -173,7 +173,7 @@ def test_a_deleted_pod_with_a_finalizer_stops_and_remains_in_the_api() -> None:
         await c.client.patch("Pod", name_of(pod), {"metadata": {"finalizers": None}}, namespace="default")
         await c.until(lambda: c.settled(NGINX, 2), "and then it is gone")
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 @pytest.mark.parametrize("propagation", ["Background", "Foreground"])

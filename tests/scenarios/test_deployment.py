@@ -9,7 +9,7 @@ import pytest
 from cluster.api.meta import condition, deleting, key_of, labels_of, name_of, uid_of
 from cluster.api.views import is_pod_active, pod_ip, pod_node, pod_ready
 from cluster.controllers.rollout import undo_patch
-from tests.scenarios.clusters import NGINX, Cluster, run_scenario
+from tests.scenarios.clusters import NGINX, Cluster, run_steady
 from tests.scenarios.event_log import Object
 
 
@@ -74,7 +74,7 @@ def test_pods_are_spread_over_nodes_and_are_endpoints_of_the_service() -> None:
             assert c.get("ReplicaSet", owner["name"])["metadata"]["uid"] == owner["uid"]
             assert c.containers(pod_node(pod)) == [uid_of(pod)]
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_a_deleted_pod_is_replaced() -> None:
@@ -90,7 +90,7 @@ def test_a_deleted_pod_is_replaced() -> None:
         await c.until(lambda: c.addresses() == sorted(map(pod_ip, c.pods())), "endpoints follow")
         assert c.containers(pod_node(first)).count(uid_of(first)) == 0
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_it_scales_up_and_down() -> None:
@@ -110,7 +110,7 @@ def test_it_scales_up_and_down() -> None:
         assert all(c.containers(f"worker-{i}") == [] for i in range(3))
         assert len(c.event_log.kind("ReplicaSet")) == 1
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 @pytest.mark.parametrize(
@@ -131,7 +131,7 @@ def test_a_rolling_update_stays_within_its_bounds(
         assert progress(c) == ("True", "NewReplicaSetAvailable")
         await c.until(lambda: len(c.addresses()) == replicas, "endpoints follow")
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_a_rollback_restores_the_first_revision() -> None:
@@ -152,7 +152,7 @@ def test_a_rollback_restores_the_first_revision() -> None:
         revision = c.get("Deployment", "nginx")["metadata"]["annotations"]["deployment.kubernetes.io/revision"]
         assert revision == "3"
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_a_paused_deployment_scales_without_a_rollout() -> None:
@@ -170,7 +170,7 @@ def test_a_paused_deployment_scales_without_a_rollout() -> None:
         await c.until(lambda: c.rolled_out() and c.settled(NGINX, 4), "it rolls")
         assert {image_of(pod) for pod in c.pods()} == {"nginx:1.27"}
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_recreate_never_runs_two_revisions_at_once() -> None:
@@ -186,7 +186,7 @@ def test_recreate_never_runs_two_revisions_at_once() -> None:
         await c.until(lambda: c.rolled_out() and c.settled(NGINX, 3), "the new revision runs")
         assert {image_of(pod) for pod in c.pods()} == {"nginx:1.27"}
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_a_revision_that_is_never_ready_stops_the_rollout_within_its_bounds() -> None:
@@ -202,7 +202,7 @@ def test_a_revision_that_is_never_ready_stops_the_rollout_within_its_bounds() ->
         await c.patch("Deployment", "nginx", patch, type="json")
         await c.until(lambda: c.rolled_out() and c.settled(NGINX, 3), "undone")
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_an_unschedulable_pod_has_a_reason_and_runs_when_a_node_joins() -> None:
@@ -219,7 +219,7 @@ def test_an_unschedulable_pod_has_a_reason_and_runs_when_a_node_joins() -> None:
         await c.until(lambda: c.settled(NGINX, 2) and c.rolled_out(), "they run on the new node")
         assert c.placed() == ["worker-3", "worker-3"]
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_pods_larger_than_any_node_wait_for_room() -> None:
@@ -241,4 +241,4 @@ def test_pods_larger_than_any_node_wait_for_room() -> None:
         await c.scale("Deployment", "nginx", 2)
         await c.until(lambda: len(c.ready_pods({"app": "large"})) == 1, "it runs where room was made")
 
-    run_scenario(scenario)
+    run_steady(scenario)

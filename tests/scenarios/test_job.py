@@ -4,7 +4,7 @@ import asyncio
 
 from cluster.api.meta import condition, deleting, name_of
 from cluster.api.views import pod_phase
-from tests.scenarios.clusters import run_scenario
+from tests.scenarios.clusters import run_steady
 
 
 def new_job(name="pi", command="true", restart="Never", **spec):
@@ -48,7 +48,7 @@ def test_a_job_completes_and_keeps_its_pods():
         await c.until(lambda: c.said("Completed") == ["Job completed"], "an Event")
         assert len(c.said("SuccessfulCreate")) == 5
 
-    run_scenario(scenario, masters=1)
+    run_steady(scenario, masters=1)
 
 
 def test_a_job_that_fails_too_often():
@@ -61,7 +61,7 @@ def test_a_job_that_fails_too_often():
         assert condition(job, "Failed")["message"] == "Job has reached the specified backoff limit"
         await c.until(lambda: c.said("BackoffLimitExceeded"), "an Event")
 
-    run_scenario(scenario, masters=1)
+    run_steady(scenario, masters=1)
 
 
 def test_an_indexed_job_repeats_the_index_that_failed():
@@ -79,7 +79,7 @@ def test_an_indexed_job_repeats_the_index_that_failed():
         again = [pod for pod in pods_of(c) if pod["spec"]["hostname"] == "pi-1"]
         assert again[-1]["metadata"]["annotations"]["batch.kubernetes.io/job-index-failure-count"] == "1"
 
-    run_scenario(scenario, masters=1)
+    run_steady(scenario, masters=1)
 
 
 def test_a_suspended_job_has_no_pods_and_starts_anew():
@@ -95,7 +95,7 @@ def test_a_suspended_job_has_no_pods_and_starts_anew():
         assert "failed" not in c.get("Job", "pi")["status"]
         assert sorted(c.said("Suspended")) == ["Job suspended"]
 
-    run_scenario(scenario, masters=1)
+    run_steady(scenario, masters=1)
 
 
 def test_a_deleted_job_takes_its_pods_with_it():
@@ -111,7 +111,7 @@ def test_a_deleted_job_takes_its_pods_with_it():
             else:
                 await c.until(lambda: not pods_of(c), "its pods are gone")
 
-    run_scenario(scenario, masters=1)
+    run_steady(scenario, masters=1)
 
 
 def test_an_idle_job_writes_nothing():
@@ -123,4 +123,4 @@ def test_an_idle_job_writes_nothing():
         await asyncio.sleep(60.0)
         assert c.get("Job", "pi")["metadata"]["resourceVersion"] == before
 
-    run_scenario(scenario, masters=1)
+    run_steady(scenario, masters=1)

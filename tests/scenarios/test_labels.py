@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from cluster.api.meta import controller_of, key_of, name_of, uid_of
 from cluster.api.views import pod_ip
-from tests.scenarios.clusters import NGINX, Cluster, run_scenario
+from tests.scenarios.clusters import NGINX, Cluster, run_steady
 
 FREE = {"app": "debug"}
 
@@ -32,7 +32,7 @@ def test_a_pod_whose_labels_no_longer_match_is_released() -> None:
         await c.until(lambda: not c.event_log.kind("Pod", NGINX) and not c.event_log.kind("Deployment"), "all gone")
         assert [name_of(pod) for pod in c.ready_pods(FREE)] == [name]
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_a_pod_whose_labels_match_again_is_adopted() -> None:
@@ -46,7 +46,7 @@ def test_a_pod_whose_labels_match_again_is_adopted() -> None:
         assert all((controller_of(pod) or {})["uid"] == uid_of(owner) for pod in c.pods())
         await c.until(lambda: c.rolled_out() and len(c.addresses()) == 2, "counted right")
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_an_existing_pod_with_matching_labels_is_adopted() -> None:
@@ -68,4 +68,4 @@ def test_an_existing_pod_with_matching_labels_is_adopted() -> None:
         await c.until(lambda: c.settled(NGINX, 3) and owners() == 3 * [uid_of(rs)], "three run, all of the set")
         assert name in c.names()
 
-    run_scenario(scenario)
+    run_steady(scenario)

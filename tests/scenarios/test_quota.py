@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from cluster.api.meta import name_of
 from cluster.api.views import pod_terminal
-from tests.scenarios.clusters import NGINX, Cluster, run_scenario
+from tests.scenarios.clusters import NGINX, Cluster, run_steady
 from tests.scenarios.event_log import Object
 
 
@@ -40,4 +40,4 @@ def test_a_deployment_stays_within_the_quota_and_continues_when_it_is_raised() -
         await c.scale("Deployment", "nginx", 1)
         await c.until(lambda: c.settled(NGINX, 1) and used(c) == "1", "what goes is given back")
 
-    run_scenario(scenario)
+    run_steady(scenario)

@@ -13,7 +13,7 @@ from cluster.apiserver.component import Apiserver
 from cluster.apiserver.rest.handlers import Handlers
 from cluster.apiserver.rest.http_messages import ChannelSession, HttpRequest, HttpResponse, StreamingResponse
 from cluster.topology import members
-from tests.scenarios.clusters import NGINX, Cluster, run_scenario
+from tests.scenarios.clusters import NGINX, Cluster, run_steady
 
 ADMIN = UserInfo("kubernetes-admin", ("system:masters", AUTHENTICATED))
 
@@ -63,7 +63,7 @@ def test_logs_come_from_the_kubelet_that_has_the_pod() -> None:
         running.cancel()
         await asyncio.gather(running, return_exceptions=True)
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 class Talker:
@@ -116,4 +116,4 @@ def test_a_command_is_run_by_the_kubelet_that_has_the_pod() -> None:
         running.cancel()
         await asyncio.gather(running, return_exceptions=True)
 
-    run_scenario(scenario)
+    run_steady(scenario)

@@ -4,7 +4,7 @@ import asyncio
 
 from cluster.api.meta import condition, labels_of, name_of
 from tests.releases.record_workloads import WORKLOADS, workload
-from tests.scenarios.clusters import run_scenario
+from tests.scenarios.clusters import run_steady
 
 
 def test_names_labels_and_conditions_of_what_controllers_make():
@@ -35,4 +35,4 @@ def test_names_labels_and_conditions_of_what_controllers_make():
         await asyncio.sleep(2)
         assert c.get("Deployment", "deployment")["status"]["unavailableReplicas"] == 1
 
-    run_scenario(scenario, masters=1, workers=1)
+    run_steady(scenario, masters=1, workers=1)

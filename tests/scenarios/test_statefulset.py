@@ -9,7 +9,7 @@ import pytest
 
 from cluster.api.meta import deleting, name_of, uid_of
 from cluster.api.views import pod_node, pod_ready
-from tests.scenarios.clusters import Cluster, manifest, run_scenario
+from tests.scenarios.clusters import Cluster, manifest, run_scenario, run_steady
 
 WEB = {"app": "web"}
 
@@ -76,7 +76,7 @@ def test_pods_start_and_are_updated_in_order():
         await c.until(lambda: complete(c, 1) and c.settled(WEB, 1), "one is left")
         assert c.names(WEB) == ["web-0"]
 
-    run_scenario(scenario, masters=1)
+    run_steady(scenario, masters=1)
 
 
 def test_a_lost_node_keeps_its_pods_name():
@@ -94,7 +94,7 @@ def test_a_lost_node_keeps_its_pods_name():
         await c.world.poweron(node)
         await c.until(lambda: complete(c) and set(images(c).values()) == {"nginx:1.28"}, "updated", within=120)
 
-    run_scenario(scenario, masters=1)
+    run_steady(scenario, masters=1)
 
 
 @pytest.mark.costly
@@ -125,4 +125,4 @@ def test_a_huge_set_leaves_the_other_controllers_working_and_can_be_deleted():
         await c.client.delete("StatefulSet", "web", "default")
         await c.until(lambda: c.rolled_out() and not c.pods(WEB), "only the Deployment's pods")
 
-    run_scenario(scenario, masters=1, workers=1)
+    run_steady(scenario, masters=1, workers=1)

@@ -14,7 +14,7 @@ from cluster.apiserver.rest.handlers import Handlers
 from cluster.apiserver.rest.http_messages import ByteTunnel, ChannelSession, HttpRequest, HttpResponse
 from cluster.world.faults import Partition
 from tests.cluster.apiserver.rest.streaming.test_spdy import Peer, data, frames
-from tests.scenarios.clusters import NGINX, Cluster, run_scenario
+from tests.scenarios.clusters import NGINX, Cluster, run_steady
 from tests.scenarios.test_rest import ADMIN, opened, text_of
 
 PODS = "/api/v1/namespaces/default/pods"
@@ -77,7 +77,7 @@ def nginx(scenario: Callable[[Cluster, Handlers, str], Awaitable[None]]) -> None
         async with served(c) as handlers:
             await scenario(c, handlers, c.names()[0])
 
-    run_scenario(with_handlers)
+    run_steady(with_handlers)
 
 
 def test_a_port_is_forwarded_in_channels() -> None:
@@ -216,7 +216,7 @@ def test_logs_with_timestamps_and_since() -> None:
             both = await text_of(handlers, path, sinceSeconds="1", sinceTime=stamp)
             assert "at most one of `sinceTime` or `sinceSeconds` may be specified" in both
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 def test_metrics_come_from_the_kubelets() -> None:

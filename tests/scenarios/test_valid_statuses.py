@@ -6,7 +6,7 @@ import pytest
 
 from cluster.api.meta import generation_of
 from tests.releases.record_workloads import WORKLOADS, workload
-from tests.scenarios.clusters import run_scenario
+from tests.scenarios.clusters import run_steady
 from tests.scenarios.test_job import create, has
 
 
@@ -19,7 +19,7 @@ def test_a_job_can_end_while_it_is_suspended():
         await c.patch("Job", "pi", {"spec": {"backoffLimit": 0}})
         await c.until(lambda: has(c, "Failed"), "it has failed")
 
-    run_scenario(scenario, masters=1, workers=1)
+    run_steady(scenario, masters=1, workers=1)
 
 
 @pytest.mark.parametrize("kind", WORKLOADS)
@@ -33,7 +33,7 @@ def test_a_collision_count_of_zero_is_kept(kind):
         found = await c.client.get(kind, name, "default")
         assert (found["status"].get("observedGeneration"), generation_of(found)) == (2, 2)
 
-    run_scenario(scenario, masters=1, workers=1)
+    run_steady(scenario, masters=1, workers=1)
 
 
 def test_a_pod_is_reported_as_not_ready_while_an_init_container_with_its_own_policy_runs_again():
@@ -53,4 +53,4 @@ def test_a_pod_is_reported_as_not_ready_while_an_init_container_with_its_own_pol
         assert not is_ready()
         await c.until(is_ready, "it is ready again")
 
-    run_scenario(scenario, masters=1, workers=1)
+    run_steady(scenario, masters=1, workers=1)

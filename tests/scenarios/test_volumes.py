@@ -13,7 +13,7 @@ from cluster.errors import StatusError
 from cluster.world.faults import Delay
 from nodes.kubelet.context import KubeletContext
 from nodes.runtime.volume_folders import VolumeFolders
-from tests.scenarios.clusters import manifest, run_scenario
+from tests.scenarios.clusters import manifest, run_steady
 from tests.zoo.objects import config_map
 from tests.zoo.workloads.volumes import CLAIM, VOLUME, claim, mounting, static_volume
 
@@ -38,7 +38,7 @@ def run(tmp_path, monkeypatch):
             await c.event_log.follow(CLAIM, VOLUME, "VolumeAttachment")
             await scenario(c)
 
-        run_scenario(followed, masters=1, workers=2)
+        run_steady(followed, masters=1, workers=2)
 
     return run
 

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.cluster.cli.seat import Seat
-from tests.scenarios.clusters import run_scenario
+from tests.scenarios.clusters import run_steady
 
 
 async def rolled_out(seat, words="3 new pods have been updated"):
@@ -43,7 +43,7 @@ def test_a_rollout_from_status_to_undo(monkeypatch, capsys):
         await c.until(lambda: c.get("StatefulSet", "web")["status"]["observedGeneration"] == 6, "seen")
         assert "only available for RollingUpdate" in (await seat.run("rollout", "status", "sts/web")).error
 
-    run_scenario(scenario)
+    run_steady(scenario)
 
 
 @pytest.mark.parametrize("words", [("history", "ds/log-agent"), ("history", "ds/log-agent", "--revision", "1")])
@@ -53,4 +53,4 @@ def test_daemonsets_have_a_history_too(monkeypatch, capsys, words):
         await c.until(lambda: len(c.pods({"app": "log-agent"})) == 3, "one on each node")
         assert "1" in await Seat(c.client, monkeypatch, capsys).good("rollout", *words, "-n", "kube-system")
 
-    run_scenario(scenario)
+    run_steady(scenario)
