@@ -13,6 +13,7 @@ from cluster.world.faults import Delay, Duplicate, Loss, Partition, Reorder
 from cluster.world.sim import SimWorld
 from tests.scenarios.clusters import Cluster, manifest
 
+SPEC = ClusterSpec(profile="fast", timing=PROFILES["fast"], runtime="simulated")
 MACHINES = ("master-0", "master-1", "master-2", "worker-0", "worker-1", "worker-2")
 
 
@@ -52,9 +53,8 @@ async def play(c: Cluster, seed: int) -> None:
 
 
 def main(seed: int, what: str) -> None:
-    spec = ClusterSpec(profile="fast", timing=PROFILES["fast"], runtime="simulated")
     with SimWorld(seed) as world:
-        world.run(play(Cluster(world, spec), seed))
+        world.run(play(Cluster(world, SPEC), seed))
         if what == "digest":
             print(world.digest(), len(world.network.records), f"{world.time():.9f}")
         else:

@@ -5,11 +5,14 @@ from __future__ import annotations
 import os
 import subprocess  # noqa: TID251  # another interpreter is another process
 import sys
-from functools import cache
 from itertools import zip_longest
 from pathlib import Path
 
 import pytest
+
+from cluster.world.sim import SimWorld
+from tests.scenarios.clusters import Cluster
+from tests.sim.faulty_cluster import SPEC
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -24,7 +27,6 @@ def start(seed: int, what: str, hash_seed: str) -> subprocess.Popen[str]:
     return subprocess.Popen(command, cwd=ROOT, env=environment, text=True, stdout=subprocess.PIPE)
 
 
-@cache
 def both(seed: int, what: str) -> list[str]:
     """The output of two interpreters that run at the same time."""
     running = [start(seed, what, hash_seed) for hash_seed in ("1", "20241")]
@@ -50,5 +52,11 @@ def test_two_interpreters_write_the_same_journal(seed: int) -> None:
 
 
 def test_another_seed_gives_another_journal() -> None:
-    other = start(1, "digest", "20241").communicate()[0]
-    assert both(0, "digest")[1].split()[0] != other.split()[0]
+    """The journals differ from the boot on, before the seed has chosen any fault."""
+
+    def after_boot(seed: int) -> str:
+        with SimWorld(seed) as world:
+            world.run(Cluster(world, SPEC).boot())
+            return world.digest()
+
+    assert after_boot(0) == after_boot(0) != after_boot(1)
