@@ -16,7 +16,7 @@ from hypothesis import HealthCheck, settings
 
 from tests import examples, lanes
 
-pytest_plugins = ["tests.skips", "tests.proc.accounts"]
+pytest_plugins = ["tests.accounts", "tests.skips"]
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -28,7 +28,7 @@ CLUSTER = "cluster.world.proc"
 
 
 def server():
-    """Returns the socket for requests to the server of this process and its present account (`accounts.py`)."""
+    """Returns the socket for requests to the server of this process and its present account (tests/accounts.py)."""
     return _server(os.geteuid())
 
 

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from tests import accounts
 from tests.lanes import ROOT
-from tests.proc import accounts
 from tests.proc.harness import Command
 
 pytestmark = pytest.mark.proc

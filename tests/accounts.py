@@ -8,7 +8,7 @@ saved user ID, to change back; a program that it starts does not inherit that. T
 import ctypes
 import os
 import shutil
-import subprocess
+import subprocess  # noqa: TID251  # for the second account
 import sys
 import tempfile
 from contextlib import contextmanager, suppress
@@ -140,7 +140,7 @@ def other_account(tmp_path):
     That account may enter and list `tmp_path`, as it could a project on a shared computer."""
     if os.getresuid()[2] != 0:
         pytest.skip("only root can run a command as a second account")
-    assert os.getuid() == OWNER, "add this file to ORDINARY in tests/proc/accounts.py"
+    assert os.getuid() == OWNER, "add this file to ORDINARY in tests/accounts.py"
     tmp_path.chmod(0o755)
 
     def become_other():
