@@ -19,6 +19,7 @@ import pytest
 from tests import lanes
 
 RECORDS = lanes.ROOT / "build/durations"
+RECORD = pytest.StashKey[int]()
 HEAD = (
     "# CPU seconds, wall seconds, lane and file. `make durations` writes this, to order tests and for `make quick`.\n"
 )
@@ -46,24 +47,20 @@ def cpu_seconds():
     return struct.unpack("Q", os.read(fd, 8))[0] / 1e9
 
 
-def record_of(config):
-    return RECORDS / f"{config.getoption('--lane')}.txt"
-
-
 @contextmanager
 def recorded(config, name):
     cpu, wall = cpu_seconds(), time.monotonic()
     yield
-    with record_of(config).open("a") as record:
-        record.write(f"{cpu_seconds() - cpu:.3f} {time.monotonic() - wall:.3f} {name}\n")
+    os.write(config.stash[RECORD], f"{cpu_seconds() - cpu:.3f} {time.monotonic() - wall:.3f} {name}\n".encode())
 
 
 def pytest_configure(config):
-    if not config.getoption("--lane"):
+    if not (lane := config.getoption("--lane")):
         raise pytest.UsageError("Durations are recorded by lane; add --lane NAME.")
-    if not hasattr(config, "workerinput"):
-        RECORDS.mkdir(parents=True, exist_ok=True)
-        record_of(config).write_text("")
+    RECORDS.mkdir(parents=True, exist_ok=True)
+    anew = 0 if hasattr(config, "workerinput") else os.O_TRUNC
+    # It is opened only once, because some files of tests run under an account that could not open it.
+    config.stash[RECORD] = os.open(RECORDS / f"{lane}.txt", os.O_WRONLY | os.O_CREAT | os.O_APPEND | anew, 0o666)
 
 
 @pytest.hookimpl(wrapper=True)

@@ -88,6 +88,14 @@ def test_daemon():
     os.waitpid(child, 0)
     os.close(held)
     os.read(ended, 1)
+@pytest.fixture(scope="module", autouse=True)
+def ordinary_account():
+    user = os.geteuid()
+    os.seteuid(user or 60_001)
+    yield
+    os.seteuid(user)
+def test_another():
+    pass
 """
 
 
