@@ -35,9 +35,10 @@ SINCE = (
     (r"^(exec|cp|run -i|run -it) ", 30, "before: SPDY"),
     (r"^auth whoami", 28, "before: an alpha of SelfSubjectReview"),
     (r"^explain", 27, "before: it needs all schemas in OpenAPI v2"),
-    (r"^events ", 26, ""),
+    (r"^events |^api-resources --categories", 26, ""),
     (r"--validate=(warn|ignore)", 25, ""),
-    (r"--subresource", 24, ""),
+    (r"--subresource|^create token", 24, ""),
+    (r"^describe job (sums|parts)", 23, "before: no ready pods or completed indexes"),
     (r"--for=jsonpath", 23, ""),
     (r"--for=delete", 22, "before: an error when it is gone already"),
     (r"^get cm more -o jsonpath", 26, "before: fields applied on the client stayed owned by that"),
@@ -59,6 +60,7 @@ STORY_SINCE = {
     "cronjobs": 25,
     "sets": 25,
     "budgets": 25,
+    "walk-through-jobs": 25,
 }
 """Before, kubectl validated by itself; before 1.25 it made CronJobs, budgets and autoscalers in beta versions."""
 
@@ -77,18 +79,22 @@ def kubectl(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Kubectl]:
         assert not errors, "\n".join(errors)  # such as why a process ended in the middle of the rows
 
 
-@pytest.mark.parametrize("story", STORIES)
-def test_every_command_shows_what_it_must(kubectl: Kubectl, story: str) -> None:
-    """Each story has a namespace of its own, named after it."""
-    inside = kubectl.inside(story)
-    minor = minor_of(inside.path)
+def play(kubectl: Kubectl, story: str, rows: tuple[Row, ...]) -> None:
+    """Checks the rows that this kubectl can run, in a namespace that is named after the story."""
+    minor = minor_of(kubectl.path)
     if minor < STORY_SINCE.get(story, 0):
         pytest.skip(f"kubectl 1.{minor} has nothing of {story}")
-    for each in STORIES[story]:
+    inside = kubectl.inside(story)
+    for each in rows:
         if minor >= since(each):
             inside.check(each)
-    if left_out := [each.command for each in STORIES[story] if minor < since(each)]:
+    if left_out := [each.command for each in rows if minor < since(each)]:
         pytest.skip(f"the other rows have passed, but kubectl 1.{minor} is too old for: {'; '.join(left_out)}")
+
+
+@pytest.mark.parametrize("story", STORIES)
+def test_every_command_shows_what_it_must(kubectl: Kubectl, story: str) -> None:
+    play(kubectl, story, STORIES[story])
 
 
 def test_a_kustomization(kubectl: Kubectl) -> None:
@@ -111,11 +117,9 @@ def test_the_walk_throughs_of_the_documentation(kubectl: Kubectl, name: str, row
     commands = iter(each.command for each in rows)
     assert len(shown) > 5
     assert all(command in commands for command in shown), "each must be one of the rows, in this order"
-    inside = kubectl.inside(f"walk-through-{name}")
-    if not (inside.folder / "scenarios").exists():
-        (inside.folder / "scenarios").symlink_to(ROOT / "scenarios")
-    for each in rows:
-        inside.check(each)
+    if not (kubectl.folder / "scenarios").exists():
+        (kubectl.folder / "scenarios").symlink_to(ROOT / "scenarios")
+    play(kubectl, f"walk-through-{name}", rows)
 
 
 def test_a_watch_shows_every_change_and_nothing_else(kubectl: Kubectl) -> None:
