@@ -6,7 +6,7 @@ import pytest
 
 from cluster.cli.main import main
 from nodes.runtime.dns_hint import HINT, DnsHint
-from tests.kubectl.kubectl import cluster
+from tests.kubectl.kubectl import cluster, minor_of
 from tests.kubectl.row import row, until
 
 pytestmark = pytest.mark.proc
@@ -45,6 +45,8 @@ def test_a_name_that_is_not_found_comes_with_a_hint(kubectl):
     kubectl.check(row(f"run job --image=busybox --restart=Never -- {UNRESOLVED}"))
     kubectl.check(until("get pod job -o yaml", "finds no Service by name"))
     kubectl.check(until("get pod client", "Running"))
+    if minor_of(kubectl.path) < 30:
+        pytest.skip("the other rows have passed, but exec needs kubectl 1.30")
     kubectl.check(row(f"exec client -- {UNRESOLVED}", "not known\nnote: .* up --dns", status=1))
 
 
