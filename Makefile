@@ -7,7 +7,7 @@ BIN := $(VENV)/bin
 SEEDS ?= 200
 SEED ?= 0
 JOBS ?= $(shell n=$$(nproc); echo $$((n < 8 ? n : 8)))
-CORES = $(if $(shell $(BIN)/python -m cluster.compiled.build --list),compiled,plain)
+CORES = $(if $(shell $(BIN)/python -m cluster._base.compiled.build --list),compiled,plain)
 PIP := $(BIN)/python -m pip install --disable-pip-version-check
 PYTEST := $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 10
 # Each lane leaves what its tests cost in build/durations. `make soak` has other options here.
@@ -61,10 +61,10 @@ durations: $(VENV)/.installed
 	$(BIN)/python -m tests.record_durations
 
 cores: $(VENV)/.installed
-	$(BIN)/python -m cluster.compiled.build
+	$(BIN)/python -m cluster._base.compiled.build
 
 core-types: $(VENV)/.installed
-	$(BIN)/python -m cluster.compiled.build --check
+	$(BIN)/python -m cluster._base.compiled.build --check
 
 # Fills mypy's cache ahead of `make check`, which reports what mypy finds.
 mypy-cache: $(VENV)/.installed
@@ -114,4 +114,4 @@ $(VENV)/.installed: $(VENV)/.product
 	@touch $@
 
 clean:
-	rm -rf $(VENV) .pytest_cache .mypy_cache .ruff_cache .hypothesis cluster/compiled/lib build *.egg-info
+	rm -rf $(VENV) .pytest_cache .mypy_cache .ruff_cache .hypothesis cluster/_base/compiled/lib build *.egg-info

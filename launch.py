@@ -1,4 +1,4 @@
-"""The program `capstan`. Its commands are in `cluster/cli/`, a file for each group."""
+"""The program `capstan`. Its commands are in `cluster/_entrances/cli/`, a file for each group."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ def main() -> None:
     root = os.path.dirname(os.path.realpath(__file__))
     if root not in sys.path:  # the script of an editable installation: `bench` and `zoo` need the rest of the checkout
         sys.path.append(root)
-    from cluster import compiled
-    from cluster.program import _split_folder
+    from cluster._base import compiled
+    from cluster._base.program import _split_folder
 
     if warning := compiled.unmet_wish():
         print(f"warning: {warning}", file=sys.stderr)
@@ -29,12 +29,12 @@ def main() -> None:
         if compiled.in_use():
             _restart()
     compiled.select(compiled.COMPILED)
-    from cluster.world.proc.supervisor.prefork import PreforkProcess, prefork_pool
+    from cluster._world.proc.supervisor.prefork import PreforkProcess, prefork_pool
 
     if command in (["up"], ["tour"]) or words[:2] == ["federation", "up"]:
         # It imports what the cluster's processes need, while this process imports what the command needs.
-        prefork_pool.append(PreforkProcess("cluster.topology:MODULES"))
-    from cluster.cli.main import main as run
+        prefork_pool.append(PreforkProcess("cluster._kubernetes.topology:MODULES"))
+    from cluster._entrances.cli.main import main as run
 
     try:
         status = run(sys.argv[1:])

@@ -3,6 +3,6 @@
 A bench module has `async def run(options: Options) -> list[Row]` or a plain `def`. Timings never decide a test.
 """
 
-from cluster._moved import install
+from cluster._legacy.finder import install
 
-install()
+install(__name__)

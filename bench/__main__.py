@@ -7,10 +7,10 @@ import time
 
 import click
 
-from bench import _table
+from bench._harness import table as _table
 from bench.boot import LAUNCH
 from bench.rows import Row
-from cluster.errors import UsageError
+from cluster._base.errors import UsageError
 
 
 @click.command()

@@ -1,6 +1,6 @@
 """What one apiserver with its store of three does over HTTPS, on 32 connections that stay open.
 
-The part `kubernetes` compares a whole control plane with Kubernetes' own (`_api_comparison.py`).
+The part `kubernetes` compares a whole control plane with Kubernetes' own (`api_comparison.py`).
 """
 
 from __future__ import annotations
@@ -16,11 +16,11 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-from bench._api_comparison import compare
+from bench._harness.api_comparison import compare
 from bench.api_server import ApiServer
 from bench.processes import cpu, memory, on_disk
 from bench.rows import Options, Row, row
-from cluster.errors import UsageError
+from cluster._base.errors import UsageError
 
 ROOT = Path(__file__).absolute().parents[1]
 CONNECTIONS = 32

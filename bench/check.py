@@ -11,13 +11,13 @@ from random import Random
 from typing import Any
 
 from bench.rows import Options, Row, missing, row
-from cluster.checkers.linearizability.check import Budget, check_history
-from cluster.checkers.registry import ManualCheckRequest, evaluate
-from cluster.errors import UsageError
-from cluster.history.formats import WRITABLE, dump, load
-from cluster.history.jepsen import from_log
-from cluster.history.record import Kind, Operation
-from cluster.history.run import Meta, Run
+from cluster._base.errors import UsageError
+from cluster._experiments.checkers.linearizability.check import Budget, check_history
+from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
+from cluster._experiments.history.formats import WRITABLE, dump, load
+from cluster._experiments.history.jepsen import from_log
+from cluster._experiments.history.record import Kind, Operation
+from cluster._experiments.history.run import Meta, Run
 
 RECORDED = "CAPSTAN_ETCD_HISTORIES"
 """Environment: the folder with Jepsen's logs against etcd and their verdicts.txt; they are not part of this project."""

@@ -18,21 +18,21 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from bench._redis_image import write_archive
+from bench._harness.redis_image import write_archive
 from bench.boot import LAUNCH, NAME, launch
 from bench.rows import Options, Row, against, missing, number, row
-from cluster._admin.session import Session, folder
-from cluster.addresses import machine_ip
-from cluster.api import views
-from cluster.errors import UsageError
-from cluster.images._load import load
-from cluster.images.registry import REGISTRY, Registry
-from cluster.world.interface import eventually
-from cluster.world.proc._sandbox import support
-from cluster.world.proc.layout import Layout
-from nodes.kubelet.runtime import Container, ContainerKey, ContainerSpec
-from nodes.runtime._container_runtime import ContainerRuntime
-from nodes.runtime.image_pull import ImageSource
+from cluster._base.addresses import machine_ip
+from cluster._base.errors import UsageError
+from cluster._containers.images.load import load
+from cluster._containers.images.registry import REGISTRY, Registry
+from cluster._entrances.admin.session import Session, folder
+from cluster._kubernetes.api import views
+from cluster._world.interface import eventually
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.sandbox import support
+from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec
+from nodes._runtime.container_runtime import ContainerRuntime
+from nodes._runtime.image_pull import ImageSource
 
 _PARTS = ("start", "pods", "redis")
 _IMAGE = "capstan-bench:containers"

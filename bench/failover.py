@@ -8,10 +8,10 @@ import time
 from bench.boot import NAME, launch
 from bench.first_write import first_write
 from bench.rows import Options, Row, row
-from cluster._admin.session import Session
-from cluster.errors import StatusError
-from cluster.experiments.cap.experiment import find_leader
-from cluster.topology import members
+from cluster._base.errors import StatusError
+from cluster._entrances.admin.session import Session
+from cluster._experiments.execution.cap.experiment import find_leader
+from cluster._kubernetes.topology import members
 from store.client.client import StoreClient
 
 

@@ -12,9 +12,9 @@ from contextlib import suppress
 import capstan
 from bench.boot import LAUNCH, memory
 from bench.rows import Options, Row, row
-from cluster.api.meta import Object, condition
-from cluster.errors import UsageError
-from cluster.world.proc.supervisor.os_process import descendants
+from cluster._base.errors import UsageError
+from cluster._kubernetes.api.meta import Object, condition
+from cluster._world.proc.supervisor.os_process import descendants
 
 NAME = "bench-hub"
 MEMBERS = ("bench-east", "bench-west", "bench-north")

@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
 from bench.store_loaders import LoadError
-from cluster.errors import StatusError
+from cluster._base.errors import StatusError
 
 EVERY = 0.01
 WITHIN = 20.0

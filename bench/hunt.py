@@ -18,8 +18,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from bench.rows import Options, Row, against, row
-from cluster import compiled
-from cluster.errors import UsageError
+from cluster._base import compiled
+from cluster._base.errors import UsageError
 
 SYSTEMS = ("store", "cluster", "federation")
 KEPT_OUT, TUNING = "kept-out", "tuning"

@@ -7,9 +7,9 @@ import time
 
 from bench.boot import NAME, launch
 from bench.rows import Options, Row, row
-from cluster._admin.session import Session, folder
-from cluster.world.faults import Partition
-from cluster.world.journal import DELIVER, read
+from cluster._entrances.admin.session import Session, folder
+from cluster._world.faults import Partition
+from cluster._world.journal import DELIVER, read
 
 
 async def _measure(rounds: int) -> tuple[list[float], list[float], list[tuple[float, float]]]:

@@ -23,13 +23,13 @@ from bench import sim
 from bench.boot import NAME, launch, memory
 from bench.processes import cpu
 from bench.rows import Options, Row, row
-from cluster._admin.session import Session
-from cluster.api import meta, views
-from cluster.checkers.failover_timeline import FailoverTimeline, last_renewal
-from cluster.client.client import Client
-from cluster.client.informer import InformerSet
-from cluster.errors import StatusError, UsageError
-from cluster.report.failover_clocks import compare_to_prediction
+from cluster._base.errors import StatusError, UsageError
+from cluster._entrances.admin.session import Session
+from cluster._experiments.checkers.failover_timeline import FailoverTimeline, last_renewal
+from cluster._experiments.report.failover_clocks import compare_to_prediction
+from cluster._kubernetes.api import meta, views
+from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.client.informer import InformerSet
 
 SMALL, SMALL_PODS = "3x3", 300
 """The cluster of a plain `up`, but for its simulated containers; only its pods are measured."""

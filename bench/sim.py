@@ -16,16 +16,16 @@ from dataclasses import dataclass
 from bench.rows import Options, Row, missing, row
 from bench.sim_cores import play_on_both
 from bench.sim_memory import peak_of
-from cluster import compiled
-from cluster.campaign import scenario_job
-from cluster.campaign.job import Task, TaskResult
-from cluster.campaign.pool import WorkerPool
-from cluster.campaign.worker import settle
-from cluster.config import PROFILES, ClusterSpec
-from cluster.experiments.cluster_setup import connect_client, start_cluster_hosts, wait_nodes_ready
-from cluster.experiments.register import Plan, run_register
-from cluster.topology import workers
-from cluster.world.sim import SimWorld
+from cluster._base import compiled
+from cluster._base.config import PROFILES, ClusterSpec
+from cluster._experiments.campaign import scenario_job
+from cluster._experiments.campaign.job import Task, TaskResult
+from cluster._experiments.campaign.pool import WorkerPool
+from cluster._experiments.campaign.worker import settle
+from cluster._experiments.execution.cluster_setup import connect_client, start_cluster_hosts, wait_nodes_ready
+from cluster._experiments.execution.register import Plan, run_register
+from cluster._kubernetes.topology import workers
+from cluster._world.sim import SimWorld
 
 VIRTUAL = 300.0
 """Seconds that the whole cluster runs after its nodes are Ready."""

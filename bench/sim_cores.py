@@ -10,10 +10,10 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from cluster import compiled
-from cluster.campaign.worker import settle
-from cluster.experiments.register import Plan, run_register
-from cluster.world.sim import SimWorld
+from cluster._base import compiled
+from cluster._experiments.campaign.worker import settle
+from cluster._experiments.execution.register import Plan, run_register
+from cluster._world.sim import SimWorld
 
 
 class Played(NamedTuple):

@@ -9,8 +9,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from cluster import compiled
-from cluster.errors import UsageError
+from cluster._base import compiled
+from cluster._base.errors import UsageError
 
 ROUND = 100
 """Virtual seconds in which each fault occurs once."""

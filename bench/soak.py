@@ -18,10 +18,10 @@ from bench.samples import quarters
 from bench.store_cluster import MEMBERS, OwnCluster, statuses
 from bench.store_load import runner
 from bench.store_workload import VALUE, key
-from cluster._admin.session import STATE
-from cluster.errors import StatusError
-from cluster.quantiles import percentile
-from cluster.world.proc.layout import Layout
+from cluster._base.errors import StatusError
+from cluster._base.quantiles import percentile
+from cluster._entrances.admin.session import STATE
+from cluster._world.proc.layout import Layout
 
 MINUTES = 60.0
 RATE = 100.0

@@ -22,9 +22,9 @@ from bench.store_cluster import SUBNET, OwnCluster
 from bench.store_loaders import System
 from bench.store_results import ETCD, TOOL, Results, rate, rows_of
 from bench.store_workload import KINDS
-from cluster._admin.session import STATE
-from cluster._state_folder import BENCH_STORE, make_output_folder
-from cluster.errors import StatusError, UsageError
+from cluster._base.errors import StatusError, UsageError
+from cluster._base.state_folder import BENCH_STORE, make_output_folder
+from cluster._entrances.admin.session import STATE
 from store.engines import ENGINES
 
 CLIENTS = (1, 16, 64, 256)

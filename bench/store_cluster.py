@@ -11,12 +11,12 @@ from typing import Any
 from bench.first_write import first_write
 from bench.samples import Cell, Sample
 from bench.store_loaders import LoadError, Loaders
-from cluster.config import PROFILES, Timing
-from cluster.errors import StatusError
-from cluster.rpc import Rpc
-from cluster.world.interface import Spec
-from cluster.world.proc.launch import down, launch
-from cluster.world.proc.world import ProcWorld
+from cluster._base.config import PROFILES, Timing
+from cluster._base.errors import StatusError
+from cluster._world.interface import Spec
+from cluster._world.proc.launch import down, launch
+from cluster._world.proc.world import ProcWorld
+from cluster._world.rpc import Rpc
 from store.client.client import MemberStatus
 from store.engines import Store, engine
 

@@ -27,16 +27,16 @@ from bench.boot import LAUNCH, NAME, launch
 from bench.processes import cpu
 from bench.rows import Options, Row, against, missing, number, row
 from bench.traffic_load import MESSAGE, PORT
-from cluster._admin.session import Session, folder
-from cluster.addresses import machine_ip
-from cluster.api import views
-from cluster.quantiles import quantile
-from cluster.world.faults import Partition, to_data
-from cluster.world.interface import eventually
-from cluster.world.proc.layout import Layout
-from cluster.world.proc.network import seccomp
-from cluster.world.proc.supervisor.control_protocol import call_blocking
-from cluster.world.proc.supervisor.os_process import many_files
+from cluster._base.addresses import machine_ip
+from cluster._base.quantiles import quantile
+from cluster._entrances.admin.session import Session, folder
+from cluster._kubernetes.api import views
+from cluster._world.faults import Partition, to_data
+from cluster._world.interface import eventually
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.network import seccomp
+from cluster._world.proc.supervisor.control_protocol import call_blocking
+from cluster._world.proc.supervisor.os_process import many_files
 
 CONNECTIONS = 32
 HELD = 1000

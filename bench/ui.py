@@ -21,14 +21,14 @@ from bench.boot import LAUNCH
 from bench.browser import Browser, find_chromium
 from bench.processes import cpu
 from bench.rows import Options, Row, missing, row
-from cluster._admin.session import folder
-from cluster.errors import UsageError
-from cluster.quantiles import quantile
-from cluster.ui.history import SECONDS, History, embedded
-from cluster.ui.picture import Picture
-from cluster.world.proc.layout import Layout
-from cluster.world.proc.supervisor.control_protocol import call_blocking
-from cluster.world.proc.supervisor.os_process import descendants
+from cluster._base.errors import UsageError
+from cluster._base.quantiles import quantile
+from cluster._entrances.admin.session import folder
+from cluster._entrances.ui.history import SECONDS, History, embedded
+from cluster._entrances.ui.picture import Picture
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.supervisor.control_protocol import call_blocking
+from cluster._world.proc.supervisor.os_process import descendants
 
 NAME = "bench-ui"
 PARTS = ("speed", "idle", "large", "history")

@@ -14,9 +14,9 @@ from typing import Any
 from bench.boot import NAME, launch, memory
 from bench.processes import cpu
 from bench.rows import Options, Row, missing, row
-from cluster._admin.session import Session
-from cluster.client.client import Client
-from cluster.errors import StatusError, UsageError
+from cluster._base.errors import StatusError, UsageError
+from cluster._entrances.admin.session import Session
+from cluster._kubernetes.client.client import Client
 
 SET_PODS = 100
 JOB_PODS = 500

@@ -15,14 +15,14 @@ from typing import TYPE_CHECKING
 from capstan._exports import load as _load
 
 if TYPE_CHECKING:
-    from cluster._admin.blocking import Cluster, Fault
-    from cluster._admin.federation.blocking import Federation
-    from cluster._admin.federation.handle import AsyncFederation
-    from cluster._admin.federation.status import MemberStatus
-    from cluster._admin.handle import AsyncCluster, AsyncFault
-    from cluster._admin.results import Result, Status
-    from cluster._admin.runs import run
-    from cluster.errors import StatusError, UsageError
+    from cluster._base.errors import StatusError, UsageError
+    from cluster._entrances.admin.blocking import Cluster, Fault
+    from cluster._entrances.admin.federation.blocking import Federation
+    from cluster._entrances.admin.federation.handle import AsyncFederation
+    from cluster._entrances.admin.federation.status import MemberStatus
+    from cluster._entrances.admin.handle import AsyncCluster, AsyncFault
+    from cluster._entrances.admin.results import Result, Status
+    from cluster._entrances.admin.runs import run
 
     __version__: str
 

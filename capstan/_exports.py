@@ -8,18 +8,18 @@ import sys
 from pathlib import Path
 
 PLACES = {
-    "AsyncCluster": "cluster._admin.handle",
-    "AsyncFault": "cluster._admin.handle",
-    "AsyncFederation": "cluster._admin.federation.handle",
-    "Cluster": "cluster._admin.blocking",
-    "Fault": "cluster._admin.blocking",
-    "Federation": "cluster._admin.federation.blocking",
-    "MemberStatus": "cluster._admin.federation.status",
-    "Result": "cluster._admin.results",
-    "Status": "cluster._admin.results",
-    "StatusError": "cluster.errors",
-    "UsageError": "cluster.errors",
-    "run": "cluster._admin.runs",
+    "AsyncCluster": "cluster._entrances.admin.handle",
+    "AsyncFault": "cluster._entrances.admin.handle",
+    "AsyncFederation": "cluster._entrances.admin.federation.handle",
+    "Cluster": "cluster._entrances.admin.blocking",
+    "Fault": "cluster._entrances.admin.blocking",
+    "Federation": "cluster._entrances.admin.federation.blocking",
+    "MemberStatus": "cluster._entrances.admin.federation.status",
+    "Result": "cluster._entrances.admin.results",
+    "Status": "cluster._entrances.admin.results",
+    "StatusError": "cluster._base.errors",
+    "UsageError": "cluster._base.errors",
+    "run": "cluster._entrances.admin.runs",
 }
 OURS = ("cluster", "store", "nodes")
 

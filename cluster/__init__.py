@@ -1,29 +1,25 @@
 """Kubernetes' control plane, the worlds that it runs in, and experiments with it.
 
-From lower to higher layers. No layer imports a higher one (tests/test_architecture.py):
+The code lies in private wings, and each wing's `__init__.py` has a map of it:
 
-    compiled                                        builds and finds extension modules
-    errors, config, addresses, units, wire          foundations, with world/{host,faults,journal,interface}
-    documents, images, pki                          YAML and JSON; container images; certificates and keys
-    world/sim, world/proc                           run hosts in a simulator or as processes
-    stream, rpc                                     requests and streams over the bus
-    api                                             the kinds of Kubernetes objects
-    client                                          API client, informers, leader election
-    apiserver, balancer, controllers, scheduler     components, connected by the bus only
-    addons, topology                                the objects of add-ons; the hosts of a cluster and their machines
-    history, checkers, report                       record, check and show a run
-    scenario, experiments, campaign, failures       break a cluster on purpose, once or often
-    labs, maelstrom                                 the course's grader; nodes in any language
-    _admin                                          a running cluster as one object, public as `capstan.Cluster`
-    gym, ui, testing                                incidents to practise; the live page; the pytest fixture
-    cli                                             the command line
-    _moved, _legacy                                 the names of earlier releases
+    _base           what every part may use: errors, configuration, units, documents, stored files
+    _world          what a component runs on: hosts, the bus and faults, in the simulator or as processes
+    _kubernetes     the control plane: the API's kinds, the apiserver, the controllers and the scheduler
+    _containers     images, and what a simulated container does
+    _experiments    scenarios, their runs, checks and reports, and the search for violations
+    _course         the labs' grader, and nodes in any language
+    _entrances      the library behind `capstan`, the command line, the live page and the gym
+    _legacy         the paths and names of earlier releases
 
-docs/architecture.md shows how one `create pod` passes through them.
+Below a wing, files and names are plain, and an underscore means private to a module or a class. New code goes into a
+wing. The folders `controllers`, `labs` and `testing` hold only the public modules that labs and users' tests import.
+
+docs/architecture.md shows how a request and a fault pass through the wings, and tests/test_architecture.py says which
+part may import which.
 """
 
-from cluster import compiled
-from cluster._moved import install
+from cluster._base import compiled
+from cluster._legacy.finder import install
 
-install()
+install(__name__)
 compiled.select(compiled.PLAIN)

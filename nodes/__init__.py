@@ -1,5 +1,15 @@
-"""What runs on every worker: the kubelet with its container runtimes, the proxy, and the addresses of pods."""
+"""What runs beside the control plane: on the workers, between their pods, and in the pretend cloud.
 
-from cluster._moved import install
+    _kubelet    runs the pods that are bound to its node, and reports their status
+    _runtime    the kubelet's runtimes, which start containers, and the programs of the built-in images
+    _proxy      kube-proxy, which makes forwarding rules from Services
+    _network    the addresses of pods, and the data path that carries their connections
+    _addons     the programs in the pods of add-ons: cluster DNS and the ingress controller
+    _cloud      the pretend cloud with its load balancers
 
-install()
+These wings are private, like those of `cluster`. The folder `proxy` holds only the public module that a lab imports.
+"""
+
+from cluster._legacy.finder import install
+
+install(__name__)

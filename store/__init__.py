@@ -1,9 +1,9 @@
 """The store: a replicated key space with etcd's semantics, on raft.
 
 The way of a write. The client's router sends it to the leader; the requests that a host makes in one turn of its event
-loop travel as one message (cluster/rpc_batching.py). The leader's KVService checks each of them, and the member makes
-one log entry of all that have arrived in a turn and proposes it to its raft node. What the node then wants done happens
-in this order, which makes it safe:
+loop travel as one message (cluster/_world/rpc_batching.py). The leader's KVService checks each of them, and the member
+makes one log entry of all that have arrived in a turn and proposes it to its raft node. What the node then wants done
+happens in this order, which makes it safe:
 
     store chunks of a snapshot; send messages that promise nothing new (a leader's Appends);
     append hard state and entries to the write-ahead log, as one record;
@@ -27,6 +27,6 @@ the entry, and a restart loads the newest snapshot and the log after it.
 Keys and values are bytes; nothing here knows Kubernetes.
 """
 
-from cluster._moved import install
+from cluster._legacy.finder import install
 
-install()
+install(__name__)

@@ -16,10 +16,10 @@ from math import inf
 
 from mypy_extensions import mypyc_attr
 
-from cluster.errors import InvariantViolation, StatusError
-from cluster.rpc import Rpc
-from cluster.wire import pack, unpack
-from cluster.world.host import Envelope, Host
+from cluster._base.errors import InvariantViolation, StatusError
+from cluster._world.host import Envelope, Host
+from cluster._world.rpc import Rpc
+from cluster._world.wire import pack, unpack
 from store import codec
 from store.config import Config
 from store.duties import DUTIES, Duties

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from cluster.errors import HaltError
-from cluster.wire import unpack
-from cluster.world.host import Disk
+from cluster._base.errors import HaltError
+from cluster._world.host import Disk
+from cluster._world.wire import unpack
 from store.config import Config
 from store.raft import confchange
 from store.raft.messages import CONFIGURATION, NORMAL, Configuration, SnapshotMeta

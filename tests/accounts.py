@@ -21,7 +21,7 @@ import pytest
 from tests.lanes import ROOT
 
 ORDINARY = (
-    "tests/cluster/images/test_*.py",
+    "tests/cluster/containers/images/test_*.py",
     "tests/cluster/world/test_leftovers.py",
     "tests/cluster/world/test_wipe.py",
     "tests/kubectl/test_images.py",
@@ -97,8 +97,8 @@ def _as_owner():
 
 
 def _after_change_of_user():
-    from cluster.world.proc._sandbox import support
-    from cluster.world.proc.network import seccomp
+    from cluster._world.proc.network import seccomp
+    from cluster._world.proc.sandbox import support
 
     # The kernel has given /proc/self to root, and a fork of this process could not write its own uid_map.
     ctypes.CDLL(None).prctl(_PR_SET_DUMPABLE, ctypes.c_ulong(1))
@@ -118,7 +118,7 @@ def _open_the_way():
     closed = sorted({each.resolve() for each in way if each.is_dir() and not each.stat().st_mode & 0o001})
     if not closed:
         return
-    from cluster.world.proc._sandbox import kernel
+    from cluster._world.proc.sandbox import kernel
 
     kernel.unshare(kernel.NEW_MOUNTS)
     kernel.make_mounts_private()

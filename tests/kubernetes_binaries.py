@@ -2,7 +2,7 @@
 
 import pytest
 
-from bench.peers._kubernetes import missing
+from bench._harness.kubernetes import missing
 
 
 def require_kubernetes(*programs):

@@ -8,7 +8,7 @@ DURATIONS = ROOT / "tests/durations.txt"
 LANES = ("check", "plain", "pure", "proc")
 
 CHECK = ("tests/test_architecture.py",)
-PLAIN = ("tests/cluster/labs/", "tests/store/bugs/", "tests/store/raft/test_bugs.py", "tests/test_moved.py")
+PLAIN = ("tests/cluster/course/labs/", "tests/store/bugs/", "tests/store/raft/test_bugs.py", "tests/test_moved.py")
 """These patch or extend the cores, like single tests that are marked `plain`."""
 CORE = (
     "tests/store/test_",
@@ -18,8 +18,8 @@ CORE = (
     "tests/sim/test_drift",
     "tests/sim/test_killed",
     "tests/sim/test_world",
-    "tests/cluster/test_rpc",
-    "tests/cluster/test_wire",
+    "tests/cluster/world/test_rpc",
+    "tests/cluster/world/test_wire",
 )
 """These test the cores, and so run on plain and on compiled ones. `make coverage` runs raft's tests on plain ones."""
 FURTHER_SEEDS = ("tests/store/proof/test_proof.py::test_the_runs_cover_rare_events",)

@@ -21,7 +21,7 @@ LIMIT_SECONDS = 70
 FILE_SECONDS, UNKNOWN_SECONDS = 0.05, 1.0
 """What it costs to import a file, and to run one whose duration is not recorded."""
 LATE = "make quick is out of time"
-TESTED_IN = {"labs": "tests/cluster/labs", "docs": "tests"}
+TESTED_IN = {"labs": "tests/cluster/course/labs", "docs": "tests"}
 """Top folders whose tests are not in the folder of the same name below tests/."""
 
 
@@ -46,12 +46,12 @@ def concerned(changed, files):
         folders.setdefault(PurePosixPath(file).parent, set()).add(file)
     named, near = set(), set()
     for path in map(PurePosixPath, changed):
-        top = path.parts[0]
-        mirror = path if top == "tests" else PurePosixPath(TESTED_IN.get(top, f"tests/{top}"), *path.parts[1:])
+        top, plain = path.parts[0], [part.removeprefix("_") for part in path.parts[1:]]
+        mirror = path if top == "tests" else PurePosixPath(TESTED_IN.get(top, f"tests/{top}"), *plain)
         if top == "tests" and path.match("test_*.py"):
             named |= {str(path)} & set(files)
         elif folder := next((each for each in mirror.parents if each in folders), None):
-            named |= {str(folder / f"test_{path.stem.lstrip('_')}.py")} & folders[folder]
+            named |= {str(folder / f"test_{path.stem}.py")} & folders[folder]
             near |= folders[folder]
     return named, near - named
 

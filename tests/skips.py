@@ -11,7 +11,8 @@ import pytest
 VARIABLE = "CAPSTAN_REFUSE_SKIPS"
 ALLOWED = {
     # Jepsen's histories are the work of others, so the repository does not have them.
-    "tests/cluster/checkers/linearizability/test_search.py::test_recorded_histories_have_their_known_results": (
+    "tests/cluster/experiments/checkers/linearizability/test_search.py"
+    "::test_recorded_histories_have_their_known_results": (
         "CAPSTAN_ETCD_HISTORIES names no folder of recorded histories"
     ),
     # It tests a benchmark's peer, and nothing of the product.

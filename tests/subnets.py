@@ -8,11 +8,11 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO
 
-from cluster.addresses import machine_ip
-from cluster.topology import PORTS
+from cluster._base.addresses import machine_ip
+from cluster._kubernetes.topology import PORTS
 
 NUMBERS = (*range(1, 20), *range(220, 255))
-"""Clusters that choose their subnet by themselves take others: `cluster._admin.subnets.free_subnet`."""
+"""Clusters that choose their subnet by themselves take others: `cluster._entrances.admin.subnets.free_subnet`."""
 
 
 def _claim() -> tuple[int, IO[str]]:

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import click
 
-from cluster import _moved
+from cluster._legacy import names as old_names
 
 FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 POSITIONAL = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
@@ -244,10 +244,10 @@ def member_faults(old, cls, name):
     if name == "__init__":
         return function_faults(old, cls)
     today = next((vars(base)[name] for base in cls.__mro__ if name in vars(base)), ABSENT)
-    if isinstance(today, _moved._Attribute):
+    if isinstance(today, old_names._Attribute):
         first, _, rest = today.today.partition(".")
         return member_faults(None if rest else old, cls, first)
-    if isinstance(today, _moved._Adapter):
+    if isinstance(today, old_names._Adapter):
         today = today.load()
     if today is ABSENT:
         is_there = name in instance_attributes(cls)
@@ -278,7 +278,7 @@ def missing(sources):
                 found[f"{path}.{name}"].append("the name is missing" if is_plain else repr(error))
                 continue
             if isinstance(old, Function):
-                today = getattr(today, name, None) if isinstance(today, _moved._CallableModule) else today
+                today = getattr(today, name, None) if isinstance(today, old_names._CallableModule) else today
                 found[f"{path}.{name}"] += function_faults(old, today)
             elif isinstance(old, Class) and not inspect.isclass(today):
                 found[f"{path}.{name}"].append("is no longer a class")

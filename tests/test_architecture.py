@@ -15,266 +15,307 @@ BRANCHES = {
     c for c in vars(ast).values() if isinstance(c, type) and issubclass(c, ast.AST) and not issubclass(c, LEAVES)
 }
 
+WINGS = (
+    *(f"cluster._{name}" for name in "base world kubernetes containers experiments course entrances legacy".split()),
+    *(f"nodes._{name}" for name in "kubelet runtime proxy network addons cloud".split()),
+)
+
 MAX_FILE, MAX_FUNCTION = 800, 100
 """Lines. Only the absurd is refused: a file has one job, and is split when it has two."""
 
 GROUND = (
-    "cluster._cluster_names",
-    "cluster._formats",
-    "cluster._name_ranges",
-    "cluster._spool",
-    "cluster._state_folder",
-    "cluster.world._member_host",
-    "cluster.backoff",
-    "cluster.errors",
-    "cluster.program",
-    "cluster.config",
-    "cluster.addresses",
-    "cluster.framing",
-    "cluster.wire",
-    "cluster.world.host",
-    "cluster.world._container_rules",
-    "cluster.world._protocol_rules",
-    "cluster.world.api_faults",
-    "cluster.world.disk_faults",
-    "cluster.world.faults",
-    "cluster.world.journal",
-    "cluster.world.journal_text",
-    "cluster.world.ruleset",
-    "cluster.world.interface",
+    "cluster._base.cluster_names",
+    "cluster._base.formats",
+    "cluster._base.name_ranges",
+    "cluster._base.spool",
+    "cluster._base.state_folder",
+    "cluster._world.member_host",
+    "cluster._base.backoff",
+    "cluster._base.errors",
+    "cluster._base.program",
+    "cluster._base.config",
+    "cluster._base.addresses",
+    "cluster._base.framing",
+    "cluster._world.wire",
+    "cluster._world.host",
+    "cluster._world.container_rules",
+    "cluster._world.protocol_rules",
+    "cluster._world.api_faults",
+    "cluster._world.disk_faults",
+    "cluster._world.faults",
+    "cluster._world.journal",
+    "cluster._world.journal_text",
+    "cluster._world.ruleset",
+    "cluster._world.interface",
 )
-TALK = ("cluster.rpc", "cluster.rpc_batching", "cluster.stream", "cluster.world", *GROUND)
-API = ("cluster.api",)
-REACH = ("cluster.client", *API, *TALK)
+BUS = ("cluster._world.rpc", "cluster._world.rpc_batching", "cluster._world.stream")
+APART = (*BUS, "nodes._network.datapath")
+"""These lie in the folder of a lower layer, so a row has to name them to allow them."""
+TALK = (*BUS, "cluster._world", *GROUND)
+API = ("cluster._kubernetes.api",)
+REACH = ("cluster._kubernetes.client", *API, *TALK)
 LIBRARY = (
     "store",
-    "cluster._hunt",
-    "cluster.addons",
-    "cluster.checkers",
-    "cluster.compiled",
-    "cluster.documents",
-    "cluster.durable",
-    "cluster.experiments",
-    "cluster.history",
-    "cluster.images",
-    "cluster.pki",
-    "cluster.report",
-    "cluster.scenario",
-    "cluster.topology",
-    "cluster.units",
+    "cluster._experiments.hunt",
+    "cluster._kubernetes.addons",
+    "cluster._experiments.checkers",
+    "cluster._base.compiled",
+    "cluster._base.documents",
+    "cluster._base.durable",
+    "cluster._experiments.execution",
+    "cluster._experiments.history",
+    "cluster._containers.images",
+    "cluster._kubernetes.pki",
+    "cluster._experiments.report",
+    "cluster._experiments.scenario",
+    "cluster._kubernetes.topology",
+    "cluster._base.units",
     *REACH,
 )
-"""What lies below cluster._admin, and so below every entrance: the command line, the page, the gym and the fixture."""
+"""What lies below `admin`, and so below every entrance: the command line, the page, the gym and the fixture."""
 
 MAY_IMPORT: dict[str, tuple[str, ...]] = {
     # package: what of ours it may import besides itself; the longest matching name counts
-    "cluster._moved": ("cluster._moved_table", "cluster._moved_0ca710d"),
-    "cluster._moved_0ca710d": (),
-    "cluster._moved_table": (),
-    "cluster._simulated": ("cluster.api", "cluster.images._entry_point", "cluster.images.catalogue"),
-    "cluster._upstream": ("cluster.controllers", *REACH),
-    "cluster._formats": ("cluster.errors",),
-    "cluster._spool": ("cluster.errors",),
-    "cluster._state_folder": ("cluster.durable", "cluster.errors"),
-    "cluster.backoff": (),
-    "cluster.compiled": (),
-    "cluster.durable": (),
-    "cluster.errors": (),
-    "cluster.program": (),
-    "cluster.framing": (),
-    "cluster.addresses": ("cluster.errors",),
-    "cluster.documents": ("cluster.errors",),
-    "cluster.units": ("cluster.errors",),
-    "cluster.config": ("cluster._cluster_names", "cluster.errors"),
-    "cluster._cluster_names": ("cluster.errors",),
-    "cluster._name_ranges": ("cluster.errors",),
-    "cluster.wire": ("cluster.world.host",),
-    "cluster.world": GROUND,
-    "cluster.world.sim": GROUND,
-    "cluster.world.proc": ("cluster.compiled", "cluster.durable", "cluster.world._member_world", *GROUND),
-    "cluster.rpc": ("cluster.rpc_batching", "cluster.stream", *GROUND),
-    "cluster.rpc_batching": GROUND,
-    "cluster.stream": GROUND,
-    "cluster.topology": (
-        "cluster._cluster_names",
-        "cluster.addresses",
-        "cluster.config",
-        "cluster.world",
+    "cluster._containers.simulated": (
+        "cluster._kubernetes.api",
+        "cluster._containers.images.entry_point",
+        "cluster._containers.images.catalogue",
+    ),
+    "cluster._kubernetes.upstream": ("cluster._kubernetes.controllers", "cluster.controllers", *REACH),
+    "cluster._base.formats": ("cluster._base.errors",),
+    "cluster._base.spool": ("cluster._base.errors",),
+    "cluster._base.state_folder": ("cluster._base.durable", "cluster._base.errors"),
+    "cluster._base.backoff": (),
+    "cluster._base.compiled": (),
+    "cluster._base.durable": (),
+    "cluster._base.errors": (),
+    "cluster._base.program": (),
+    "cluster._base.framing": (),
+    "cluster._base.addresses": ("cluster._base.errors",),
+    "cluster._base.documents": ("cluster._base.errors",),
+    "cluster._base.units": ("cluster._base.errors",),
+    "cluster._base.config": ("cluster._base.cluster_names", "cluster._base.errors"),
+    "cluster._base.cluster_names": ("cluster._base.errors",),
+    "cluster._base.name_ranges": ("cluster._base.errors",),
+    "cluster._world.wire": ("cluster._world.host",),
+    "cluster._world": GROUND,
+    "cluster._world.sim": GROUND,
+    "cluster._world.proc": ("cluster._base.compiled", "cluster._base.durable", "cluster._world.member_world", *GROUND),
+    "cluster._world.rpc": ("cluster._world.rpc_batching", "cluster._world.stream", *GROUND),
+    "cluster._world.rpc_batching": GROUND,
+    "cluster._world.stream": GROUND,
+    "cluster._kubernetes.topology": (
+        "cluster._base.cluster_names",
+        "cluster._base.addresses",
+        "cluster._base.config",
+        "cluster._world",
         "store.engines",
     ),
-    "cluster.api": ("cluster.errors",),
-    "cluster.scenario": (
-        "cluster._cluster_names",
-        "cluster._simulated",
-        "cluster.documents",
-        "cluster.errors",
-        "cluster.images._entry_point",
-        "cluster.program",
-        "cluster.config",
-        "cluster.units",
-        "cluster.api",
+    "cluster._kubernetes.api": ("cluster._base.errors",),
+    "cluster._experiments.scenario": (
+        "cluster._base.cluster_names",
+        "cluster._containers.simulated",
+        "cluster._base.documents",
+        "cluster._base.errors",
+        "cluster._containers.images.entry_point",
+        "cluster._base.program",
+        "cluster._base.config",
+        "cluster._base.units",
+        "cluster._kubernetes.api",
     ),
-    "cluster.quantiles": (),
-    "cluster.images": (
-        "cluster._state_folder",
-        "cluster.config",
-        "cluster.durable",
-        "cluster.errors",
-        "cluster.units",
-        "cluster.world.proc",
+    "cluster._base.quantiles": (),
+    "cluster._containers.images": (
+        "cluster._base.state_folder",
+        "cluster._base.config",
+        "cluster._base.durable",
+        "cluster._base.errors",
+        "cluster._base.units",
+        "cluster._world.proc",
     ),
-    "cluster.history": (
-        "cluster._cluster_names",
-        "cluster._spool",
-        "cluster.documents",
-        "cluster.api",
-        "cluster.config",
-        "cluster.errors",
-        "cluster.framing",
-        "cluster.wire",
-        "cluster.world.journal",
+    "cluster._experiments.history": (
+        "cluster._base.cluster_names",
+        "cluster._base.spool",
+        "cluster._base.documents",
+        "cluster._kubernetes.api",
+        "cluster._base.config",
+        "cluster._base.errors",
+        "cluster._base.framing",
+        "cluster._world.wire",
+        "cluster._world.journal",
     ),
-    "cluster.checkers": (
-        "cluster._cluster_names",
-        "cluster._spool",
-        "cluster.quantiles",
-        "cluster.history",
-        "cluster.images._entry_point",
-        "cluster.api",
-        "cluster.config",
-        "cluster.errors",
-        "cluster.units",
-        "cluster.world.journal",
+    "cluster._experiments.checkers": (
+        "cluster._base.cluster_names",
+        "cluster._base.spool",
+        "cluster._base.quantiles",
+        "cluster._experiments.history",
+        "cluster._containers.images.entry_point",
+        "cluster._kubernetes.api",
+        "cluster._base.config",
+        "cluster._base.errors",
+        "cluster._base.units",
+        "cluster._world.journal",
     ),
-    "cluster.client": (*API, *TALK),
-    "cluster.addons": REACH,
-    "cluster.balancer": GROUND,
-    "cluster.pki": ("cluster.durable", "cluster.errors", "cluster.program"),
-    "cluster.apiserver": (
-        "cluster.documents",
-        "cluster.pki",
+    "cluster._kubernetes.client": (*API, *TALK),
+    "cluster._kubernetes.addons": REACH,
+    "cluster._kubernetes.balancer": GROUND,
+    "cluster._kubernetes.pki": ("cluster._base.durable", "cluster._base.errors", "cluster._base.program"),
+    "cluster._kubernetes.apiserver": (
+        "cluster._base.documents",
+        "cluster._kubernetes.pki",
         "store.engines",
         "store.client",
         "store.mvcc.values",
         *API,
         *TALK,
     ),
-    "cluster.controllers": ("cluster.pki", *REACH),
-    "cluster.controllers._federation": ("cluster.addons", "cluster.controllers", "cluster.documents", *REACH),
-    "cluster.scheduler": REACH,
-    "cluster.report": (
-        "cluster._cluster_names",
-        "cluster._spool",
-        "cluster.documents",
-        "cluster.quantiles",
-        "cluster.history",
-        "cluster.checkers",
-        "cluster.config",
-        "cluster.errors",
-        "cluster.program",
-        "cluster.world.journal",
-        *API,
-    ),
-    "cluster.experiments": (
-        "cluster._simulated",
-        "cluster.addons",
-        "store.engines",
-        "store.client",
-        "store.mvcc.values",
-        "cluster.scenario",
-        "cluster.history",
-        "cluster.checkers",
-        "cluster.report",
-        "cluster.topology",
-        "cluster.units",
-        *REACH,
-    ),
-    "cluster._hunt": (
-        "cluster.api",
-        "cluster.checkers",
-        "cluster.config",
-        "cluster.errors",
-        "cluster.scenario",
-        "cluster.units",
-    ),
-    "cluster.experiments._inspection": ("cluster.experiments", *LIBRARY),
-    "cluster.experiments.nemesis._ambush": ("cluster.experiments", *LIBRARY),
-    "cluster.campaign": (
-        "cluster._hunt",
-        "cluster.compiled",
-        "cluster.experiments",
-        "cluster.scenario",
-        "cluster.history",
-        "cluster.checkers",
-        "cluster.report",
-        "cluster.topology",
-        "cluster.world.sim",
-        *TALK,
-    ),
-    "cluster.maelstrom": (
-        "cluster.experiments",
-        "cluster.scenario",
-        "cluster.history",
-        "cluster.checkers",
-        "cluster.labs",
-        "cluster.units",
-        *TALK,
-    ),
-    "cluster._admin": ("cluster.apiserver.audit.policy", "cluster.labs._hosts.folders", *LIBRARY),
-    "cluster.testing": ("cluster._admin", *LIBRARY),
-    "cluster.testing.plugin": ("capstan._pytest_plugin",),
-    "capstan": ("cluster._admin", "cluster.testing", *LIBRARY),
-    "cluster._legacy": ("cluster", "store", "nodes", "bench"),
-    "cluster.gym": (
-        "store.client",
-        "cluster._admin",
-        "cluster.durable",
-        "cluster.scenario",
-        "cluster.documents",
-        "cluster.experiments",
-        "cluster.topology",
-        *REACH,
-    ),
-    "cluster.failures": ("cluster.experiments", "cluster.report", "cluster.topology", *REACH),
-    "cluster.labs": (
-        "cluster.checkers",
+    "cluster._kubernetes.controllers": ("cluster._kubernetes.pki", "cluster.controllers", *REACH),
+    "cluster.controllers": REACH,
+    "cluster.labs": ("store.raft",),
+    "nodes.proxy": API,
+    "cluster._kubernetes.controllers.federation": (
+        "cluster._kubernetes.addons",
+        "cluster._kubernetes.controllers",
         "cluster.controllers",
-        "cluster.documents",
-        "cluster.history",
-        "cluster.report",
+        "cluster._base.documents",
+        *REACH,
+    ),
+    "cluster._kubernetes.scheduler": REACH,
+    "cluster._experiments.report": (
+        "cluster._base.cluster_names",
+        "cluster._base.spool",
+        "cluster._base.documents",
+        "cluster._base.quantiles",
+        "cluster._experiments.history",
+        "cluster._experiments.checkers",
+        "cluster._base.config",
+        "cluster._base.errors",
+        "cluster._base.program",
+        "cluster._world.journal",
+        *API,
+    ),
+    "cluster._experiments.execution": (
+        "cluster._containers.simulated",
+        "cluster._kubernetes.addons",
+        "store.engines",
+        "store.client",
+        "store.mvcc.values",
+        "cluster._experiments.scenario",
+        "cluster._experiments.history",
+        "cluster._experiments.checkers",
+        "cluster._experiments.report",
+        "cluster._kubernetes.topology",
+        "cluster._base.units",
+        *REACH,
+    ),
+    "cluster._experiments.hunt": (
+        "cluster._kubernetes.api",
+        "cluster._experiments.checkers",
+        "cluster._base.config",
+        "cluster._base.errors",
+        "cluster._experiments.scenario",
+        "cluster._base.units",
+    ),
+    "cluster._experiments.execution.inspection": ("cluster._experiments.execution", *LIBRARY),
+    "cluster._experiments.execution.nemesis.ambush": ("cluster._experiments.execution", *LIBRARY),
+    "cluster._experiments.campaign": (
+        "cluster._experiments.hunt",
+        "cluster._base.compiled",
+        "cluster._experiments.execution",
+        "cluster._experiments.scenario",
+        "cluster._experiments.history",
+        "cluster._experiments.checkers",
+        "cluster._experiments.report",
+        "cluster._kubernetes.topology",
+        "cluster._world.sim",
+        *TALK,
+    ),
+    "cluster._course.maelstrom": (
+        "cluster._experiments.execution",
+        "cluster._experiments.scenario",
+        "cluster._experiments.history",
+        "cluster._experiments.checkers",
+        "cluster._course.labs",
+        "cluster.labs",
+        "cluster._base.units",
+        *TALK,
+    ),
+    "cluster._entrances.admin": (
+        "cluster._kubernetes.apiserver.audit.policy",
+        "cluster._course.labs.hosts.folders",
+        *LIBRARY,
+    ),
+    "cluster._entrances.testing": ("cluster._entrances.admin", "cluster.testing", *LIBRARY),
+    "cluster.testing": ("cluster._entrances.admin", "cluster._entrances.testing", *LIBRARY),
+    "cluster.testing.plugin": ("capstan._pytest_plugin",),
+    "capstan": ("cluster._entrances.admin", "cluster.testing", *LIBRARY),
+    "cluster._legacy": (),
+    "cluster._legacy.adapters": ("cluster", "store", "nodes", "bench", *APART),
+    "cluster._entrances.gym": (
+        "store.client",
+        "cluster._entrances.admin",
+        "cluster._base.durable",
+        "cluster._experiments.scenario",
+        "cluster._base.documents",
+        "cluster._experiments.execution",
+        "cluster._kubernetes.topology",
+        *REACH,
+    ),
+    "cluster._experiments.failures": (
+        "cluster._experiments.execution",
+        "cluster._experiments.report",
+        "cluster._kubernetes.topology",
+        *REACH,
+    ),
+    "cluster._course.labs": (
+        "cluster.labs",
+        "cluster._experiments.checkers",
+        "cluster._kubernetes.controllers",
+        "cluster.controllers",
+        "cluster._base.documents",
+        "cluster._experiments.history",
+        "cluster._experiments.report",
         "store.duties",
         "store.raft",
         *REACH,
     ),
-    "cluster.labs._hosts": ("cluster.labs", "cluster.controllers", "cluster.scheduler", "store", *REACH),
-    "cluster.cli": ("store", "cluster", "bench", "capstan"),
-    "cluster.ui": ("cluster._admin", "cluster.gym", *LIBRARY),
+    "cluster._course.labs.hosts": (
+        "cluster._course.labs",
+        "cluster.labs",
+        "cluster._kubernetes.controllers",
+        "cluster.controllers",
+        "cluster._kubernetes.scheduler",
+        "store",
+        *REACH,
+    ),
+    "cluster._entrances.cli": ("store", "cluster", "bench", "capstan", *APART),
+    "cluster._entrances.ui": ("cluster._entrances.admin", "cluster._entrances.gym", *LIBRARY),
     "store": TALK,
-    "nodes.kubelet": ("nodes.network", "nodes.runtime", "cluster._simulated", *REACH),
-    "nodes.runtime": (
-        "nodes.network",
-        "nodes.kubelet",
-        "nodes.dns",
-        "nodes.ingress",
-        "cluster._simulated",
-        "cluster.images",
+    "nodes._kubelet": ("nodes._network", "nodes._runtime", "cluster._containers.simulated", *REACH),
+    "nodes._runtime": (
+        "nodes._network",
+        "nodes._kubelet",
+        "nodes._addons.dns",
+        "nodes._addons.ingress",
+        "cluster._containers.simulated",
+        "cluster._containers.images",
         *REACH,
     ),
-    "nodes.proxy": ("nodes.network", *REACH),
-    "nodes.proxy._lab": ("nodes.proxy", "cluster.labs._hosts", *REACH),
-    "nodes.proxy._lab_balancer": ("nodes.proxy", "cluster.labs._hosts", *REACH),
-    "nodes.datapath": ("nodes.network", "nodes.proxy", *REACH),
-    "nodes.dns": ("nodes.network", *REACH),
-    "nodes.ingress": (
-        "nodes.network",
-        "nodes.dns",
+    "nodes._proxy": ("nodes._network", "nodes.proxy", *REACH),
+    "nodes._proxy.lab": ("nodes._proxy", "nodes.proxy", "cluster._course.labs.hosts", *REACH),
+    "nodes._proxy.lab_balancer": ("nodes._proxy", "nodes.proxy", "cluster._course.labs.hosts", *REACH),
+    "nodes._network.datapath": ("nodes._network", "nodes._proxy", "nodes.proxy", *REACH),
+    "nodes._addons.dns": ("nodes._network", *REACH),
+    "nodes._addons.ingress": (
+        "nodes._network",
+        "nodes._addons.dns",
+        "nodes._proxy",
         "nodes.proxy",
-        "cluster.addons",
-        "cluster.pki",
-        "cluster.units",
+        "cluster._kubernetes.addons",
+        "cluster._kubernetes.pki",
+        "cluster._base.units",
         *REACH,
     ),
-    "nodes.network": ("cluster.world.proc.network.ports", *GROUND),
+    "nodes._network": ("cluster._world.proc.network.ports", *GROUND),
     "nodes": REACH,
 }
 
@@ -298,46 +339,55 @@ REAL = (
     "tempfile",
 )
 REAL_BY_NATURE = (
-    "cluster/world/proc/",
+    "cluster/_world/proc/",
     "capstan/",
-    "cluster/_admin/",
-    "cluster/_legacy/",
-    "cluster/_spool.py",
-    "cluster/_upstream/process.py",
-    "cluster/cli/",
-    "cluster/_state_folder.py",
-    "cluster/campaign/",
-    "cluster/compiled/",
-    "cluster/durable.py",
-    "cluster/program.py",  # asks PATH how the program is called
-    "cluster/experiments/workloads/_clients/",
-    "cluster/experiments/workloads/_http_real.py",
-    "cluster/experiments/workloads/_own_process.py",
-    "cluster/gym/_state.py",
-    "cluster/maelstrom/",
-    "cluster/testing/",
-    *(f"cluster/ui/{name}.py" for name in ("clients", "guards", "live", "runs", "server")),
-    "cluster/images/_",
-    "cluster/images/build.py",
-    "cluster/images/registry.py",
-    "cluster/labs/_handins/tree.py",
-    "cluster/labs/handout.py",
-    "cluster/labs/process/",
-    "cluster/pki/certificate_store.py",
-    "cluster/balancer/",
-    "cluster/apiserver/rest/_simple_connection.py",
-    "cluster/apiserver/rest/response_writers.py",
-    "cluster/apiserver/rest/server.py",
-    "cluster/apiserver/rest/webhook_client.py",
-    "nodes/dns/api_watch.py",
-    "nodes/dns/server.py",
-    "nodes/ingress/_faithful_http.py",
-    "nodes/ingress/certificates.py",
-    "nodes/ingress/controller.py",
-    "nodes/ingress/forward.py",
-    "nodes/runtime/",
-    "nodes/proxy/forward.py",
-    "nodes/datapath/",
+    "cluster/_entrances/admin/",
+    "cluster/_legacy/adapters/",
+    "cluster/_base/spool.py",
+    "cluster/_kubernetes/upstream/process.py",
+    "cluster/_entrances/cli/",
+    "cluster/_base/state_folder.py",
+    "cluster/_experiments/campaign/",
+    "cluster/_base/compiled/",
+    "cluster/_base/durable.py",
+    "cluster/_base/program.py",  # asks PATH how the program is called
+    "cluster/_experiments/execution/workloads/clients/",
+    "cluster/_experiments/execution/workloads/http_real.py",
+    "cluster/_experiments/execution/workloads/own_process.py",
+    "cluster/_entrances/gym/state.py",
+    "cluster/_course/maelstrom/",
+    "cluster/_entrances/testing/",
+    *(f"cluster/_entrances/ui/{name}.py" for name in ("clients", "guards", "live", "runs", "server")),
+    "cluster/_containers/images/credentials.py",
+    "cluster/_containers/images/layer.py",
+    "cluster/_containers/images/layer_build.py",
+    "cluster/_containers/images/layer_store.py",
+    "cluster/_containers/images/leftovers.py",
+    "cluster/_containers/images/load.py",
+    "cluster/_containers/images/prune.py",
+    "cluster/_containers/images/remote.py",
+    "cluster/_containers/images/stack.py",
+    "cluster/_containers/images/trees.py",
+    "cluster/_containers/images/build.py",
+    "cluster/_containers/images/registry.py",
+    "cluster/_course/labs/handins/tree.py",
+    "cluster/_course/labs/handout.py",
+    "cluster/_course/labs/process/",
+    "cluster/_kubernetes/pki/certificate_store.py",
+    "cluster/_kubernetes/balancer/",
+    "cluster/_kubernetes/apiserver/rest/simple_connection.py",
+    "cluster/_kubernetes/apiserver/rest/response_writers.py",
+    "cluster/_kubernetes/apiserver/rest/server.py",
+    "cluster/_kubernetes/apiserver/rest/webhook_client.py",
+    "nodes/_addons/dns/api_watch.py",
+    "nodes/_addons/dns/server.py",
+    "nodes/_addons/ingress/faithful_http.py",
+    "nodes/_addons/ingress/certificates.py",
+    "nodes/_addons/ingress/controller.py",
+    "nodes/_addons/ingress/forward.py",
+    "nodes/_runtime/",
+    "nodes/_proxy/forward.py",
+    "nodes/_network/datapath/",
     "store/engines/etcd/channel.py",  # sockets of a real etcd's: for the proc world only
     "store/engines/etcd/transport.py",
 )
@@ -345,43 +395,44 @@ EFFECTS = ("asyncio", "msgpack", "logging", "uuid")
 """What a shell may use besides, and a pure module may not."""
 CLOCKS = ("datetime.datetime.now", "datetime.datetime.utcnow", "datetime.datetime.today", "datetime.date.today")
 SHELLS_BY_FOLDER = {
-    "cluster": "rpc rpc_batching stream wire",
-    "cluster/labs/shells": "_long_run _memory",
-    "cluster/_upstream": "hosts",
-    "cluster/addons": "install",
-    "cluster/apiserver": "_deadlines bootstrap bus call component fault_injection offload pipeline turnstile",
-    "cluster/apiserver/admission": "controller quota_accessor",
-    "cluster/apiserver/apiextensions": "crd_controller",
-    "cluster/apiserver/audit": "log",
-    "cluster/apiserver/auth": "authenticator bootstrap_roles",
-    "cluster/apiserver/registry": "all_kinds computed_kinds custom_metrics event_bundles metrics_api reads",
-    "cluster/apiserver/rest": "handlers request_metrics",
-    "cluster/apiserver/rest/streaming": "exec logs port_forward watch",
-    "cluster/apiserver/storage": "cacher coalesced_read encryption health",
-    "cluster/client": "client election events informer reflector",
-    "cluster/controllers": "manager plan_executor",
-    "cluster/controllers/_federation": "manager probe runner watches",
-    "cluster/controllers/cloud": "manager",
-    "cluster/experiments": "_container_logs _federation _injector _membership _pod_answers cluster_setup conditions "
-    "context final_state observer register runner timeline",
-    "cluster/experiments/cap": "clients experiment pacelc",
-    "cluster/experiments/nemesis": "_store clock disk machine process",
-    "cluster/experiments/nemesis/_ambush": "action elections logs members reads scene",
-    "cluster/experiments/_inspection": "inspector member recovery",
-    "cluster/experiments/workloads": "_mixed _own _past client http lock objects runner watch",
-    "cluster/failures": "trial",
-    "cluster/gym": "health",
-    "cluster/labs/_hosts": "lease seam",
-    "cluster/scheduler": "binding component volume_binding",
-    "cluster/ui": "_requests connection operations strikes watches",
-    "cluster/world": "interface",
-    "cluster/world/sim": "disk loop task world",
-    "nodes/cloud": "component",
-    "nodes/kubelet": (
+    "cluster/_course/labs/shells": "long_run memory",
+    "cluster/_kubernetes/upstream": "hosts",
+    "cluster/_kubernetes/addons": "install",
+    "cluster/_kubernetes/apiserver": (
+        "deadlines bootstrap bus call component fault_injection offload pipeline turnstile"
+    ),
+    "cluster/_kubernetes/apiserver/admission": "controller quota_accessor",
+    "cluster/_kubernetes/apiserver/apiextensions": "crd_controller",
+    "cluster/_kubernetes/apiserver/audit": "log",
+    "cluster/_kubernetes/apiserver/auth": "authenticator bootstrap_roles",
+    "cluster/_kubernetes/apiserver/registry": "all_kinds computed_kinds custom_metrics event_bundles metrics_api reads",
+    "cluster/_kubernetes/apiserver/rest": "handlers request_metrics",
+    "cluster/_kubernetes/apiserver/rest/streaming": "exec logs port_forward watch",
+    "cluster/_kubernetes/apiserver/storage": "cacher coalesced_read encryption health",
+    "cluster/_kubernetes/client": "client election events informer reflector",
+    "cluster/_kubernetes/controllers": "manager plan_executor",
+    "cluster/_kubernetes/controllers/federation": "manager probe runner watches",
+    "cluster/_kubernetes/controllers/cloud": "manager",
+    "cluster/_experiments/execution": "container_logs federation injector membership pod_answers cluster_setup "
+    "conditions context final_state observer register runner timeline",
+    "cluster/_experiments/execution/cap": "clients experiment pacelc",
+    "cluster/_experiments/execution/nemesis": "store clock disk machine process",
+    "cluster/_experiments/execution/nemesis/ambush": "action elections logs members reads scene",
+    "cluster/_experiments/execution/inspection": "inspector member recovery",
+    "cluster/_experiments/execution/workloads": "mixed own past client http lock objects runner watch",
+    "cluster/_experiments/failures": "trial",
+    "cluster/_entrances/gym": "health",
+    "cluster/_course/labs/hosts": "lease seam",
+    "cluster/_kubernetes/scheduler": "binding component volume_binding",
+    "cluster/_entrances/ui": "requests connection operations strikes watches",
+    "cluster/_world": "interface rpc rpc_batching stream wire",
+    "cluster/_world/sim": "disk loop task world",
+    "nodes/_cloud": "component",
+    "nodes/_kubelet": (
         "component container_lifecycle context node_disks nodeagent pod_metrics pod_volumes pods podworker "
         "port_forward prober resize status_manager"
     ),
-    "nodes/proxy": "_lab_balancer component health packed programmer",
+    "nodes/_proxy": "lab_balancer component health packed programmer",
     "store": "member",
     "store/client": "admin router",
     "store/engines/etcd": "client compaction router watch",
@@ -473,10 +524,17 @@ def within(name, packages):
     return any(name == p or name.startswith(p + ".") for p in packages)
 
 
+def is_allowed(name, allowed):
+    apart = [each for each in APART if within(name, (each,))]
+    return within(name, [each for each in allowed if not apart or within(each, apart)])
+
+
 def layer_faults(module):
     rule = max((p for p in MAY_IMPORT if within(module.name, (p,))), key=len, default="")
     if module.name in ("cluster", "store", "nodes"):
-        rule, allowed = module.name, ("cluster._moved", "cluster.compiled")
+        rule, allowed = module.name, ("cluster._legacy.finder", "cluster._base.compiled")
+    elif module.name in WINGS and module.name not in MAY_IMPORT:
+        rule, allowed = module.name, ()
     elif rule:
         allowed = (rule, *MAY_IMPORT[rule])
     else:
@@ -486,15 +544,17 @@ def layer_faults(module):
     return [
         f"{module.where}:{line}: {module.name} -> {name}, which the row {rule!r} of MAY_IMPORT forbids"
         for name, line in (module.uses if bare else module.imports)
-        if within(name, (*OURS, "bench", "launch", "tests")) and not within(name, allowed)
+        if within(name, (*OURS, "bench", "launch", "tests")) and not is_allowed(name, allowed)
         if name not in OURS and not name.endswith("__")
     ]
 
 
 def cli_imports(module):
-    if within(module.name, ("cluster.cli", "cluster._legacy")):
+    if within(module.name, ("cluster._entrances.cli", "cluster._legacy")):
         return []
-    return [f"{module.where}:{line} uses {name}" for name, line in module.uses if within(name, ("cluster.cli",))]
+    return [
+        f"{module.where}:{line} uses {name}" for name, line in module.uses if within(name, ("cluster._entrances.cli",))
+    ]
 
 
 def real_uses(module):
@@ -546,18 +606,18 @@ def test_only_the_launcher_imports_the_command_line(modules):
 @pytest.mark.parametrize(
     "line",
     [
-        "from cluster import cli",
-        "from cluster import errors, cli as commands",
-        "from cluster.cli.main import main",
-        "import cluster.cli as x",
-        "import cluster; cluster.cli.main",
-        "def late():\n    from cluster import cli",
-        "import importlib; importlib.import_module('cluster.cli')",
-        "from importlib import import_module as load; load('cluster.cli.main')",
-        "__import__('cluster.cli')",
+        "from cluster._entrances import cli",
+        "from cluster._entrances import ui, cli as commands",
+        "from cluster._entrances.cli.main import main",
+        "import cluster._entrances.cli as x",
+        "import cluster; cluster._entrances.cli.main",
+        "def late():\n    from cluster._entrances import cli",
+        "import importlib; importlib.import_module('cluster._entrances.cli')",
+        "from importlib import import_module as load; load('cluster._entrances.cli.main')",
+        "__import__('cluster._entrances.cli')",
     ],
 )
-@pytest.mark.parametrize("where", ["store/raft/log.py", "store/__init__.py", "cluster/ui/explain.py"])
+@pytest.mark.parametrize("where", ["store/raft/log.py", "store/__init__.py", "cluster/_entrances/ui/explain.py"])
 def test_a_planted_import_of_the_command_line_is_found(where, line):
     assert layer_faults(planted(where, line))
     assert cli_imports(planted(where, line))
@@ -566,14 +626,18 @@ def test_a_planted_import_of_the_command_line_is_found(where, line):
 @pytest.mark.parametrize(
     ("where", "line"),
     [
-        ("cluster/controllers/statefulset.py", "from .. import cli"),
-        ("cluster/controllers/statefulset.py", "from ..cli.main import main"),
-        ("cluster/controllers/__init__.py", "from .. import cli"),
-        ("cluster/units.py", "from . import cli"),
-        ("cluster/units.py", "import importlib; importlib.import_module('.cli', __package__)"),
-        ("cluster/ui/explain.py", "from cluster import testing"),
-        ("cluster/testing/__init__.py", "from cluster import ui"),
-        ("cluster/scheduler/cycle.py", "from nodes import kubelet"),
+        ("cluster/_kubernetes/controllers/statefulset.py", "from ..._entrances import cli"),
+        ("cluster/_kubernetes/controllers/statefulset.py", "from ..._entrances.cli.main import main"),
+        ("cluster/_kubernetes/controllers/__init__.py", "from ..._entrances import cli"),
+        ("cluster/_base/units.py", "from .._entrances import cli"),
+        ("cluster/_base/units.py", "import importlib; importlib.import_module('.._entrances', __package__)"),
+        ("cluster/_entrances/ui/explain.py", "from cluster import testing"),
+        ("cluster/_entrances/testing/__init__.py", "from cluster._entrances import ui"),
+        ("cluster/_kubernetes/scheduler/cycle.py", "from nodes import _kubelet"),
+        ("cluster/_kubernetes/scheduler/cycle.py", "from cluster.errors import UsageError"),
+        ("cluster/_kubernetes/__init__.py", "from cluster._kubernetes import api"),
+        ("cluster/_world/host.py", "from cluster._world import rpc"),
+        ("nodes/_kubelet/pods.py", "from nodes._network.datapath import relay"),
         ("store/raft/log.py", "import bench"),
     ],
 )
@@ -582,13 +646,17 @@ def test_a_planted_import_of_a_higher_layer_is_found(where, line):
 
 
 def test_the_library_leaves_the_terminal_to_the_command_line(modules):
-    library = [module for module in modules if within(module.name, ("cluster._admin", "capstan"))]
+    library = [module for module in modules if within(module.name, ("cluster._entrances.admin", "capstan"))]
     wrong = [use for module in library for use in terminal_uses(module)]
     # The fixture parses the options of `up` too, and notices go to stderr unless the caller takes them.
-    wrong = [use for use in wrong if not re.match(r"cluster/_admin/(options.py:\d+ uses|notices.py:\d+ prints)", use)]
+    wrong = [
+        use
+        for use in wrong
+        if not re.match(r"cluster/_entrances/admin/(options.py:\d+ uses|notices.py:\d+ prints)", use)
+    ]
     assert not wrong, "\n".join(wrong)
     for line in ("import click", "from click import echo", "print('done')"):
-        assert terminal_uses(planted("cluster/units.py", line))
+        assert terminal_uses(planted("cluster/_base/units.py", line))
 
 
 def test_every_module_is_pure_unless_it_is_listed(modules):
@@ -600,7 +668,7 @@ def test_every_exception_to_purity_is_needed(modules):
     assert stale(SHELLS, effects, modules) == []
     assert [shell for shell in SHELLS if shell.startswith(REAL_BY_NATURE)] == []
     # These two start and stop real clusters, even if they leave every call of the system to lower layers.
-    assert set(stale(REAL_BY_NATURE, real_uses, modules)) <= {"capstan/", "cluster/_admin/"}
+    assert set(stale(REAL_BY_NATURE, real_uses, modules)) <= {"capstan/", "cluster/_entrances/admin/"}
     assert stale(("store/raft/log.py", "gone.py"), effects, modules) == ["store/raft/log.py", "gone.py"]
 
 
@@ -622,7 +690,7 @@ def test_every_exception_to_purity_is_needed(modules):
     ],
 )
 def test_a_planted_impurity_is_found(line):
-    assert purity_faults(planted("cluster/controllers/statefulset.py", line))
+    assert purity_faults(planted("cluster/_kubernetes/controllers/statefulset.py", line))
 
 
 def test_a_shell_may_wait_but_not_read_the_wall_clock():

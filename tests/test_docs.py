@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster.cli.main import main
-from cluster.cli.reference import page
+from cluster._entrances.cli.main import main
+from cluster._entrances.cli.reference import page
 from tests.differential import known
 
 ROOT = Path(__file__).resolve().parents[1]

@@ -139,8 +139,8 @@ def test_quick_begins_no_test_after_its_time_and_names_the_file(project):
 
 DURATIONS = {
     "tests/test_architecture.py": 3.0,
-    "tests/cluster/labs/test_course.py": 9.0,
-    "tests/nodes/dns/test_names.py": 0.5,
+    "tests/cluster/course/labs/test_course.py": 9.0,
+    "tests/nodes/addons/dns/test_names.py": 0.5,
     "tests/nodes/proxy/test_table.py": 2.0,
     "tests/store/raft/test_log.py": 20.0,
     "tests/store/raft/test_node.py": 10.0,

@@ -7,14 +7,14 @@ from functools import partial
 from types import SimpleNamespace
 
 import pytest
-
 from cluster.api.kinds import KINDS
 from cluster.errors import UsageError
 from cluster.rpc import Rpc
 from cluster.world.sim import SimWorld
-from tests.cluster.apiserver.real import on_real_store
-from tests.cluster.apiserver.rest.counter import ADMIN, standing
-from tests.cluster.scheduler.objects import node, pod
+
+from tests.cluster.kubernetes.apiserver.real import on_real_store
+from tests.cluster.kubernetes.apiserver.rest.counter import ADMIN, standing
+from tests.cluster.kubernetes.scheduler.objects import node, pod
 from tests.store.workload import seat, start
 
 pytestmark = [pytest.mark.plain, pytest.mark.filterwarnings("ignore::DeprecationWarning")]
@@ -98,9 +98,8 @@ def test_a_passage_takes_a_seat_and_is_audited():
 
 def test_handlers_with_authorizers_of_their_own():
     from cluster.apiserver.rest.exchange import Http
-    from cluster.apiserver.rest.identity import Grant, Rule, Who
-
     from cluster.apiserver.rest.handlers import Handlers
+    from cluster.apiserver.rest.identity import Grant, Rule, Who
 
     async def scenario(counter):
         await counter.server.settled()
@@ -154,10 +153,9 @@ def test_a_watch_and_the_metrics_api_of_an_apiserver():
     from cluster.apiserver.measures import Measures
     from cluster.apiserver.rest.identity import attributes
     from cluster.apiserver.rest.paths import parse
-    from cluster.apiserver.rest.watches import watch
-
     from cluster.apiserver.rest.requests import Ask
     from cluster.apiserver.rest.serialization.negotiation import MediaTypeOptions
+    from cluster.apiserver.rest.watches import watch
 
     async def scenario(counter):
         written, asked = [], Ask("watch", {}, seconds=1.0)
@@ -173,12 +171,11 @@ def test_a_watch_and_the_metrics_api_of_an_apiserver():
 
 
 def test_classes_whose_fields_have_another_order_today():
-    from cluster.controllers.history import Revisions
-    from cluster.world.proc.registry import Record as Host
-
     from cluster.apiserver.audit import Record
     from cluster.apiserver.audit.policy import AuditRecord
     from cluster.controllers.controller_revisions import Revisions as Today
+    from cluster.controllers.history import Revisions
+    from cluster.world.proc.registry import Record as Host
 
     record = Record("id", "/uri", "get", ADMIN, 5.0, "apps", sent={"a": 1})
     assert record == AuditRecord("/uri", "get", ADMIN, "apps", id="id", received=5.0, request_object={"a": 1})
@@ -251,7 +248,6 @@ def test_a_session_of_the_scheduler_binds_pods():
 
 def test_the_targets_of_a_command():
     from cluster.cli.roles import Cast, Chosen, resolve_targets, store_leader
-
     from cluster.experiments.observer import Observer
     from cluster.topology import ClusterSpec
 
@@ -289,12 +285,11 @@ def test_a_name_that_was_a_function_and_then_a_module():
 
 def test_small_functions_of_the_api_and_the_kubelet():
     from cluster.api.fielderrors import Errors
+    from cluster.api.schema import Registry
     from cluster.api.validate_pod import pod_template
+    from cluster.controllers.resourcequota import status
     from nodes.kubelet.backoff import Backoff
     from nodes.kubelet.usage import Usage
-
-    from cluster.api.schema import Registry
-    from cluster.controllers.resourcequota import status
     from nodes.runtime.simulated_load import simulated_load
 
     registry, errors = Registry(), Errors()

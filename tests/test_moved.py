@@ -21,7 +21,7 @@ import pytest
 from tests import surface
 
 ROOT = Path(__file__).resolve().parents[1]
-RELEASES = ("0ca710d", "7bdfb46")
+RELEASES = ("6f8253fc", "0ca710d", "7bdfb46")
 """The commits whose modules, names, arguments and commands go on working."""
 PACKAGES = ("cluster", "store", "nodes", "bench", "launch.py")
 
@@ -39,7 +39,9 @@ def sources(release, paths=PACKAGES, suffixes=(".py",)):
 def test_every_module_name_member_and_argument_of_an_earlier_release(release):
     missing = surface.missing(sources(release))
     if missing:
-        pytest.fail(f"{len(missing)} of {release} are missing (see cluster/_moved.py):\n" + "\n".join(missing), False)
+        pytest.fail(
+            f"{len(missing)} of {release} are missing (see cluster/_legacy/names.py):\n" + "\n".join(missing), False
+        )
 
 
 @pytest.mark.parametrize("release", RELEASES)
@@ -74,7 +76,7 @@ def test_a_module_that_became_a_package_has_its_submodules_and_its_old_names():
     import cluster.apiserver.registry as package
     from cluster.apiserver.registry import strategy  # no warning: a test run turns it into an error
 
-    assert strategy.__name__ == "cluster.apiserver.registry.strategy"
+    assert strategy.__name__ == "cluster._kubernetes.apiserver.registry.strategy"
     with pytest.warns(DeprecationWarning, match="check_preconditions"):
         assert package.check_preconditions is strategy.check_preconditions
 
@@ -178,7 +180,7 @@ from cluster.experiments.runner import simulate
 from cluster.scenario.model import ClusterShape, Scenario
 import cluster.apiserver.component, cluster.scheduler.component, nodes.kubelet.component
 scenario = Scenario("short.yaml", "short", "A short run", shape=ClusterShape(only="store"), seconds=1.0, settle=0.0)
-print(simulate(scenario, 1).meta.complete, [name for name in sys.modules if name.startswith("cluster._legacy")])
+print(simulate(scenario, 1).meta.complete, [name for name in sys.modules if "_legacy.adapters" in name])
 warnings.simplefilter("ignore")
 from store.raft.leading import tick
 from store.segments import Segments

@@ -9,45 +9,45 @@ from pathlib import Path
 import msgpack
 import pytest
 
-from cluster._admin import backup, boot
-from cluster._admin.doctor.examine import examine
-from cluster._admin.session import load_spec, save_spec
-from cluster._formats import check_format
-from cluster.config import ClusterSpec
-from cluster.errors import UsageError
-from cluster.gym import _state as gym
-from cluster.gym.round import Round
-from cluster.labs import handout
-from cluster.labs.definition import load_lab, shipped_lab
-from cluster.labs.submission import read_submission
-from cluster.world.proc.layout import Layout
-from nodes.runtime.programs._look_alike import StartError
-from nodes.runtime.programs._redis_file import NAME, KeyFile
-from nodes.runtime.programs._redis_options import Options
-from nodes.runtime.programs._sql_folder import FORMAT_FILE, Product, Setup, open_folder
+from cluster._base.config import ClusterSpec
+from cluster._base.errors import UsageError
+from cluster._base.formats import check_format
+from cluster._course.labs import handout
+from cluster._course.labs.definition import load_lab, shipped_lab
+from cluster._course.labs.submission import read_submission
+from cluster._entrances.admin import backup, boot
+from cluster._entrances.admin.doctor.examine import examine
+from cluster._entrances.admin.session import load_spec, save_spec
+from cluster._entrances.gym import state as gym
+from cluster._entrances.gym.round import Round
+from cluster._world.proc.layout import Layout
+from nodes._runtime.programs.look_alike import StartError
+from nodes._runtime.programs.redis_file import NAME, KeyFile
+from nodes._runtime.programs.redis_options import Options
+from nodes._runtime.programs.sql_folder import FORMAT_FILE, Product, Setup, open_folder
 from store.backup import BackupHead, write_backup
 from store.server.state_machine import StateMachine
 
 ROOT = Path(__file__).resolve().parents[1]
 MODULES = {
-    "cluster folder": "cluster.world.proc.layout",
+    "cluster folder": "cluster._world.proc.layout",
     "write-ahead log": "store.wal.format",
     "snapshot": "store.snapshot.format",
     "store state": "store.snapshot.state",
     "backup": "store.backup",
-    "data of the built-in redis": "nodes.runtime.programs._redis_file",
-    "data of the built-in mysql and postgres": "nodes.runtime.programs._sql_folder",
-    "image store": "cluster.images.registry",
-    "gym round": "cluster.gym._state",
-    "run folder": "cluster.experiments.run_directory",
-    "verdict": "cluster.report.verdict",
-    "history in JSON lines": "cluster.history.record",
-    "history in msgpack": "cluster.history.msgpack_format",
-    "scenario": "cluster.scenario.sections",
-    "lab": "cluster.labs.definition",
-    "student's folder": "cluster.labs.submission",
+    "data of the built-in redis": "nodes._runtime.programs.redis_file",
+    "data of the built-in mysql and postgres": "nodes._runtime.programs.sql_folder",
+    "image store": "cluster._containers.images.registry",
+    "gym round": "cluster._entrances.gym.state",
+    "run folder": "cluster._experiments.execution.run_directory",
+    "verdict": "cluster._experiments.report.verdict",
+    "history in JSON lines": "cluster._experiments.history.record",
+    "history in msgpack": "cluster._experiments.history.msgpack_format",
+    "scenario": "cluster._experiments.scenario.sections",
+    "lab": "cluster._course.labs.definition",
+    "student's folder": "cluster._course.labs.submission",
 }
-NOT_STORED = {"cluster.wire"}
+NOT_STORED = {"cluster._world.wire"}
 NEWER = "has format 2, and this Capstan reads formats up to 1; it is left as it is: use a newer Capstan"
 
 

@@ -15,12 +15,14 @@ REFUSED = re.compile(
 )
 PERSON = re.compile(r"\b(user|users|people|reader|readers) who\b")
 ALLOWED: dict[str, str] = {
-    "cluster/cli/zoo.py: *": "an earlier name of --scenario, and fields of its JSON",
-    'cluster/experiments/workloads/objects.py: record["told"] = received': "a key in stored journals",
-    'cluster/checkers/kubernetes/api_watches.py: for revision, type, key in data["told"]:': "a key in stored journals",
-    "cluster/checkers/kubernetes/api_watches.py: told: [[resourceVersion, type, namespace/name], ...]} with all that "
+    "cluster/_entrances/cli/zoo.py: *": "an earlier name of --scenario, and fields of its JSON",
+    'cluster/_experiments/execution/workloads/objects.py: record["told"] = received': "a key in stored journals",
+    'cluster/_experiments/checkers/kubernetes/api_watches.py: for revision, type, key in data["told"]:': "the same key",
+    "cluster/_experiments/checkers/kubernetes/api_watches.py: "
+    "told: [[resourceVersion, type, namespace/name], ...]} with all that "
     "one watch delivered after `since`, bookmarks": "the same key",
-    'cluster/cli/secrets.py: data = {"key": name, "told": reloaded, "silent": silent, "resealed": resealed}': (
+    "cluster/_entrances/cli/secrets.py: "
+    'data = {"key": name, "told": reloaded, "silent": silent, "resealed": resealed}': (
         "a field of the JSON that `secrets rotate` prints"
     ),
     # "path: text of the line that may stand": why
@@ -33,7 +35,7 @@ def files(folder: str) -> list[Path]:
     path = ROOT / folder
     found = [path] if path.is_file() else sorted(p for p in path.rglob("*") if p.is_file() and p.suffix in TEXTS)
     # The names of earlier releases must stand as they were.
-    return [p for p in found if not {"__pycache__", "_legacy"} & set(p.parts) and not p.name.startswith("_moved_")]
+    return [p for p in found if not {"__pycache__", "_legacy"} & set(p.parts)]
 
 
 @pytest.mark.parametrize("folder", FOLDERS)

@@ -1,1 +1,1 @@
-"""The client for etcd that `bench store` had at 7bdfb46. Only `cluster._moved` imports it, when a program asks."""
+"""The client for etcd that `bench store` had at 7bdfb46. It is imported only when a program asks for it."""

@@ -6,8 +6,8 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from cluster.client.client import Client
-from cluster.errors import StatusError
+from cluster._base.errors import StatusError
+from cluster._kubernetes.client.client import Client
 
 Object = dict[str, Any]
 

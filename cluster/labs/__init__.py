@@ -1,6 +1,1 @@
-"""The course: a student's module takes the place of a pure core, and is judged under seeded faults.
-
-The module runs in a process of its own (`process`), called by a thin shell (`shells`). Time, network, disks, seeds and
-rules stay in the grader's process (`simulation`, `trials`), which believes nothing but the values that calls return.
-`course` is a link to the folder `labs`, so that the labs travel in the wheel.
-"""
+"""The public part of the course: `raft`, which students import. The grader is in `cluster._course.labs`."""

@@ -1,1 +1,1 @@
-"""For people's own controllers: a cluster for their tests, and a check on stale caches (docs/controllers.md)."""
+"""The pytest plugin and the cluster of its fixture, for tests of your own controllers (docs/controllers.md)."""

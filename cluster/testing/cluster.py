@@ -8,17 +8,17 @@ from collections.abc import Coroutine, Sequence
 from pathlib import Path
 from typing import Any, Self
 
-from cluster._admin import blocking, options
-from cluster._admin.handle import TIMEOUT, AsyncCluster, _plan
-from cluster._admin.keeper import Keeper
-from cluster._admin.loops import ThreadLoop
-from cluster._admin.objects.access import Given
-from cluster._admin.session import folder
-from cluster.client.client import Client, Object
-from cluster.errors import UsageError
-from cluster.experiments.cluster_setup import wait_nodes_ready
-from cluster.testing.baseline import Baseline
-from cluster.world.proc.world import ProcWorld
+from cluster._base.errors import UsageError
+from cluster._entrances.admin import blocking, options
+from cluster._entrances.admin.handle import TIMEOUT, AsyncCluster, _plan
+from cluster._entrances.admin.keeper import Keeper
+from cluster._entrances.admin.loops import ThreadLoop
+from cluster._entrances.admin.objects.access import Given
+from cluster._entrances.admin.session import folder
+from cluster._entrances.testing.baseline import Baseline
+from cluster._experiments.execution.cluster_setup import wait_nodes_ready
+from cluster._kubernetes.client.client import Client, Object
+from cluster._world.proc.world import ProcWorld
 
 CAPSTAN = (sys.executable, str(Path(__file__).resolve().parents[2] / "launch.py"))
 DEFAULTS = ("--masters", "1", "--workers", "2", "--runtime", "simulated")

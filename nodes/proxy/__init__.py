@@ -1,2 +1,1 @@
-"""kube-proxy: makes a table of rules from Services and EndpointSlices, and in real processes forwards connections by
-it."""
+"""The public part of kube-proxy: `table`, from which the lab on Services imports. The rest is in `nodes._proxy`."""

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import astuple, dataclass, field, replace
 from typing import Any
 
-from cluster.api import meta, views
+from cluster._kubernetes.api import meta, views
 
 Object = Mapping[str, Any]
 

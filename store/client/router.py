@@ -16,10 +16,10 @@ from collections.abc import Sequence
 from math import inf
 from typing import Any, NamedTuple
 
-from cluster.backoff import Backoff
-from cluster.errors import StatusError
-from cluster.rpc import Rpc
-from cluster.world.host import Address
+from cluster._base.backoff import Backoff
+from cluster._base.errors import StatusError
+from cluster._world.host import Address
+from cluster._world.rpc import Rpc
 
 READ_ATTEMPT = 0.25
 """Seconds after which a read is tried on another member."""

@@ -12,10 +12,10 @@ from importlib.machinery import ModuleSpec
 from types import TracebackType
 from typing import Any, Protocol
 
-from cluster.config import Etcd, Timing
-from cluster.errors import UsageError
-from cluster.rpc import Rpc
-from cluster.world.host import Address
+from cluster._base.config import Etcd, Timing
+from cluster._base.errors import UsageError
+from cluster._world.host import Address
+from cluster._world.rpc import Rpc
 from store.client.client import Conflicts, MemberStatus, StoreClient
 from store.mvcc.values import Compare, Op, RangeResult, TxnResult, WatchBatch
 
@@ -140,7 +140,7 @@ class Engine(Protocol):
 
     @property
     def profile(self) -> str:
-        """The fastest timing profile (`cluster.config.PROFILES`) whose rate of writes the engine can handle."""
+        """The fastest timing profile (`cluster._base.config.PROFILES`) whose rate of writes the engine can handle."""
 
     def config(self, members: Sequence[Address], timing: Timing) -> Mapping[str, Any]: ...
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from cluster.errors import StatusError
+from cluster._base.errors import StatusError
 
 MAX_TTL = 9_000_000_000
 """Seconds (etcd: MaxLeaseTTL)."""

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from heapq import heapify, heappop, heappush
 from math import inf
 
-from cluster.errors import StatusError
+from cluster._base.errors import StatusError
 
 MOST = 1000
 """Most leases that `expired` returns at once (etcd: leaseRevokeRate)."""

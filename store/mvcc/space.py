@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from sortedcontainers import SortedList
 
-from cluster.errors import InvariantViolation, StatusError
+from cluster._base.errors import InvariantViolation, StatusError
 from store.mvcc import rows, transactions
 from store.mvcc.history import SEGMENT, History
 from store.mvcc.leases import Leases

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from cluster.errors import InvariantViolation
+from cluster._base.errors import InvariantViolation
 from store.raft.messages import CONFIGURATION, Configuration, Entry
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from cluster.errors import UsageError
+from cluster._base.errors import UsageError
 
 
 @dataclass(frozen=True, slots=True)

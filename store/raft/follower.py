@@ -6,7 +6,7 @@ at once.
 
 from __future__ import annotations
 
-from cluster.errors import InvariantViolation
+from cluster._base.errors import InvariantViolation
 from store.raft.messages import Append, AppendReply, InstallSnapshot, SnapshotMeta, SnapshotReply
 from store.raft.state import LEADER, Incoming, State
 

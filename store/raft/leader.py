@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from math import inf
 
-from cluster.errors import InvariantViolation
+from cluster._base.errors import InvariantViolation
 from store.raft import confchange
 from store.raft.confchange import ChangeRefusedError
 from store.raft.messages import (

@@ -24,7 +24,7 @@ from typing import Any
 
 from mypy_extensions import mypyc_attr
 
-from cluster.errors import InvariantViolation
+from cluster._base.errors import InvariantViolation
 from store.raft import confchange, election, follower
 from store.raft import leader as raft_leader
 from store.raft.confchange import ChangeRefusedError, Configurations

@@ -24,9 +24,9 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from typing import Any
 
-from cluster.errors import StatusError
-from cluster.rpc import Request, Responder, Rpc
-from cluster.world.host import Host
+from cluster._base.errors import StatusError
+from cluster._world.host import Host
+from cluster._world.rpc import Request, Responder, Rpc
 from store.backup import BackupHead, write_backup
 from store.config import Config
 from store.raft import confchange

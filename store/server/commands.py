@@ -39,7 +39,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from cluster.errors import StatusError
+from cluster._base.errors import StatusError
 from store.mvcc.leases import MAX_TTL
 from store.mvcc.rows import COUNT_ONLY, DELETE, IGNORE_LEASE, IGNORE_VALUE, KEYS_ONLY, PREV, PUT, RANGE, TXN
 from store.mvcc.transactions import RELATIONS, TARGETS, check_branches, check_compares

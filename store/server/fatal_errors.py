@@ -6,8 +6,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from cluster.errors import HaltError
-from cluster.world.host import Host
+from cluster._base.errors import HaltError
+from cluster._world.host import Host
 from store.raft.messages import Refused
 
 

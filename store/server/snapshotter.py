@@ -6,7 +6,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterator
 
-from cluster.world.host import Host
+from cluster._world.host import Host
 from store.config import Config
 from store.raft.messages import SnapshotMeta
 from store.raft.node import Node

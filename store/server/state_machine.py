@@ -14,8 +14,8 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from math import inf
 from typing import Any
 
-from cluster.errors import StatusError
-from cluster.wire import pack
+from cluster._base.errors import StatusError
+from cluster._world.wire import pack
 from store.mvcc import transactions
 from store.mvcc.leases import Leases
 from store.mvcc.rows import DELETE, PUT, TXN, KeyRow

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from cluster.world.host import Disk
+from cluster._world.host import Disk
 from store.raft.messages import Entry, HardState, SnapshotMeta
 from store.snapshot.files import SnapshotFiles
 from store.wal.format import BATCH, MARK

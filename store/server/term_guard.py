@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from typing import Protocol
 
-from cluster.errors import StatusError
+from cluster._base.errors import StatusError
 from store.raft.node import NotLeaderError, Role
 from store.server.sessions import Session
 

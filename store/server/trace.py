@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from cluster.world.host import Host
+from cluster._world.host import Host
 from store.raft.node import Node
 from store.snapshot.files import SnapshotFiles
 

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from google_crc32c import extend
 
-from cluster.errors import HaltError
+from cluster._base.errors import HaltError
 
 FORMAT = 2
 TAIL = 0xFFFFFFFF

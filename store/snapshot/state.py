@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from cluster.wire import WireError, pack, unpack
+from cluster._world.wire import WireError, pack, unpack
 from store.mvcc.rows import KeyRow
 from store.mvcc.space import Dump, Space
 from store.server.sessions import SessionRow, Sessions

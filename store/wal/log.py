@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from itertools import islice
 
-from cluster.world.host import Disk
+from cluster._world.host import Disk
 from store.wal import format as wal_format
 
 OnRecord = Callable[[str, wal_format.Record], int]

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from cluster.wire import WireError, pack, unpack
+from cluster._world.wire import WireError, pack, unpack
 from store.raft.messages import Configuration, Entry, HardState, SnapshotMeta
 from store.wal.format import MARK, Record, WalError
 

@@ -2,10 +2,10 @@
 
 import pytest
 
-from bench import _api_comparison
-from bench._api_comparison import Measurement, rows_of
+from bench._harness import api_comparison as _api_comparison
+from bench._harness.api_comparison import Measurement, rows_of
 from bench.boot import NAME
-from cluster.errors import UsageError
+from cluster._base.errors import UsageError
 from tests import examples
 from tests.bench.test_commands import forked_launch
 from tests.kubernetes_binaries import require_kubernetes

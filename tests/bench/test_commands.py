@@ -20,9 +20,9 @@ import bench.traffic
 import bench.ui
 import bench.workloads
 from bench.boot import NAME
-from cluster.cli.bench import NAMES
-from cluster.cli.main import main
-from cluster.world.proc._sandbox import support
+from cluster._entrances.cli.bench import NAMES
+from cluster._entrances.cli.main import main
+from cluster._world.proc.sandbox import support
 from tests import debian_images
 from tests.proc import harness
 from tests.subnets import SUBNET

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from bench.rows import COLUMNS, against, bars, missing, number, row
-from cluster.cli.bench import LONG, NAMES
+from cluster._entrances.cli.bench import LONG, NAMES
 
 
 def test_the_median_is_held_against_its_bar() -> None:

@@ -6,9 +6,9 @@ import pytest
 from click.testing import CliRunner
 
 from bench import __main__ as command
-from bench import _table
+from bench._harness import table as _table
 from bench.rows import Row, missing
-from cluster.errors import UsageError
+from cluster._base.errors import UsageError
 
 ROOT = _table.LAUNCH.parent
 KILL = "kill -9 of the leader to the next acknowledged write"

@@ -8,10 +8,10 @@ from collections.abc import Awaitable, Callable, Iterator
 
 import pytest
 
-from cluster.world.interface import World
-from cluster.world.proc.launch import down, launch
-from cluster.world.proc.world import ProcWorld
-from cluster.world.sim.world import SimWorld
+from cluster._world.interface import World
+from cluster._world.proc.launch import down, launch
+from cluster._world.proc.world import ProcWorld
+from cluster._world.sim.world import SimWorld
 from tests.subnets import SUBNET
 
 Scenario = Callable[[World], Awaitable[None]]

@@ -6,8 +6,8 @@ import asyncio
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.rpc import Request, Rpc
-from cluster.world.host import Envelope, Host
+from cluster._world.host import Envelope, Host
+from cluster._world.rpc import Request, Rpc
 
 
 @dataclass(frozen=True, slots=True)

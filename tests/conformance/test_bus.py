@@ -6,11 +6,11 @@ import asyncio
 
 import pytest
 
-from cluster.errors import StatusError
-from cluster.rpc import Rpc
-from cluster.world.faults import Corrupt, Delay, Duplicate, Loss, Partition
-from cluster.world.host import Host
-from cluster.world.interface import Spec, World, eventually
+from cluster._base.errors import StatusError
+from cluster._world.faults import Corrupt, Delay, Duplicate, Loss, Partition
+from cluster._world.host import Host
+from cluster._world.interface import Spec, World, eventually
+from cluster._world.rpc import Rpc
 from tests.conformance.conftest import Play
 from tests.conformance.probe import Collector
 from tests.proc.harness import PATIENCE

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from cluster.rpc import Rpc
-from cluster.world.faults import DiskFault
-from cluster.world.interface import Spec, World
+from cluster._world.faults import DiskFault
+from cluster._world.interface import Spec, World
+from cluster._world.rpc import Rpc
 from tests.conformance.conftest import Play
 from tests.proc.harness import PATIENCE
 

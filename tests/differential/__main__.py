@@ -7,7 +7,7 @@ from collections import Counter
 from itertools import chain
 from pathlib import Path
 
-from bench.peers._kubernetes import missing
+from bench._harness.kubernetes import missing
 from tests.differential.generated import load_bases
 from tests.differential.manifests import manifests
 from tests.differential.report import Report

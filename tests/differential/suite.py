@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from bench.peers import _kubernetes
+from bench._harness import kubernetes as _kubernetes
 from tests.differential import settling, upstream
 from tests.differential.cases import Answer, Case, Fixture, play
 from tests.differential.compare import ASPECTS, Difference, differences

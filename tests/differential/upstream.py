@@ -4,7 +4,7 @@ import http.client
 import subprocess
 import time
 
-from bench.peers._kubernetes import ControlPlane
+from bench._harness.kubernetes import ControlPlane
 from tests.differential.cases import Answer
 
 GATES = """

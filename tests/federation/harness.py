@@ -5,16 +5,16 @@ from dataclasses import dataclass
 
 import yaml
 
-from cluster._cluster_names import cluster_of
-from cluster.client.client import Client
-from cluster.config import ClusterSpec, _Federation, _Member
-from cluster.errors import StatusError
-from cluster.experiments import _federation
-from cluster.experiments.cluster_setup import connect_client, start_cluster_hosts
-from cluster.topology import _member_spec
-from cluster.world._member_world import MemberWorld
-from cluster.world.faults import Partition
-from cluster.world.sim import SimWorld
+from cluster._base.cluster_names import cluster_of
+from cluster._base.config import ClusterSpec, _Federation, _Member
+from cluster._base.errors import StatusError
+from cluster._experiments.execution import federation as _federation
+from cluster._experiments.execution.cluster_setup import connect_client, start_cluster_hosts
+from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.topology import _member_spec
+from cluster._world.faults import Partition
+from cluster._world.member_world import MemberWorld
+from cluster._world.sim import SimWorld
 
 
 @dataclass

@@ -1,7 +1,7 @@
 """Clusters, policies, templates and bindings as a hub stores them, for the tests of placement's pure functions."""
 
-from cluster.api.kinds import kind_key
-from cluster.client.cache import Cache, Scope
+from cluster._kubernetes.api.kinds import kind_key
+from cluster._kubernetes.client.cache import Cache, Scope
 
 SERVED = [{"groupVersion": "apps/v1", "resources": [{"name": "deployments", "kind": "Deployment"}]}]
 NOT_READY = {"key": "cluster.karmada.io/not-ready", "effect": "NoSchedule"}

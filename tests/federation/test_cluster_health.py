@@ -4,12 +4,12 @@ from random import Random
 
 import pytest
 
-from cluster.api._federation import names
-from cluster.client.cache import Cache, Scope
-from cluster.config import Timing, _FederationSettings
-from cluster.controllers._federation import cluster_lease, cluster_status, cluster_taints, eviction
-from cluster.controllers._federation.probe import READY, UNHEALTHY, UNREACHABLE
-from cluster.controllers.controller import Context
+from cluster._base.config import Timing, _FederationSettings
+from cluster._kubernetes.api.federation import names
+from cluster._kubernetes.client.cache import Cache, Scope
+from cluster._kubernetes.controllers.controller import Context
+from cluster._kubernetes.controllers.federation import cluster_lease, cluster_status, cluster_taints, eviction
+from cluster._kubernetes.controllers.federation.probe import READY, UNHEALTHY, UNREACHABLE
 from cluster.controllers.plan import Emit, Update
 
 SETTINGS = _FederationSettings(failover=True)

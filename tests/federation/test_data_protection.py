@@ -5,14 +5,14 @@ import asyncio
 import pytest
 import yaml
 
-from cluster.api import meta
-from cluster.api._federation import definitions, names
-from cluster.api.kinds import KINDS
-from cluster.apiserver.admission import _deletion_protection
-from cluster.apiserver.admission.review import CREATE, Review, Sources
-from cluster.controllers._federation import scheduling
-from cluster.errors import StatusError
-from cluster.world.interface import eventually
+from cluster._base.errors import StatusError
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.api.federation import definitions, names
+from cluster._kubernetes.api.kinds import KINDS
+from cluster._kubernetes.apiserver.admission import deletion_protection as _deletion_protection
+from cluster._kubernetes.apiserver.admission.review import CREATE, Review, Sources
+from cluster._kubernetes.controllers.federation import scheduling
+from cluster._world.interface import eventually
 from tests.federation.harness import simulate
 from tests.federation.placement_objects import AGGREGATED, DYNAMIC, binding, cluster
 from tests.federation.test_placement import placed, policy, ready, weighted

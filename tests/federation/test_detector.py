@@ -4,12 +4,12 @@ from random import Random
 
 import pytest
 
-from cluster.api import meta
-from cluster.api.patch import merge
-from cluster.config import Timing
-from cluster.controllers._federation import claims, detector, policy_warnings, template_needs
-from cluster.controllers._federation.explanation import explain
-from cluster.controllers.controller import Context
+from cluster._base.config import Timing
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.api.patch import merge
+from cluster._kubernetes.controllers.controller import Context
+from cluster._kubernetes.controllers.federation import claims, detector, policy_warnings, template_needs
+from cluster._kubernetes.controllers.federation.explanation import explain
 from cluster.controllers.plan import Create, Emit, Update
 from tests.federation.placement_objects import (
     AGGREGATED,

@@ -4,12 +4,12 @@ import asyncio
 
 import pytest
 
-from cluster.api import meta
-from cluster.api._federation import names
-from cluster.controllers._federation import works
-from cluster.controllers.plan_executor import PlanExecutor
-from cluster.errors import StatusError
-from cluster.world.interface import eventually
+from cluster._base.errors import StatusError
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.api.federation import names
+from cluster._kubernetes.controllers.federation import works
+from cluster._kubernetes.controllers.plan_executor import PlanExecutor
+from cluster._world.interface import eventually
 from tests.federation.harness import simulate
 
 MEMBERS = ("east", "west")

@@ -5,16 +5,16 @@ from dataclasses import replace
 
 import pytest
 
-from cluster.api import views
-from cluster.api._federation import names
-from cluster.api.meta import condition, deleting, name_of
-from cluster.checkers.registry import CHECKS, evaluate
-from cluster.config import _Federation, _Member
-from cluster.errors import StatusError
-from cluster.experiments import runner
-from cluster.experiments._federation import cluster_object
-from cluster.scenario import reader
-from cluster.world.interface import eventually
+from cluster._base.config import _Federation, _Member
+from cluster._base.errors import StatusError
+from cluster._experiments.checkers.registry import CHECKS, evaluate
+from cluster._experiments.execution import runner
+from cluster._experiments.execution.federation import cluster_object
+from cluster._experiments.scenario import reader
+from cluster._kubernetes.api import views
+from cluster._kubernetes.api.federation import names
+from cluster._kubernetes.api.meta import condition, deleting, name_of
+from cluster._world.interface import eventually
 from tests.federation.harness import simulate
 
 LATENCY = 0.2

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.cluster.hunt.plays import play_clean
+from tests.cluster.experiments.hunt.plays import play_clean
 
 
 def begins_with(plan, theme, fault):

@@ -3,9 +3,9 @@
 import asyncio
 import json
 
-from cluster.api._federation import names
-from cluster.api.meta import condition, revision_of, uid_of
-from cluster.client.client import Client
+from cluster._kubernetes.api.federation import names
+from cluster._kubernetes.api.meta import condition, revision_of, uid_of
+from cluster._kubernetes.client.client import Client
 from tests.federation.harness import simulate
 from tests.federation.test_failover import WEB, copies, events, state, until
 

@@ -5,12 +5,12 @@ import json
 
 import pytest
 
-from cluster.api import meta
-from cluster.api._federation import names
-from cluster.controllers._federation.scheduling import targets_of
-from cluster.errors import StatusError
-from cluster.world.interface import eventually
-from tests.cluster.cli.seat import Seat
+from cluster._base.errors import StatusError
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.api.federation import names
+from cluster._kubernetes.controllers.federation.scheduling import targets_of
+from cluster._world.interface import eventually
+from tests.cluster.entrances.cli.seat import Seat
 from tests.federation.harness import simulate
 
 WEB = """
@@ -167,7 +167,7 @@ def test_placement_explains_a_custom_kind_and_a_member_that_is_cut_off(monkeypat
     async def main(federation):
         hub = federation["hub"]
         seat = Seat(hub, monkeypatch, capsys)
-        monkeypatch.setattr("tests.cluster.cli.seat._Session.spec", federation.spec)
+        monkeypatch.setattr("tests.cluster.entrances.cli.seat._Session.spec", federation.spec)
 
         async def says(word, text):
             async def holds():

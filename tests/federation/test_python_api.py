@@ -6,19 +6,19 @@ from dataclasses import replace
 import pytest
 
 import capstan
-from cluster._admin import boot
-from cluster._admin.backup import _spec_for
-from cluster._admin.doctor.running import stopped_hosts
-from cluster._admin.federation import processes, request
-from cluster._admin.federation.status import describe
-from cluster._admin.loops import VirtualLoop
-from cluster._admin.session import folder, load_members, load_spec, save_spec, suggest
-from cluster.cli.main import main
-from cluster.config import ClusterSpec, _Federation, _Member
-from cluster.world.faults import Delay, Partition
-from cluster.world.interface import HostStatus
-from cluster.world.proc.launch import down
-from cluster.world.proc.layout import Layout
+from cluster._base.config import ClusterSpec, _Federation, _Member
+from cluster._entrances.admin import boot
+from cluster._entrances.admin.backup import _spec_for
+from cluster._entrances.admin.doctor.running import stopped_hosts
+from cluster._entrances.admin.federation import processes, request
+from cluster._entrances.admin.federation.status import describe
+from cluster._entrances.admin.loops import VirtualLoop
+from cluster._entrances.admin.session import folder, load_members, load_spec, save_spec, suggest
+from cluster._entrances.cli.main import main
+from cluster._world.faults import Delay, Partition
+from cluster._world.interface import HostStatus
+from cluster._world.proc.launch import down
+from cluster._world.proc.layout import Layout
 from tests.proc.test_federation import WEB
 
 

@@ -8,21 +8,21 @@ import pytest
 from jsonschema import Draft7Validator
 
 from capstan import Federation
-from cluster.campaign.pinned_timeline import pin_timeline
-from cluster.campaign.reductions import reduced_scenarios
-from cluster.checkers.registry import CHECKS
-from cluster.config import ClusterSpec, _Federation
-from cluster.errors import UsageError
-from cluster.experiments import run_directory
-from cluster.experiments._standing import StandingContext
-from cluster.experiments.cluster_setup import start_cluster_hosts
-from cluster.experiments.observer import Observer
-from cluster.experiments.runner import simulate
-from cluster.history._members import of_cluster
-from cluster.scenario import reader, writer
-from cluster.scenario.generated.json_schema import schema
-from cluster.world.interface import eventually
-from cluster.world.sim import SimWorld
+from cluster._base.config import ClusterSpec, _Federation
+from cluster._base.errors import UsageError
+from cluster._experiments.campaign.pinned_timeline import pin_timeline
+from cluster._experiments.campaign.reductions import reduced_scenarios
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.execution import run_directory
+from cluster._experiments.execution.cluster_setup import start_cluster_hosts
+from cluster._experiments.execution.observer import Observer
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.execution.standing import StandingContext
+from cluster._experiments.history.members import of_cluster
+from cluster._experiments.scenario import reader, writer
+from cluster._experiments.scenario.generated.json_schema import schema
+from cluster._world.interface import eventually
+from cluster._world.sim import SimWorld
 
 HEAD = """
 capstan: 1

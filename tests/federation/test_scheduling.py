@@ -5,12 +5,12 @@ from random import Random
 
 import pytest
 
-from cluster.api import meta
-from cluster.config import Timing
-from cluster.controllers._federation import scheduler
-from cluster.controllers._federation.division import by_weight, room_in
-from cluster.controllers._federation.scheduling import schedule, targets_of
-from cluster.controllers.controller import Context
+from cluster._base.config import Timing
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.controllers.controller import Context
+from cluster._kubernetes.controllers.federation import scheduler
+from cluster._kubernetes.controllers.federation.division import by_weight, room_in
+from cluster._kubernetes.controllers.federation.scheduling import schedule, targets_of
 from cluster.controllers.plan import Update
 from tests.federation.placement_objects import (
     AGGREGATED,

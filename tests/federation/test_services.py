@@ -2,9 +2,9 @@
 
 import asyncio
 
-from cluster.api._federation import names
-from cluster.api.meta import condition, labels_of, name_of
-from cluster.world.interface import eventually
+from cluster._kubernetes.api.federation import names
+from cluster._kubernetes.api.meta import condition, labels_of, name_of
+from cluster._world.interface import eventually
 from tests.federation.harness import simulate
 
 HTTP, METRICS = {"name": "http", "port": 80}, {"name": "metrics", "port": 90}

@@ -2,13 +2,13 @@
 
 import pytest
 
-from cluster.checkers.registry import CHECKS, evaluate
-from cluster.errors import UsageError
-from cluster.experiments.runner import simulate
-from cluster.history._members import of_cluster
-from cluster.history.record import from_text, to_text
-from cluster.report.summary import summary
-from cluster.scenario.reader import read
+from cluster._base.errors import UsageError
+from cluster._experiments.checkers.registry import CHECKS, evaluate
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.history.members import of_cluster
+from cluster._experiments.history.record import from_text, to_text
+from cluster._experiments.report.summary import summary
+from cluster._experiments.scenario.reader import read
 
 WEB = """
       - {apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}

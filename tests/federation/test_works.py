@@ -5,11 +5,11 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from cluster.api import meta
-from cluster.api._federation import names
-from cluster.api.kinds import KINDS, kind_key
-from cluster.client.cache import Cache, Scope
-from cluster.controllers._federation import (
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.api.federation import names
+from cluster._kubernetes.api.kinds import KINDS, kind_key
+from cluster._kubernetes.client.cache import Cache, Scope
+from cluster._kubernetes.controllers.federation import (
     binding_works,
     claims,
     execution,
@@ -22,10 +22,10 @@ from cluster.controllers._federation import (
     template_status,
     works,
 )
-from cluster.controllers._federation.reconciler import in_member
-from cluster.controllers._federation.selection import binding_name
+from cluster._kubernetes.controllers.federation.reconciler import in_member
+from cluster._kubernetes.controllers.federation.selection import binding_name
 from cluster.controllers.plan import Create, Delete, Update, Verify
-from tests.cluster.controllers.objects import NOW, ctx
+from tests.cluster.kubernetes.controllers.objects import NOW, ctx
 
 
 def made(kind, name="web", namespace="default", metadata=None, **fields):

@@ -4,13 +4,13 @@ import asyncio
 
 import pytest
 
-from cluster._cluster_names import in_world, seen_from
-from cluster.api import meta
-from cluster.controllers._federation import controllers
-from cluster.controllers._federation.reconciler import Reconciler, in_member, to_member
-from cluster.controllers.controller import Controller
+from cluster._base.cluster_names import in_world, seen_from
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.controllers.controller import Controller
+from cluster._kubernetes.controllers.federation import controllers
+from cluster._kubernetes.controllers.federation.reconciler import Reconciler, in_member, to_member
+from cluster._world.interface import eventually
 from cluster.controllers.plan import DONE, Create, Plan
-from cluster.world.interface import eventually
 from tests.federation.harness import simulate
 
 

@@ -9,10 +9,10 @@ import threading
 import pytest
 from dns import message, rrset
 
-from cluster.addresses import dns_ip
-from cluster.world.proc.layout import Layout
-from cluster.world.proc.network import seccomp
-from nodes.runtime.runtime_client import RuntimeClient
+from cluster._base.addresses import dns_ip
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.network import seccomp
+from nodes._runtime.runtime_client import RuntimeClient
 from tests.kubectl.kubectl import cluster
 from tests.kubectl.row import row
 from tests.subnets import SUBNET

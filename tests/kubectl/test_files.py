@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.cluster.documents.cases import VALUES, manifest
+from tests.cluster.base.documents.cases import VALUES, manifest
 from tests.kubectl.kubectl import cluster
 
 pytestmark = pytest.mark.proc

@@ -12,8 +12,8 @@ from functools import partial
 import aiohttp
 import pytest
 
-from cluster.world.interface import eventually
-from cluster.world.proc.world import ProcWorld
+from cluster._world.interface import eventually
+from cluster._world.proc.world import ProcWorld
 from tests.kubectl.kubectl import Kubectl, cluster
 from tests.kubectl.restclients import Client, connection, wrong_with
 from tests.kubectl.row import row, until

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.world.proc._sandbox import support
+from cluster._world.proc.sandbox import support
 from tests.kubectl.kubectl import cluster, found, minor_of
 from tests.kubectl.row import row, until
 from tests.zoo.workloads.volumes import mounting

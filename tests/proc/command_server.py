@@ -24,7 +24,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 LAUNCH = str(Path(__file__).resolve().parents[2] / "launch.py")
-CLUSTER = "cluster.world.proc"
+CLUSTER = "cluster._world.proc"
 
 
 def server():
@@ -80,11 +80,11 @@ class Fork:
 
 
 def _import_all():
-    from cluster import compiled
+    from cluster._base import compiled
 
     compiled.select(compiled.COMPILED)
-    from cluster.cli.main import cli
-    from cluster.topology import MODULES
+    from cluster._entrances.cli.main import cli
+    from cluster._kubernetes.topology import MODULES
 
     for name in cli.list_commands(None):
         if name not in ("lab", "zoo"):  # they begin again on plain cores
@@ -141,7 +141,7 @@ def _be_cluster(words, fd):
 
 
 def _be_command(words, fd):
-    from cluster.world.proc.supervisor import prefork
+    from cluster._world.proc.supervisor import prefork
 
     def fork_cluster(argv, *, pass_fds, env, **_):
         request = [CLUSTER, argv[argv.index(CLUSTER) + 2 :], os.getcwd(), env]

@@ -25,8 +25,8 @@ from typing import Any
 
 import pytest
 
-from cluster.config import Etcd
-from cluster.world.proc.supervisor.os_process import die_with
+from cluster._base.config import Etcd
+from cluster._world.proc.supervisor.os_process import die_with
 from tests.proc.harness import PATIENCE
 from tests.subnets import free_ports
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 from dataclasses import dataclass
 
-from cluster.errors import HaltError
-from cluster.world.host import Host
+from cluster._base.errors import HaltError
+from cluster._world.host import Host
 
 
 @dataclass(frozen=True, slots=True)

@@ -22,16 +22,16 @@ from pathlib import Path
 from random import Random
 from typing import Any, NamedTuple
 
-from cluster.checkers.linearizability import check as linearizability
-from cluster.checkers.raft import find_duplicate_leaders
-from cluster.errors import StatusError
-from cluster.history.record import NEVER, Kind, Operation
-from cluster.rpc import Rpc
-from cluster.world.faults import Delay, Loss, Partition, Rule
-from cluster.world.interface import Spec
-from cluster.world.journal import read
-from cluster.world.proc.layout import Layout
-from cluster.world.proc.world import ProcWorld
+from cluster._base.errors import StatusError
+from cluster._experiments.checkers.linearizability import check as linearizability
+from cluster._experiments.checkers.raft import find_duplicate_leaders
+from cluster._experiments.history.record import NEVER, Kind, Operation
+from cluster._world.faults import Delay, Loss, Partition, Rule
+from cluster._world.interface import Spec
+from cluster._world.journal import read
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.world import ProcWorld
+from cluster._world.rpc import Rpc
 from store.client.client import Compare, Put, StoreClient
 from tests.proc.harness import PATIENCE
 from tests.proc.trees import tree

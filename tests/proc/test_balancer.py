@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from cluster.balancer import servers
-from cluster.balancer.component import Balancer, Config
-from cluster.world.host import Host
-from cluster.world.interface import eventually
+from cluster._kubernetes.balancer import servers
+from cluster._kubernetes.balancer.component import Balancer, Config
+from cluster._world.host import Host
+from cluster._world.interface import eventually
 from tests.nodes.proxy.test_forward import Links, free_port
 
 pytestmark = pytest.mark.proc

@@ -14,14 +14,14 @@ from pathlib import Path
 
 import pytest
 
-from cluster.campaign import dask_pool
-from cluster.campaign.campaign import Campaign
-from cluster.campaign.dask_pool import DaskPool, parse
-from cluster.campaign.job import TaskResult
-from cluster.campaign.pool import Event
-from cluster.campaign.worker_process import ROOT
-from cluster.errors import UsageError
-from tests.cluster.campaign.jobs import job
+from cluster._base.errors import UsageError
+from cluster._experiments.campaign import dask_pool
+from cluster._experiments.campaign.campaign import Campaign
+from cluster._experiments.campaign.dask_pool import DaskPool, parse
+from cluster._experiments.campaign.job import TaskResult
+from cluster._experiments.campaign.pool import Event
+from cluster._experiments.campaign.worker_process import ROOT
+from tests.cluster.experiments.campaign.jobs import job
 from tests.proc.harness import PATIENCE, Shell
 from tests.proc.test_campaign_pool import STORY
 from tests.subnets import free_ports

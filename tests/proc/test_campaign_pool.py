@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from cluster.campaign.campaign import Campaign
-from cluster.campaign.pool import WorkerPool
-from cluster.campaign.statistics import CampaignStatistics
-from cluster.errors import UsageError
-from tests.cluster.campaign.jobs import job
+from cluster._base.errors import UsageError
+from cluster._experiments.campaign.campaign import Campaign
+from cluster._experiments.campaign.pool import WorkerPool
+from cluster._experiments.campaign.statistics import CampaignStatistics
+from tests.cluster.experiments.campaign.jobs import job
 from tests.proc.harness import PATIENCE, Command, Shell, until
 
 pytestmark = pytest.mark.proc

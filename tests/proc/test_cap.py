@@ -11,10 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from cluster.errors import UsageError
-from cluster.world.proc.launch import down
-from cluster.world.proc.layout import Layout
-from cluster.world.proc.supervisor.os_process import is_alive
+from cluster._base.errors import UsageError
+from cluster._world.proc.launch import down
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.supervisor.os_process import is_alive
 from tests.proc.harness import PATIENCE, Command, Shell
 from tests.proc.trees import pids, survivors
 

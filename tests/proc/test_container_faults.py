@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 import capstan
-from cluster.api._service_account import SERVICE_ACCOUNT
-from cluster.checkers._grounds import Grounds
-from cluster.errors import StatusError
-from tests.cluster.simulated import applications as table
+from cluster._base.errors import StatusError
+from cluster._experiments.checkers.grounds import Grounds
+from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
+from tests.cluster.containers.simulated import applications as table
 from tests.proc.harness import PATIENCE, running, until
 
 pytestmark = pytest.mark.proc
@@ -242,7 +242,7 @@ def test_stress_counts_as_the_containers_usage(shell, cluster):
 
 
 def test_small_applications_have_the_verdicts_that_the_simulator_is_held_to(cluster):
-    """tests/cluster/simulated/test_applications.py demands these verdicts of the simulator, or unknown."""
+    """tests/cluster/containers/simulated/test_applications.py demands these verdicts of the simulator, or unknown."""
     real, absent = table.FOLLOWED | table.GUESSED, table.PLACEHOLDER
     try:
         result = cluster.run(table.scenario(real, PATIENCE))

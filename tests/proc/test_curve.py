@@ -14,20 +14,20 @@ from typing import Any
 import pytest
 import zmq
 
-from cluster.errors import UsageError
-from cluster.rpc import Rpc
-from cluster.wire import encode
-from cluster.world.faults import KillAfter
-from cluster.world.interface import Spec, eventually
-from cluster.world.proc.journal import Journal
-from cluster.world.proc.layout import Layout
-from cluster.world.proc.supervisor.control_protocol import call_blocking, encode_frame
-from cluster.world.proc.transport import handshakes
-from cluster.world.proc.transport.bus import BusOptions, ZmqBus
-from cluster.world.proc.transport.curve_auth import CurveAuth
-from cluster.world.proc.transport.curve_keys import CLIENT_KEY_NAME, KeyPair
-from cluster.world.proc.transport.network_state import NetworkState, VersionPage
-from cluster.world.proc.world import ProcWorld
+from cluster._base.errors import UsageError
+from cluster._world.faults import KillAfter
+from cluster._world.interface import Spec, eventually
+from cluster._world.proc.journal import Journal
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.supervisor.control_protocol import call_blocking, encode_frame
+from cluster._world.proc.transport import handshakes
+from cluster._world.proc.transport.bus import BusOptions, ZmqBus
+from cluster._world.proc.transport.curve_auth import CurveAuth
+from cluster._world.proc.transport.curve_keys import CLIENT_KEY_NAME, KeyPair
+from cluster._world.proc.transport.network_state import NetworkState, VersionPage
+from cluster._world.proc.world import ProcWorld
+from cluster._world.rpc import Rpc
+from cluster._world.wire import encode
 from tests.proc.harness import PATIENCE, until
 from tests.proc.trees import journal, pids, play, tree
 from tests.subnets import free_ports

@@ -11,9 +11,9 @@ from random import Random
 
 import pytest
 
-from cluster.world.proc.disk import disk as disk_module
-from cluster.world.proc.disk.direct_io import BLOCK, MOST, DirectFile
-from cluster.world.proc.disk.disk import ProcDisk
+from cluster._world.proc.disk import disk as disk_module
+from cluster._world.proc.disk.direct_io import BLOCK, MOST, DirectFile
+from cluster._world.proc.disk.disk import ProcDisk
 
 ROOM = 1 << 20
 

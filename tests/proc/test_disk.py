@@ -12,12 +12,12 @@ from random import Random
 
 import pytest
 
-from cluster.world.disk_faults import DiskFaultInjector
-from cluster.world.faults import DiskFault
-from cluster.world.proc.disk import disk as disk_module
-from cluster.world.proc.disk import open_file
-from cluster.world.proc.disk.disk import BULK, SPILL, ProcDisk
-from cluster.world.ruleset import RuleSet
+from cluster._world.disk_faults import DiskFaultInjector
+from cluster._world.faults import DiskFault
+from cluster._world.proc.disk import disk as disk_module
+from cluster._world.proc.disk import open_file
+from cluster._world.proc.disk.disk import BULK, SPILL, ProcDisk
+from cluster._world.ruleset import RuleSet
 
 SLOW = 1e6
 """Seconds: no real sync makes this of a moving average within a test."""

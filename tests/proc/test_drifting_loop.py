@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from cluster.world.proc.drifting_loop import DriftingLoop, run
+from cluster._world.proc.drifting_loop import DriftingLoop, run
 
 pytestmark = pytest.mark.proc
 

@@ -8,16 +8,16 @@ from dataclasses import dataclass
 import pytest
 
 import capstan
-from cluster._admin.session import load_spec
-from cluster.errors import UsageError
-from cluster.experiments._injector import Injector, undo
-from cluster.experiments.nemesis.registry import ACTION_FUNCTIONS
-from cluster.gym import _state as gym
-from cluster.scenario.actions import ACTIONS
+from cluster._base.errors import UsageError
+from cluster._entrances.admin.session import load_spec
+from cluster._entrances.gym import state as gym
+from cluster._entrances.ui.clicks import OFFERED
+from cluster._entrances.ui.live import Live
+from cluster._experiments.execution.injector import Injector, undo
+from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
+from cluster._experiments.scenario.actions import ACTIONS
+from cluster._kubernetes.topology import members, workers
 from cluster.testing.cluster import Cluster
-from cluster.topology import members, workers
-from cluster.ui.clicks import OFFERED
-from cluster.ui.live import Live
 from tests.proc.harness import PATIENCE, Shell, until
 from tests.subnets import SUBNET
 

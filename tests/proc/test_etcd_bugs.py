@@ -6,9 +6,9 @@ from dataclasses import replace
 import pytest
 
 import capstan
-from cluster.checkers.registry import CHECKS
-from cluster.scenario import files
-from cluster.world.proc.network import seccomp
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.scenario import files
+from cluster._world.proc.network import seccomp
 from tests.proc.etcd_servers import ENVIRONMENT, need
 
 pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason=seccomp.unavailable())]

@@ -8,8 +8,8 @@ from contextlib import suppress
 
 import pytest
 
-from cluster.experiments.workloads._clients import etcd_client
-from cluster.experiments.workloads._clients.protocol import Failed
+from cluster._experiments.execution.workloads.clients import etcd_client
+from cluster._experiments.execution.workloads.clients.protocol import Failed
 from tests.proc.etcd_servers import servers
 from tests.proc.harness import PATIENCE, until
 

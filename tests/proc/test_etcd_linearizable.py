@@ -14,10 +14,10 @@ from typing import Any
 
 import pytest
 
-from cluster.checkers.linearizability.check import check_history
-from cluster.errors import StatusError
-from cluster.history.record import Recorder
-from cluster.world.interface import eventually
+from cluster._base.errors import StatusError
+from cluster._experiments.checkers.linearizability.check import check_history
+from cluster._experiments.history.record import Recorder
+from cluster._world.interface import eventually
 from store.engines.etcd.client import EtcdClient
 from store.mvcc.values import Compare, Event, Put
 from tests.proc.etcd_servers import EtcdServers, servers

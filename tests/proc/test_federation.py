@@ -5,10 +5,10 @@ import sys
 import pytest
 
 import capstan
-from cluster._admin.session import load_spec
-from cluster.addresses import dns_ip
-from cluster.world.proc.layout import Layout
-from cluster.world.proc.network import seccomp
+from cluster._base.addresses import dns_ip
+from cluster._entrances.admin.session import load_spec
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.network import seccomp
 from tests.kubectl.kubectl import Kubectl
 from tests.proc.harness import PATIENCE, Shell, shows
 from tests.subnets import SUBNET

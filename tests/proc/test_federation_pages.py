@@ -8,17 +8,18 @@ from dataclasses import replace
 
 import pytest
 
-from cluster.checkers.registry import evaluate
-from cluster.experiments.runner import simulate
-from cluster.report import _federation, availability, failover_clocks, hosts, page_data
-from cluster.report._beliefs import Beliefs
-from cluster.report._explanation import explain
-from cluster.report.page import render_report, run_facts
-from cluster.report.summary import summary
-from cluster.scenario import reader
-from cluster.ui import clicks, operations, replay, runs, server
-from cluster.ui.draft import Draft
-from cluster.ui.picture import Picture
+from cluster._entrances.ui import clicks, operations, replay, runs, server
+from cluster._entrances.ui.draft import Draft
+from cluster._entrances.ui.picture import Picture
+from cluster._experiments.checkers.registry import evaluate
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.report import availability, failover_clocks, hosts, page_data
+from cluster._experiments.report import federation as _federation
+from cluster._experiments.report.beliefs import Beliefs
+from cluster._experiments.report.explanation import explain
+from cluster._experiments.report.page import render_report, run_facts
+from cluster._experiments.report.summary import summary
+from cluster._experiments.scenario import reader
 from tests.proc.harness import PATIENCE
 from tests.proc.test_ui import MARKUP, Tab
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from cluster.cli import tour
-from cluster.cli.main import main
+from cluster._entrances.cli import tour
+from cluster._entrances.cli.main import main
 from tests.proc.harness import SMALL, Command, running
 
 pytestmark = pytest.mark.proc

@@ -13,9 +13,9 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-from cluster.apiserver.admission.webhooks import WebhookEndpoint
-from cluster.apiserver.rest.webhook_client import MAX_RESPONSE_BYTES, WebhookClient
-from cluster.pki.ca import CertificateKeyPair, Subject, create_ca, issue_certificate
+from cluster._kubernetes.apiserver.admission.webhooks import WebhookEndpoint
+from cluster._kubernetes.apiserver.rest.webhook_client import MAX_RESPONSE_BYTES, WebhookClient
+from cluster._kubernetes.pki.ca import CertificateKeyPair, Subject, create_ca, issue_certificate
 from tests.proc.harness import PATIENCE
 
 pytestmark = pytest.mark.proc

@@ -15,12 +15,12 @@ from pathlib import Path
 
 import pytest
 
-from cluster import compiled
-from cluster.campaign.dask_pool import source
-from cluster.experiments.run_directory import load
-from cluster.experiments.runner import simulate
-from cluster.scenario import files
-from cluster.world.proc.process_table import root_processes
+from cluster._base import compiled
+from cluster._experiments.campaign.dask_pool import source
+from cluster._experiments.execution.run_directory import load
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.scenario import files
+from cluster._world.proc.process_table import root_processes
 from tests.proc.harness import Shell
 from tests.proc.test_shipped_scenarios import outcomes
 
@@ -112,7 +112,7 @@ def test_shipped_scenarios_are_listed(installed: Installed) -> None:
 
 
 def test_dask_takes_the_wheel_for_the_same_capstan(installed: Installed) -> None:
-    ask = "from cluster.campaign.dask_pool import source; print(source())"
+    ask = "from cluster._experiments.campaign.dask_pool import source; print(source())"
     assert _done([str(installed.programs / "python"), "-c", ask], installed.folder).stdout.strip() == source()
 
 

@@ -13,9 +13,10 @@ from contextlib import ExitStack
 
 import pytest
 
-from cluster.addresses import _MACHINE_LOCALHOST
-from cluster.world.proc.network import _link, seccomp
-from cluster.world.proc.network.interceptor import Interceptor, Origin, _Caller
+from cluster._base.addresses import _MACHINE_LOCALHOST
+from cluster._world.proc.network import link as _link
+from cluster._world.proc.network import seccomp
+from cluster._world.proc.network.interceptor import Interceptor, Origin, _Caller
 from tests.proc.harness import until
 from tests.subnets import SUBNET, free_ports
 
@@ -283,7 +284,7 @@ def test_a_connect_that_a_signal_ends_does_not_seem_to_succeed(pods, port):
 
 
 def test_a_second_listener_is_noticed_before_a_pod_needs_one():
-    code = "from cluster.world.proc.network import seccomp\nseccomp.install()\nprint(seccomp.unavailable())"
+    code = "from cluster._world.proc.network import seccomp\nseccomp.install()\nprint(seccomp.unavailable())"
     assert "networkingMode=nat" in subprocess.check_output([sys.executable, "-c", code], text=True)
 
 

@@ -6,10 +6,10 @@ import socket
 
 import pytest
 
-from cluster.world.interface import eventually
-from cluster.world.proc._sandbox import support
-from nodes.kubelet.runtime import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume, _Isolation
-from nodes.runtime._container_runtime import ContainerRuntime
+from cluster._world.interface import eventually
+from cluster._world.proc.sandbox import support
+from nodes._kubelet.runtime import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume, _Isolation
+from nodes._runtime.container_runtime import ContainerRuntime
 from tests import debian_images
 from tests.proc import test_containers
 from tests.proc.harness import PATIENCE

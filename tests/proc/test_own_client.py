@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster.experiments import run_directory
-from cluster.world.proc.network import seccomp
+from cluster._experiments.execution import run_directory
+from cluster._world.proc.network import seccomp
 from tests.proc.harness import Shell, running, until
 
 pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason="seccomp is forbidden")]

@@ -9,16 +9,16 @@ from contextlib import suppress
 import pytest
 
 from bench.scale import deployment
-from cluster._admin.session import Session
-from cluster.cli.main import main
-from cluster.errors import StatusError
-from cluster.rpc import Rpc
-from cluster.world.faults import Bandwidth, Corrupt, Delay, DropNth, Duplicate, KillAfter, Loss, Partition, Reorder
-from cluster.world.interface import Spec, eventually
-from cluster.world.proc.journal import read_one
-from cluster.world.proc.launch import down, launch
-from cluster.world.proc.supervisor.packs import REGISTERING
-from cluster.world.proc.world import ProcWorld
+from cluster._base.errors import StatusError
+from cluster._entrances.admin.session import Session
+from cluster._entrances.cli.main import main
+from cluster._world.faults import Bandwidth, Corrupt, Delay, DropNth, Duplicate, KillAfter, Loss, Partition, Reorder
+from cluster._world.interface import Spec, eventually
+from cluster._world.proc.journal import read_one
+from cluster._world.proc.launch import down, launch
+from cluster._world.proc.supervisor.packs import REGISTERING
+from cluster._world.proc.world import ProcWorld
+from cluster._world.rpc import Rpc
 from tests.subnets import free_subnet
 
 pytestmark = pytest.mark.proc

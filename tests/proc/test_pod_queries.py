@@ -8,9 +8,9 @@ import subprocess
 import pytest
 
 import capstan
-from cluster.errors import UsageError
-from cluster.experiments import _pod_answers
-from cluster.scenario import _pod_query
+from cluster._base.errors import UsageError
+from cluster._experiments.execution import pod_answers as _pod_answers
+from cluster._experiments.scenario import pod_query as _pod_query
 from tests.proc.harness import PATIENCE, running
 
 pytestmark = pytest.mark.proc

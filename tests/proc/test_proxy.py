@@ -11,15 +11,15 @@ from typing import Any
 
 import pytest
 
-from cluster.addresses import machine_ip, service_cidr
-from cluster.client.client import Client
-from cluster.config import PROFILES
-from cluster.errors import StatusError
-from cluster.rpc import Rpc
-from cluster.world.faults import Partition
-from cluster.world.interface import Spec, eventually
-from cluster.world.proc.world import ProcWorld
-from nodes.network.ports import local_port
+from cluster._base.addresses import machine_ip, service_cidr
+from cluster._base.config import PROFILES
+from cluster._base.errors import StatusError
+from cluster._kubernetes.client.client import Client
+from cluster._world.faults import Partition
+from cluster._world.interface import Spec, eventually
+from cluster._world.proc.world import ProcWorld
+from cluster._world.rpc import Rpc
+from nodes._network.ports import local_port
 from tests.proc.harness import PATIENCE
 from tests.proc.trees import play, tree
 from tests.subnets import SUBNET
@@ -29,7 +29,7 @@ pytestmark = pytest.mark.proc
 NODE_IP = machine_ip(SUBNET, "worker-0")
 PODS = {"a": (f"127.{SUBNET}.16.9", "worker-0"), "b": (f"127.{SUBNET}.17.9", "worker-1")}
 """Pods of two workers. The proxy is worker-0's."""
-PRELOAD = ["store.member", "cluster.apiserver.component", "nodes.proxy.component", "nodes.proxy.forward"]
+PRELOAD = ["store.member", "cluster._kubernetes.apiserver.component", "nodes._proxy.component", "nodes._proxy.forward"]
 FAST = PROFILES["fast"]
 
 
@@ -51,7 +51,7 @@ class Place:
             "forward": True,
             "mode": mode,
         }
-        await self.world.start("proxy-0", "worker-0", Spec("nodes.proxy.component:run", config))
+        await self.world.start("proxy-0", "worker-0", Spec("nodes._proxy.component:run", config))
 
     async def expose(self) -> None:
         ports = [{"name": "http", "port": 8080, "targetPort": self.port}]
@@ -135,7 +135,7 @@ def on_a_tree(story: Callable[[Place], Awaitable[None]]) -> None:
         timing = asdict(PROFILES["kubernetes"])  # with `fast`, a store that stalls for a second fails a request
         await world.start("store-0", "master-0", Spec("store.member:run", {"members": ["store-0"]}))
         config = {"store": ["store-0"], "timing": timing, "service_cidr": service_cidr(SUBNET)}
-        await world.start("apiserver-0", "master-0", Spec("cluster.apiserver.component:run", config))
+        await world.start("apiserver-0", "master-0", Spec("cluster._kubernetes.apiserver.component:run", config))
         client = Client(Rpc(await world.join("desk", "desk")), ("apiserver-0",), timeout=5.0)
         async with pods() as port:
             place = Place(world, client.with_timeout(PATIENCE), port)

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.world.proc.launch import down
+from cluster._world.proc.launch import down
 from tests.proc.harness import PATIENCE
 
 ROOT = Path(__file__).resolve().parents[2]

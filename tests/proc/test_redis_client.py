@@ -15,7 +15,7 @@ from tests.subnets import free_ports
 
 pytestmark = pytest.mark.proc
 
-PROGRAM = [sys.executable, "-m", "cluster.experiments.workloads._clients.redis_client"]
+PROGRAM = [sys.executable, "-m", "cluster._experiments.execution.workloads.clients.redis_client"]
 WRITES = (("write", 1), ("cas", [None, 1]), ("txn", [["r", "l", None], ["append", "l", 1]]))
 
 

@@ -9,15 +9,15 @@ from typing import Any
 
 import pytest
 
-from cluster.checkers.registry import ManualCheckRequest, evaluate
-from cluster.cli.main import main
-from cluster.history.record import NEVER, Operation
-from cluster.history.run import Run
-from cluster.report.compare import compare
-from cluster.report.page import Limits, render_report
-from cluster.world.journal import _JOURNAL, Record
-from tests.cluster.report.runs import cluster_run, store_run, verdict
-from tests.cluster.report.test_page import evil_finding, evil_run
+from cluster._entrances.cli.main import main
+from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
+from cluster._experiments.history.record import NEVER, Operation
+from cluster._experiments.history.run import Run
+from cluster._experiments.report.compare import compare
+from cluster._experiments.report.page import Limits, render_report
+from cluster._world.journal import _JOURNAL, Record
+from tests.cluster.experiments.report.runs import cluster_run, store_run, verdict
+from tests.cluster.experiments.report.test_page import evil_finding, evil_run
 from tests.proc.browser import Browser, chromium
 from tests.proc.harness import PATIENCE
 

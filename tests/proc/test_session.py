@@ -7,14 +7,14 @@ import socket
 import pytest
 import uvloop
 
-from cluster.world.interface import eventually
-from cluster.world.proc._sandbox import support
-from nodes.kubelet.runtime import RuntimeFailure
-from nodes.runtime._container_runtime import ContainerRuntime
-from nodes.runtime.attachment import Attachment
-from nodes.runtime.process import ProcessRuntime
-from nodes.runtime.programs.shim import SOCKET
-from nodes.runtime.session import ProcessSession
+from cluster._world.interface import eventually
+from cluster._world.proc.sandbox import support
+from nodes._kubelet.runtime import RuntimeFailure
+from nodes._runtime.attachment import Attachment
+from nodes._runtime.container_runtime import ContainerRuntime
+from nodes._runtime.process import ProcessRuntime
+from nodes._runtime.programs.shim import SOCKET
+from nodes._runtime.session import ProcessSession
 from tests.proc.harness import PATIENCE
 from tests.proc.test_containers import Bench, processes
 from tests.proc.test_containers import tree as tree

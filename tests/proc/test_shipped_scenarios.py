@@ -7,7 +7,7 @@ import json
 
 import pytest
 
-from cluster.world.proc.process_table import root_processes
+from cluster._world.proc.process_table import root_processes
 from tests.proc.harness import Shell, until
 
 pytestmark = pytest.mark.proc

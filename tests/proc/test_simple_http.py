@@ -7,10 +7,11 @@ from random import Random
 
 import pytest
 
-from cluster.apiserver.component import HttpsConfig
-from cluster.apiserver.rest import _simple_connection, server
-from cluster.apiserver.rest.http_messages import HttpResponse, StreamingResponse
-from cluster.world.interface import eventually
+from cluster._kubernetes.apiserver.component import HttpsConfig
+from cluster._kubernetes.apiserver.rest import server
+from cluster._kubernetes.apiserver.rest import simple_connection as _simple_connection
+from cluster._kubernetes.apiserver.rest.http_messages import HttpResponse, StreamingResponse
+from cluster._world.interface import eventually
 from tests.proc.harness import PATIENCE
 from tests.subnets import free_ports
 

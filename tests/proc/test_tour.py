@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster.errors import UsageError
-from cluster.world.proc.layout import Layout
+from cluster._base.errors import UsageError
+from cluster._world.proc.layout import Layout
 from tests.proc.harness import PATIENCE
 from tests.proc.trees import pids, survivors
 

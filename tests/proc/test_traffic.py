@@ -14,16 +14,16 @@ from pathlib import Path
 
 import pytest
 
-from cluster.addresses import _MACHINE_LOCALHOST, machine_ip
-from cluster.experiments.evidence import _data_path_outages
-from cluster.world import faults
-from cluster.world._protocol_rules import DnsFault, HttpFault
-from cluster.world.proc.journal import read_all
-from cluster.world.proc.layout import Layout
-from cluster.world.proc.network import seccomp
-from cluster.world.proc.supervisor.control_protocol import call_blocking
-from nodes.network.ports import local_port
-from nodes.runtime.process import ProcessRuntime
+from cluster._base.addresses import _MACHINE_LOCALHOST, machine_ip
+from cluster._experiments.execution.evidence import _data_path_outages
+from cluster._world import faults
+from cluster._world.proc.journal import read_all
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.network import seccomp
+from cluster._world.proc.supervisor.control_protocol import call_blocking
+from cluster._world.protocol_rules import DnsFault, HttpFault
+from nodes._network.ports import local_port
+from nodes._runtime.process import ProcessRuntime
 from tests.proc.harness import Shell, until
 from tests.subnets import OTHER_SUBNET, SUBNET, free_ports, free_subnet
 

@@ -15,13 +15,13 @@ from pathlib import Path
 
 import pytest
 
-from cluster.errors import UsageError
-from cluster.world.interface import Spec, eventually
-from cluster.world.proc.launch import down, launch
-from cluster.world.proc.layout import Layout
-from cluster.world.proc.supervisor.control_protocol import FrameReader, call_blocking, encode_frame
-from cluster.world.proc.supervisor.os_process import is_alive
-from cluster.world.proc.world import ProcWorld
+from cluster._base.errors import UsageError
+from cluster._world.interface import Spec, eventually
+from cluster._world.proc.launch import down, launch
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.supervisor.control_protocol import FrameReader, call_blocking, encode_frame
+from cluster._world.proc.supervisor.os_process import is_alive
+from cluster._world.proc.world import ProcWorld
 from tests.proc.harness import PATIENCE
 from tests.proc.trees import pids, play, survivors, tree
 from tests.subnets import SUBNET
@@ -175,7 +175,7 @@ def test_only_the_owner_can_read_the_folder(tmp_path: Path) -> None:
 
 
 def test_a_cluster_outlives_the_process_that_started_it(tmp_path: Path) -> None:
-    code = f"from cluster.world.proc.launch import launch; launch({str(tmp_path)!r}, {{'subnet': {SUBNET}}})"
+    code = f"from cluster._world.proc.launch import launch; launch({str(tmp_path)!r}, {{'subnet': {SUBNET}}})"
     subprocess.run([sys.executable, "-c", code], check=True, timeout=PATIENCE, cwd=Path(__file__).parents[2])
     try:
         found = pids(tmp_path)

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster.scenario import files, writer
-from cluster.scenario.semantics import minimum_duration
+from cluster._experiments.scenario import files, writer
+from cluster._experiments.scenario.semantics import minimum_duration
 from tests.proc.harness import LAUNCH, Shell
 from tests.scenarios.twins import ABOUT_CONNECTIONS, twin
 

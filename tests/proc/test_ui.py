@@ -13,11 +13,11 @@ from urllib.parse import urlsplit
 import aiohttp
 import pytest
 
-from cluster.gym import _state as gym
-from cluster.gym.round import Round
-from cluster.scenario import files
-from cluster.ui.guards import TOKEN_HEADER
-from cluster.ui.operations import Operations
+from cluster._entrances.gym import state as gym
+from cluster._entrances.gym.round import Round
+from cluster._entrances.ui.guards import TOKEN_HEADER
+from cluster._entrances.ui.operations import Operations
+from cluster._experiments.scenario import files
 from tests.proc.browser import Browser
 from tests.proc.harness import PATIENCE, running, until
 

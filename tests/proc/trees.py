@@ -11,12 +11,12 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from cluster.world.journal import Record, read
-from cluster.world.proc.launch import down, launch
-from cluster.world.proc.layout import Layout
-from cluster.world.proc.supervisor.control_protocol import call_blocking
-from cluster.world.proc.supervisor.os_process import is_alive
-from cluster.world.proc.world import ProcWorld
+from cluster._world.journal import Record, read
+from cluster._world.proc.launch import down, launch
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.supervisor.control_protocol import call_blocking
+from cluster._world.proc.supervisor.os_process import is_alive
+from cluster._world.proc.world import ProcWorld
 from tests.subnets import free_subnet
 
 

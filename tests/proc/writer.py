@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from cluster.world.host import Host
+from cluster._world.host import Host
 
 
 @dataclass(frozen=True, slots=True)

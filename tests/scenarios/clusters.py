@@ -12,20 +12,20 @@ from typing import Any
 
 import yaml
 
-from cluster.api.meta import condition, controller_of, deleting, key_of, name_of, revision_of, uid_of
-from cluster.api.views import pod_node, pod_ready, pod_terminal
-from cluster.checkers.kubernetes.daemonsets import find_duplicate_daemon_pods
-from cluster.checkers.kubernetes.scheduling import find_rebound_pods
-from cluster.checkers.raft import find_duplicate_leaders
-from cluster.client.client import Client
-from cluster.config import PROFILES, ClusterSpec
-from cluster.errors import StatusError
-from cluster.experiments.cluster_setup import connect_client, start_cluster_hosts, wait_nodes_ready
-from cluster.rpc import Rpc
-from cluster.topology import members, worker_hosts, workers
-from cluster.wire import unpack
-from cluster.world.sim import SimWorld
-from nodes.kubelet.runtime import ContainerKey
+from cluster._base.config import PROFILES, ClusterSpec
+from cluster._base.errors import StatusError
+from cluster._experiments.checkers.kubernetes.daemonsets import find_duplicate_daemon_pods
+from cluster._experiments.checkers.kubernetes.scheduling import find_rebound_pods
+from cluster._experiments.checkers.raft import find_duplicate_leaders
+from cluster._experiments.execution.cluster_setup import connect_client, start_cluster_hosts, wait_nodes_ready
+from cluster._kubernetes.api.meta import condition, controller_of, deleting, key_of, name_of, revision_of, uid_of
+from cluster._kubernetes.api.views import pod_node, pod_ready, pod_terminal
+from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.topology import members, worker_hosts, workers
+from cluster._world.rpc import Rpc
+from cluster._world.sim import SimWorld
+from cluster._world.wire import unpack
+from nodes._kubelet.runtime import ContainerKey
 from store.client.client import StoreClient
 from tests.scenarios.event_log import EventLog
 

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from cluster.api.meta import condition
+from cluster._kubernetes.api.meta import condition
 from tests.scenarios.clusters import Cluster, run_scenario
 
 

@@ -4,12 +4,12 @@ import asyncio
 
 import pytest
 
-from cluster.api.meta import condition, deleting
-from cluster.api.views import taints
-from cluster.controllers.cloud.node import SHUTDOWN, UNINITIALIZED
-from cluster.errors import StatusError
-from cluster.world.faults import ApiFault, CloudFault, Partition
-from cluster.world.interface import eventually
+from cluster._base.errors import StatusError
+from cluster._kubernetes.api.meta import condition, deleting
+from cluster._kubernetes.api.views import taints
+from cluster._kubernetes.controllers.cloud.node import SHUTDOWN, UNINITIALIZED
+from cluster._world.faults import ApiFault, CloudFault, Partition
+from cluster._world.interface import eventually
 from tests.scenarios.clusters import run_steady
 
 NAME = "my-nginx"

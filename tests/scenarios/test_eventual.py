@@ -7,18 +7,18 @@ from collections.abc import Awaitable, Callable
 
 import pytest
 
-from cluster.api.meta import labels_of
-from cluster.api.views import pod_ready
-from cluster.client.client import Client
-from cluster.config import PROFILES, ClusterSpec
-from cluster.errors import StatusError
-from cluster.experiments.cap.experiment import CapSetup, run_cap
-from cluster.experiments.cluster_setup import connect_client, start_cluster_hosts, wait_nodes_ready
-from cluster.rpc import Rpc
-from cluster.topology import members, workers
-from cluster.world.faults import Partition
-from cluster.world.interface import eventually
-from cluster.world.sim import SimWorld
+from cluster._base.config import PROFILES, ClusterSpec
+from cluster._base.errors import StatusError
+from cluster._experiments.execution.cap.experiment import CapSetup, run_cap
+from cluster._experiments.execution.cluster_setup import connect_client, start_cluster_hosts, wait_nodes_ready
+from cluster._kubernetes.api.meta import labels_of
+from cluster._kubernetes.api.views import pod_ready
+from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.topology import members, workers
+from cluster._world.faults import Partition
+from cluster._world.interface import eventually
+from cluster._world.rpc import Rpc
+from cluster._world.sim import SimWorld
 from store.client.client import StoreClient
 from tests.examples import cases
 from tests.scenarios.clusters import manifest

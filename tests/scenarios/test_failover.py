@@ -7,13 +7,13 @@ import asyncio
 
 import pytest
 
-from cluster.api.meta import deleting, name_of, uid_of
-from cluster.api.views import pod_node, taints
-from cluster.checkers.failover_timeline import STEPS, FailoverTimeline, last_renewal
-from cluster.config import PROFILES, Timing
-from cluster.world.faults import Partition
-from cluster.world.interface import eventually
-from cluster.world.sim.host import EPOCH
+from cluster._base.config import PROFILES, Timing
+from cluster._experiments.checkers.failover_timeline import STEPS, FailoverTimeline, last_renewal
+from cluster._kubernetes.api.meta import deleting, name_of, uid_of
+from cluster._kubernetes.api.views import pod_node, taints
+from cluster._world.faults import Partition
+from cluster._world.interface import eventually
+from cluster._world.sim.host import EPOCH
 from tests.scenarios.clusters import NGINX, Cluster, run_scenario
 
 MASTERS = ("master-0", "master-1", "master-2")

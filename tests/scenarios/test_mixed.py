@@ -4,15 +4,15 @@ from random import Random
 
 import pytest
 
-from cluster._hunt.applications import resource, template
-from cluster._hunt.catalogue import Stage, length
-from cluster._hunt.clusters import CATALOGUE
-from cluster.checkers._observation import observation_of
-from cluster.checkers.registry import evaluate
-from cluster.experiments.runner import simulate
-from cluster.scenario import files
-from tests.cluster.experiments.test_verdicts import play
-from tests.cluster.hunt.plays import play_clean
+from cluster._experiments.checkers.observation import observation_of
+from cluster._experiments.checkers.registry import evaluate
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.hunt.applications import resource, template
+from cluster._experiments.hunt.catalogue import Stage, length
+from cluster._experiments.hunt.clusters import CATALOGUE
+from cluster._experiments.scenario import files
+from tests.cluster.experiments.execution.test_verdicts import play
+from tests.cluster.experiments.hunt.plays import play_clean
 
 
 @pytest.mark.costly

@@ -12,13 +12,13 @@ from pathlib import Path
 
 import pytest
 
-from cluster.checkers.checker import Verdict
-from cluster.checkers.registry import CHECKS, evaluate
-from cluster.experiments.runner import simulate
-from cluster.history.run import Run
-from cluster.scenario.generated.gallery import page
-from cluster.scenario.model import Scenario
-from cluster.scenario.reader import read
+from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.checkers.registry import CHECKS, evaluate
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.history.run import Run
+from cluster._experiments.scenario.generated.gallery import page
+from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.reader import read
 from tests.examples import cases
 
 ROOT = Path(__file__).resolve().parents[2]

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from cluster.api.meta import condition, labels_of, name_of
+from cluster._kubernetes.api.meta import condition, labels_of, name_of
 from tests.releases.record_workloads import WORKLOADS, workload
 from tests.scenarios.clusters import run_steady
 

@@ -9,9 +9,9 @@ from collections.abc import Mapping
 
 import pytest
 
-from cluster.checkers.raft import find_duplicate_leaders
-from cluster.experiments.register import Outcome, Plan, run_register
-from cluster.world.sim import SimWorld
+from cluster._experiments.checkers.raft import find_duplicate_leaders
+from cluster._experiments.execution.register import Outcome, Plan, run_register
+from cluster._world.sim import SimWorld
 
 PLANS: Mapping[str, Plan] = {
     "everything": Plan(),

@@ -3,13 +3,13 @@
 import asyncio
 from dataclasses import replace
 
-from cluster.checkers.registry import evaluate
-from cluster.experiments.runner import Runner
-from cluster.scenario.actions import ACTIONS
-from cluster.scenario.model import Scenario, Step
-from cluster.scenario.sections import WORKLOADS
-from cluster.scenario.target import parse
-from cluster.world.sim import SimWorld
+from cluster._experiments.checkers.registry import evaluate
+from cluster._experiments.execution.runner import Runner
+from cluster._experiments.scenario.actions import ACTIONS
+from cluster._experiments.scenario.model import Scenario, Step
+from cluster._experiments.scenario.sections import WORKLOADS
+from cluster._experiments.scenario.target import parse
+from cluster._world.sim import SimWorld
 
 ABOUT_CONNECTIONS = (
     "late-policy",

@@ -7,10 +7,10 @@ import asyncio
 import sys
 from random import Random
 
-from cluster.config import PROFILES, ClusterSpec
-from cluster.errors import StatusError
-from cluster.world.faults import Delay, Duplicate, Loss, Partition, Reorder
-from cluster.world.sim import SimWorld
+from cluster._base.config import PROFILES, ClusterSpec
+from cluster._base.errors import StatusError
+from cluster._world.faults import Delay, Duplicate, Loss, Partition, Reorder
+from cluster._world.sim import SimWorld
 from tests.scenarios.clusters import Cluster, manifest
 
 SPEC = ClusterSpec(profile="fast", timing=PROFILES["fast"], runtime="simulated")

@@ -8,8 +8,8 @@ import sys
 import pytest
 
 from bench.sim_cores import play_on_both
-from cluster import compiled
-from cluster.compiled.build import SOURCES
+from cluster._base import compiled
+from cluster._base.compiled.build import SOURCES
 from tests.lanes import asked_seeds
 
 needs_library = pytest.mark.skipif(bool(compiled.obstacle()), reason="run `make cores`")
@@ -77,7 +77,7 @@ def test_an_edit_of_the_source_counts_at_once(copy):
 
 def test_without_a_compiler_the_cores_stay_plain(copy):
     shutil.rmtree(copy / compiled.LIBRARY, ignore_errors=True)
-    assert "no C compiler 'absent-cc'" in python("-m", "cluster.compiled.build", cwd=copy, CC="absent-cc")
+    assert "no C compiler 'absent-cc'" in python("-m", "cluster._base.compiled.build", cwd=copy, CC="absent-cc")
     assert python("-c", WHICH, cwd=copy, cores="compiled") == "plain"
 
 
@@ -87,7 +87,7 @@ def test_without_a_compiler_the_cores_stay_plain(copy):
 )
 def test_the_build_of_a_wheel_says_why_it_has_no_cores(cores, status, said, copy):
     shutil.rmtree(copy / compiled.LIBRARY, ignore_errors=True)
-    command = [sys.executable, "-c", "from cluster.compiled.wheel import _library; assert _library() == []"]
+    command = [sys.executable, "-c", "from cluster._base.compiled.wheel import _library; assert _library() == []"]
     environment = os.environ | {compiled.VARIABLE: cores, "CC": "absent-cc"}
     done = subprocess.run(command, cwd=copy, env=environment, capture_output=True, text=True, start_new_session=True)
     assert done.returncode == status

@@ -6,8 +6,8 @@ import asyncio
 
 import pytest
 
-from cluster.world.host import Host
-from cluster.world.sim import SimWorld
+from cluster._world.host import Host
+from cluster._world.sim import SimWorld
 
 
 def test_timers_follow_the_drift_and_the_clock_never_jumps() -> None:

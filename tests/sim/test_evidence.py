@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from cluster.errors import UsageError
-from cluster.rpc import Request, Rpc
-from cluster.world.faults import DiskFault, KillAfter, Loss, Partition
-from cluster.world.host import Host
-from cluster.world.interface import HostStatus
-from cluster.world.sim import SimWorld
+from cluster._base.errors import UsageError
+from cluster._world.faults import DiskFault, KillAfter, Loss, Partition
+from cluster._world.host import Host
+from cluster._world.interface import HostStatus
+from cluster._world.rpc import Request, Rpc
+from cluster._world.sim import SimWorld
 
 
 async def echo(host: Host) -> None:

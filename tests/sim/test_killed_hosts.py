@@ -4,11 +4,11 @@ import asyncio
 import gc
 from math import inf
 
-from cluster.world.interface import Spec
-from cluster.world.journal import _JOURNAL
-from cluster.world.sim import SimWorld
-from cluster.world.sim import world as sim_world
-from cluster.world.sim.disk import SimDisk
+from cluster._world.interface import Spec
+from cluster._world.journal import _JOURNAL
+from cluster._world.sim import SimWorld
+from cluster._world.sim import world as sim_world
+from cluster._world.sim.disk import SimDisk
 
 MEMBERS = ("store-0", "store-1", "store-2")
 

@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from cluster.errors import StatusError
-from cluster.rpc import Request, Rpc, Sender
-from cluster.world.faults import Delay, Duplicate, Partition
-from cluster.world.host import Host
-from cluster.world.sim import SimWorld
-from cluster.world.sim.loop import Deadlock
+from cluster._base.errors import StatusError
+from cluster._world.faults import Delay, Duplicate, Partition
+from cluster._world.host import Host
+from cluster._world.rpc import Request, Rpc, Sender
+from cluster._world.sim import SimWorld
+from cluster._world.sim.loop import Deadlock
 
 
 async def echo(host: Host) -> None:

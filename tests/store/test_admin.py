@@ -10,12 +10,12 @@ from typing import Any
 
 import pytest
 
-from cluster.errors import StatusError
-from cluster.rpc import Rpc
-from cluster.world.faults import Duplicate, Partition
-from cluster.world.interface import Spec, eventually
-from cluster.world.sim import SimWorld
-from cluster.world.sim.disk import SimDisk
+from cluster._base.errors import StatusError
+from cluster._world.faults import Duplicate, Partition
+from cluster._world.interface import Spec, eventually
+from cluster._world.rpc import Rpc
+from cluster._world.sim import SimWorld
+from cluster._world.sim.disk import SimDisk
 from store.backup import BackupFile, restore, verify
 from store.client.admin import AdminClient
 from store.client.client import StoreClient

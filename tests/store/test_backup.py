@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from cluster.errors import StatusError
-from cluster.world.sim import SimWorld
-from cluster.world.sim.disk import SimDisk
+from cluster._base.errors import StatusError
+from cluster._world.sim import SimWorld
+from cluster._world.sim.disk import SimDisk
 from store.backup import BackupError, BackupFile, BackupHead, read_parts, restore, verify, write_backup
 from store.mvcc.values import Range
 from store.raft.messages import Configuration, HardState, SnapshotMeta

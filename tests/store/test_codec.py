@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cluster.errors import StatusError
-from cluster.wire import pack, unpack
+from cluster._base.errors import StatusError
+from cluster._world.wire import pack, unpack
 from store import codec
 from store.raft.messages import (
     MESSAGES,

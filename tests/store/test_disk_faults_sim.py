@@ -6,9 +6,9 @@ import asyncio
 
 import pytest
 
-from cluster.errors import StatusError
-from cluster.world.faults import DiskFault
-from cluster.world.sim import SimWorld
+from cluster._base.errors import StatusError
+from cluster._world.faults import DiskFault
+from cluster._world.sim import SimWorld
 from store.client.client import StoreClient
 from store.server.fatal_errors import DiskFailedError, LostLogError
 from store.snapshot.format import SnapshotError

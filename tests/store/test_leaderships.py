@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from cluster.errors import StatusError
+from cluster._base.errors import StatusError
 from store.raft.node import NotLeaderError, Role
 from store.server.sessions import WINDOW
 from store.server.term_guard import TermGuard

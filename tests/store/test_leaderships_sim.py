@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 import store.member
-from cluster.rpc import Rpc
-from cluster.world.faults import Delay, DiskFault, Duplicate, Partition
-from cluster.world.interface import eventually
-from cluster.world.sim import SimWorld
+from cluster._world.faults import Delay, DiskFault, Duplicate, Partition
+from cluster._world.interface import eventually
+from cluster._world.rpc import Rpc
+from cluster._world.sim import SimWorld
 from store.client.admin import AdminClient
 from store.client.requests import with_term
 from store.member import Member

@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from cluster.errors import StatusError
-from cluster.rpc import Rpc
-from cluster.wire import pack, unpack
-from cluster.world.sim import SimWorld
+from cluster._base.errors import StatusError
+from cluster._world.rpc import Rpc
+from cluster._world.sim import SimWorld
+from cluster._world.wire import pack, unpack
 from store import codec
 from store.client import requests
 from store.client.client import Compare, Put, Range, StoreClient

@@ -9,7 +9,7 @@ import argparse
 import asyncio
 from random import Random
 
-from cluster.world.sim import SimWorld
+from cluster._world.sim import SimWorld
 from store.client.client import MemberStatus
 from tests.store.workload import leader, members, seat, start, statuses
 

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from cluster.world.sim import SimWorld
-from cluster.world.sim.disk import DiskState, SimDisk
+from cluster._world.sim import SimWorld
+from cluster._world.sim.disk import DiskState, SimDisk
 from store.raft.messages import Configuration, Entry, HardState, SnapshotMeta
 from store.server.storage import RecoveredState, Storage
 from store.snapshot.format import SnapshotError, snapshot_name

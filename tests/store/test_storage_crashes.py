@@ -10,12 +10,12 @@ from typing import Any
 
 import pytest
 
-from cluster.world.disk_faults import DiskFaultInjector
-from cluster.world.faults import DiskFault
-from cluster.world.host import Disk
-from cluster.world.ruleset import RuleSet
-from cluster.world.sim import SimWorld
-from cluster.world.sim.disk import DiskState, SimDisk
+from cluster._world.disk_faults import DiskFaultInjector
+from cluster._world.faults import DiskFault
+from cluster._world.host import Disk
+from cluster._world.ruleset import RuleSet
+from cluster._world.sim import SimWorld
+from cluster._world.sim.disk import DiskState, SimDisk
 from store.raft.messages import Configuration, Entry, HardState, SnapshotMeta
 from store.server.storage import RecoveredState, Storage
 from store.snapshot.files import SnapshotFiles

@@ -19,8 +19,8 @@ Install = Callable[[Patch], None]
 @dataclass(frozen=True, slots=True)
 class Bug:
     """`rule`: the rule that the bug breaks; `source`: where the rule is documented. `scenario`: the one of
-    `tests.zoo.scenarios` in which it shows; `check`: the one of `cluster.checkers.registry` that must find it (for bugs
-    of the store: a check of tests/store/proof)."""
+    `tests.zoo.scenarios` in which it shows; `check`: the one of `cluster._experiments.checkers.registry` that must find
+    it (for bugs of the store: a check of tests/store/proof)."""
 
     name: str
     component: Component

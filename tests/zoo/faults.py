@@ -8,8 +8,8 @@ from __future__ import annotations
 import asyncio
 from random import Random
 
-from cluster.topology import apiservers, workers
-from cluster.world.faults import ApiFault, Delay, KillAfter, Loss, Partition
+from cluster._kubernetes.topology import apiservers, workers
+from cluster._world.faults import ApiFault, Delay, KillAfter, Loss, Partition
 from tests.zoo.simulated_cluster import SimulatedCluster, attempt
 
 MANAGERS, SCHEDULERS = "kube-controller-manager", "kube-scheduler"

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from cluster.checkers.registry import CHECKS
-from cluster.scenario.model import Scenario
-from cluster.scenario.reader import read
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.reader import read
 
 _SHIPPED = Path(__file__).resolve().parents[2] / "scenarios"
 _TEXTS = {

@@ -8,11 +8,11 @@ from dataclasses import dataclass
 
 import pytest
 
-from cluster.checkers.checker import Finding, Verdict
-from cluster.checkers.registry import evaluate
-from cluster.experiments.runner import simulate
-from cluster.history.run import Run
-from cluster.world.sim import SimWorld
+from cluster._experiments.checkers.checker import Finding, Verdict
+from cluster._experiments.checkers.registry import evaluate
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.history.run import Run
+from cluster._world.sim import SimWorld
 from tests.zoo.bug import Bug
 from tests.zoo.scenarios import SCENARIOS, Scenario
 from tests.zoo.simulated_cluster import SimulatedCluster

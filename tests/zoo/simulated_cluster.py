@@ -1,6 +1,6 @@
 """A simulated cluster with an observer of its store, on which workloads and faults run side by side.
 
-The result is a `cluster.history.run.Run`, the input of the checks.
+The result is a `cluster._experiments.history.run.Run`, the input of the checks.
 """
 
 from __future__ import annotations
@@ -11,18 +11,18 @@ from dataclasses import asdict
 from random import Random
 from typing import Any
 
-from cluster.client.client import Client
-from cluster.config import PROFILES, ClusterSpec
-from cluster.errors import StatusError
-from cluster.experiments.cluster_setup import connect_client, wait_nodes_ready
-from cluster.history.record import Recorder
-from cluster.history.run import Meta, Run
-from cluster.rpc import Rpc
-from cluster.topology import apiservers, masters, members, placements, workers
-from cluster.world.faults import Partition, Rule
-from cluster.world.interface import Spec
-from cluster.world.journal import Record
-from cluster.world.sim import SimWorld
+from cluster._base.config import PROFILES, ClusterSpec
+from cluster._base.errors import StatusError
+from cluster._experiments.execution.cluster_setup import connect_client, wait_nodes_ready
+from cluster._experiments.history.record import Recorder
+from cluster._experiments.history.run import Meta, Run
+from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.topology import apiservers, masters, members, placements, workers
+from cluster._world.faults import Partition, Rule
+from cluster._world.interface import Spec
+from cluster._world.journal import Record
+from cluster._world.rpc import Rpc
+from cluster._world.sim import SimWorld
 from store.client.client import StoreClient
 from tests.zoo.store_observer import StoreObserver
 

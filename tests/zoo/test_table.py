@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from cluster.checkers.registry import CHECKS
+from cluster._experiments.checkers.registry import CHECKS
 from tests.test_architecture import ROOT, Module
 from tests.zoo.bugs import ALL
 from tests.zoo.bugs.store import PROOF

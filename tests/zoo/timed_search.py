@@ -18,14 +18,14 @@ from typing import Any
 import pytest
 
 from bench.hunt import KEPT_OUT, TUNING, Search
-from cluster._hunt.drawing import catalogue_of, draw_in_theme, draw_move, end_of, stage_of
-from cluster._hunt.plan import Move
-from cluster._hunt.realizing import for_seed, realize
-from cluster.campaign.scenario_job import simulate_and_judge
-from cluster.errors import UsageError
-from cluster.scenario import files
-from cluster.scenario.model import Scenario
-from cluster.scenario.yaml_source import suggest
+from cluster._base.errors import UsageError
+from cluster._experiments.campaign.scenario_job import simulate_and_judge
+from cluster._experiments.hunt.drawing import catalogue_of, draw_in_theme, draw_move, end_of, stage_of
+from cluster._experiments.hunt.plan import Move
+from cluster._experiments.hunt.realizing import for_seed, realize
+from cluster._experiments.scenario import files
+from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.yaml_source import suggest
 from tests.store.bugs import ALL as STORE
 from tests.zoo.bugs import ALL as ZOO
 

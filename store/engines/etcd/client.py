@@ -8,9 +8,9 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 
-from cluster.config import Etcd
-from cluster.errors import StatusError
-from cluster.world.host import Address, Host
+from cluster._base.config import Etcd
+from cluster._base.errors import StatusError
+from cluster._world.host import Address, Host
 from store.client.client import Conflicts, LeaseInfo, MemberStatus
 from store.engines.etcd import messages
 from store.engines.etcd.router import EtcdRouter

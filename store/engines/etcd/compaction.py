@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from typing import NamedTuple
 
-from cluster.errors import StatusError
+from cluster._base.errors import StatusError
 from store.engines.etcd.client import EtcdClient
 from store.mvcc.values import Compare, Put, Range, RangeResult
 

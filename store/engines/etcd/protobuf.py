@@ -5,7 +5,7 @@ Messages are defined in `messages`. Callers have to ignore field numbers that th
 
 from __future__ import annotations
 
-from cluster.errors import StatusError
+from cluster._base.errors import StatusError
 
 VARINT, FIXED64, LENGTH, FIXED32 = 0, 1, 2, 5
 _U64 = 1 << 64

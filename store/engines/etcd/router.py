@@ -10,8 +10,8 @@ from __future__ import annotations
 import asyncio
 from dataclasses import dataclass
 
-from cluster.backoff import Backoff
-from cluster.errors import StatusError
+from cluster._base.backoff import Backoff
+from cluster._base.errors import StatusError
 from store.engines.etcd.errors import RpcError, status_error
 from store.engines.etcd.messages import STATUS, header_of, status_of
 from store.engines.etcd.transport import Transport

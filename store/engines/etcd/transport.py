@@ -15,9 +15,9 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from cluster.config import Etcd
-from cluster.errors import UsageError
-from cluster.world.host import Links
+from cluster._base.config import Etcd
+from cluster._base.errors import UsageError
+from cluster._world.host import Links
 from store.engines.etcd import messages
 from store.engines.etcd.channel import Channel, Duplex, dial
 from store.engines.etcd.endpoints import Endpoint, endpoints

@@ -8,8 +8,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.wire import WireError, pack, unpack
-from cluster.world.host import Disk
+from cluster._world.host import Disk
+from cluster._world.wire import WireError, pack, unpack
 from store.snapshot.format import SnapshotError, decode_snapshot, encode_snapshot, snapshot_name
 from store.wal import format as wal_format
 from store.wal.log import WriteAheadLog

@@ -12,10 +12,10 @@ import asyncio
 from collections.abc import Callable, Sequence
 from typing import Any, TypeVar
 
-from cluster.errors import StatusError
-from cluster.rpc import Rpc
-from cluster.wire import WireError
-from cluster.world.host import Host
+from cluster._base.errors import StatusError
+from cluster._world.host import Host
+from cluster._world.rpc import Rpc
+from cluster._world.wire import WireError
 from store.engines.eventual.config import Config
 from store.engines.eventual.disk import Journal, RecoveredJournal
 from store.engines.eventual.replica import COMMIT, Replica

@@ -18,8 +18,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from cluster.errors import InvariantViolation, StatusError
-from cluster.wire import pack
+from cluster._base.errors import InvariantViolation, StatusError
+from cluster._world.wire import pack
 from store.engines.eventual import rows
 from store.engines.eventual.clock import HybridClock
 from store.engines.eventual.merkle import MerkleTree

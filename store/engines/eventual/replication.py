@@ -19,8 +19,8 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from cluster.errors import StatusError
-from cluster.rpc import Request, Responder, Rpc
+from cluster._base.errors import StatusError
+from cluster._world.rpc import Request, Responder, Rpc
 from store.engines.eventual import rows
 from store.engines.eventual.config import Config
 from store.engines.eventual.disk import read_hints, write_hints

@@ -10,9 +10,9 @@ import asyncio
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from cluster.errors import StatusError
-from cluster.rpc import Request, Responder, Rpc, Sender
-from cluster.wire import pack
+from cluster._base.errors import StatusError
+from cluster._world.rpc import Request, Responder, Rpc, Sender
+from cluster._world.wire import pack
 from store.client.requests import answer_of, txn_of
 from store.engines.eventual.config import Config
 from store.server import commands

@@ -14,7 +14,7 @@ import asyncio
 import io
 from types import TracebackType
 
-from cluster.world.host import Disk
+from cluster._world.host import Disk
 
 
 class Files:

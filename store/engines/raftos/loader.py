@@ -29,7 +29,7 @@ from typing import Any, NamedTuple
 
 import msgpack
 
-from cluster.world.host import Host
+from cluster._world.host import Host
 from store.engines import published
 from store.engines.raftos.config import Config
 from store.engines.raftos.files import Files

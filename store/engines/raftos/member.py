@@ -11,9 +11,9 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
-from cluster.errors import HaltError, StatusError
-from cluster.rpc import Request, Responder, Rpc
-from cluster.world.host import Host
+from cluster._base.errors import HaltError, StatusError
+from cluster._world.host import Host
+from cluster._world.rpc import Request, Responder, Rpc
 from store.engines.raftos.config import Config
 from store.engines.raftos.files import Files
 from store.engines.raftos.history import History

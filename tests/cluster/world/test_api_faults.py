@@ -6,11 +6,11 @@ from random import Random
 
 import pytest
 
-from cluster.errors import UsageError
-from cluster.world.api_faults import ApiFaultInjector
-from cluster.world.faults import ApiFault, Partition, from_data, to_data
-from cluster.world.host import NO_API_FAULT
-from cluster.world.ruleset import RuleSet
+from cluster._base.errors import UsageError
+from cluster._world.api_faults import ApiFaultInjector
+from cluster._world.faults import ApiFault, Partition, from_data, to_data
+from cluster._world.host import NO_API_FAULT
+from cluster._world.ruleset import RuleSet
 
 
 def rules_of(*faults: ApiFault, now: float = 0.0) -> ApiFaultInjector:

@@ -7,10 +7,10 @@ from random import Random
 
 import pytest
 
-from cluster.errors import UsageError
-from cluster.world.disk_faults import DiskFaultEffect, DiskFaultInjector
-from cluster.world.faults import DELIVER, DiskFault, Link, from_data, to_data
-from cluster.world.ruleset import RuleSet
+from cluster._base.errors import UsageError
+from cluster._world.disk_faults import DiskFaultEffect, DiskFaultInjector
+from cluster._world.faults import DELIVER, DiskFault, Link, from_data, to_data
+from cluster._world.ruleset import RuleSet
 
 
 def rules_with(*faults: DiskFault) -> RuleSet:

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster.errors import UsageError
-from cluster.world.faults import (
+from cluster._base.errors import UsageError
+from cluster._world.faults import (
     RULES,
     Bandwidth,
     Delay,
@@ -23,7 +23,7 @@ from cluster.world.faults import (
     partition_groups,
     to_data,
 )
-from cluster.world.ruleset import PASS, RuleSet
+from cluster._world.ruleset import PASS, RuleSet
 
 AB = Link("store-0", "m0", "store-1", "m1")
 BA = Link("store-1", "m1", "store-0", "m0")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster.world.journal import Digest, Reader, frame, merge, read
+from cluster._world.journal import Digest, Reader, frame, merge, read
 
 RECORDS = st.lists(st.tuples(st.floats(0, 10), st.integers(0, 50), st.sampled_from("ab"), st.just(1), st.text()))
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster.world.journal_text import DEBUG, INFO, WARNING, describe, format_record, level_of
+from cluster._world.journal_text import DEBUG, INFO, WARNING, describe, format_record, level_of
 
 WORDS = [
     ("role", {"term": 3, "role": "leader", "leader": "store-0"}, INFO, "became leader in term 3"),

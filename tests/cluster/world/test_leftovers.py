@@ -7,10 +7,10 @@ from contextlib import chdir
 
 import pytest
 
-from cluster._admin import boot
-from cluster.errors import UsageError
-from cluster.world.proc.launch import clear_up
-from cluster.world.proc.layout import Layout
+from cluster._base.errors import UsageError
+from cluster._entrances.admin import boot
+from cluster._world.proc.launch import clear_up
+from cluster._world.proc.layout import Layout
 
 POD = "containers/worker-0/uid"
 VOLUMES = (f"{POD}/.volumes/cache", "containers/.disks/pv", "containers/worker-0/.host/srv")

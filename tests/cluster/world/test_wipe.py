@@ -8,9 +8,9 @@ import tempfile
 
 import pytest
 
-from cluster.errors import UsageError
-from cluster.world.proc.launch import down
-from cluster.world.proc.layout import Layout
+from cluster._base.errors import UsageError
+from cluster._world.proc.launch import down
+from cluster._world.proc.layout import Layout
 
 
 def prepared(root) -> Layout:

@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from cluster.backoff import Backoff
-from nodes.kubelet.observed_state import NEVER, Instant, Object, PodFacts
-from nodes.kubelet.podstate import (
+from cluster._base.backoff import Backoff
+from nodes._kubelet.observed_state import NEVER, Instant, Object, PodFacts
+from nodes._kubelet.podstate import (
     BackoffRules,
     Finish,
     PodActions,
@@ -17,9 +17,9 @@ from nodes.kubelet.podstate import (
     compute_pod_actions,
     is_ending,
 )
-from nodes.kubelet.podstatus import NodeAddress, render
-from nodes.kubelet.probes import Health
-from nodes.kubelet.runtime import Container, ContainerKey
+from nodes._kubelet.podstatus import NodeAddress, render
+from nodes._kubelet.probes import Health
+from nodes._kubelet.runtime import Container, ContainerKey
 
 RULES = BackoffRules(Backoff(10.0, 300.0), Backoff(1.0, 10.0))
 PLACE = NodeAddress("worker-0", "127.77.1.1")

@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
-from cluster.api import meta
-from cluster.config import Timing
-from cluster.errors import StatusError
-from cluster.rpc import Rpc
-from cluster.world.faults import Duplicate, Loss, Partition, Reorder
-from cluster.world.interface import Spec, eventually
-from cluster.world.sim import SimWorld
+from cluster._base.config import Timing
+from cluster._base.errors import StatusError
+from cluster._kubernetes.api import meta
+from cluster._world.faults import Duplicate, Loss, Partition, Reorder
+from cluster._world.interface import Spec, eventually
+from cluster._world.rpc import Rpc
+from cluster._world.sim import SimWorld
 from tests.nodes.kubelet.fakeapi import FakeApi, Object
 
 TIMING = Timing().scaled(20)
@@ -39,7 +39,7 @@ class Bench:
             "zone": "zone-a",
             **config,
         }
-        await self.world.start("kubelet-0", "worker-0", Spec("nodes.kubelet.component:run", data))
+        await self.world.start("kubelet-0", "worker-0", Spec("nodes._kubelet.component:run", data))
 
     def pod(self, name: str, *containers: Object, **spec: Any) -> Object:
         made = list(containers) or [{"name": "main", "image": "nginx"}]

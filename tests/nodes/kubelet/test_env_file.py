@@ -2,9 +2,9 @@
 
 import pytest
 
-from nodes.kubelet.environment import EnvironmentSources, MissingReference, environment
-from nodes.kubelet.runtime import Volume
-from nodes.runtime.volume_folders import VolumeFolders
+from nodes._kubelet.environment import EnvironmentSources, MissingReference, environment
+from nodes._kubelet.runtime import Volume
+from nodes._runtime.volume_folders import VolumeFolders
 
 
 def value_of(content, **more):

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nodes.kubelet.environment import (
+from nodes._kubelet.environment import (
     EnvironmentSources,
     MissingReference,
     environment,
@@ -18,7 +18,7 @@ from nodes.kubelet.environment import (
     references,
     service_links,
 )
-from nodes.kubelet.volumes import mounts_of, volumes_of
+from nodes._kubelet.volumes import mounts_of, volumes_of
 from tests.nodes.kubelet.fakes import pod
 
 PAINT = {"metadata": {"name": "paint"}, "data": {"colour": "red", "size": "9"}}

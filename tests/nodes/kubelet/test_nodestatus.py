@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from cluster.api import meta
-from cluster.apiserver.rest.nonresource import VERSION
-from cluster.config import Timing
-from nodes.kubelet.config import Config
-from nodes.kubelet.nodestatus import Machine, adoption, differs, lease, new_node, node_status
+from cluster._base.config import Timing
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.apiserver.rest.nonresource import VERSION
+from nodes._kubelet.config import Config
+from nodes._kubelet.nodestatus import Machine, adoption, differs, lease, new_node, node_status
 
 CONFIG = Config(("apiserver-0",), Timing(), "worker-0", "127.77.1.1", "127.77.16.0/24", zone="eu-1", labels={"x": "y"})
 MACHINE = Machine("boot-1")

@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from cluster.api.schema import REGISTRY, ListOf, Struct
-from nodes.kubelet._pod_fields import BOTH, DONE, GAPS, REFUSED, SERVICE_ACCOUNT, event_message, is_set, not_applied
-from nodes.kubelet.environment import MissingReference
-from nodes.kubelet.volumes import volume_of
+from cluster._kubernetes.api.schema import REGISTRY, ListOf, Struct
+from nodes._kubelet.environment import MissingReference
+from nodes._kubelet.pod_fields import BOTH, DONE, GAPS, REFUSED, SERVICE_ACCOUNT, event_message, is_set, not_applied
+from nodes._kubelet.volumes import volume_of
 from tests.nodes.kubelet.fakes import pod
 
 MANUAL = Path(__file__).resolve().parents[3] / "docs" / "kubernetes.md"

@@ -8,10 +8,10 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from nodes.kubelet.observed_state import Instant, PodFacts, PodFailure, recover_facts
-from nodes.kubelet.podstate import TERMINAL, ReportBackoff
-from nodes.kubelet.probes import Health
-from nodes.kubelet.runtime import Container, ContainerKey
+from nodes._kubelet.observed_state import Instant, PodFacts, PodFailure, recover_facts
+from nodes._kubelet.podstate import TERMINAL, ReportBackoff
+from nodes._kubelet.probes import Health
+from nodes._kubelet.runtime import Container, ContainerKey
 from tests.examples import examples
 from tests.nodes.kubelet.fakes import EPOCH, RULES, Play, deleted, pod
 

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nodes.kubelet.probes import ProbeSpec, Purpose, begin, health, parse_probes, runnable, with_address
+from nodes._kubelet.probes import ProbeSpec, Purpose, begin, health, parse_probes, runnable, with_address
 
 HTTP = {"httpGet": {"path": "/", "port": 80}}
 

@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from cluster.api import meta, views
-from nodes.kubelet.runtime import RuntimeFailure
-from nodes.runtime.simulated import SimulatedRuntime
+from cluster._kubernetes.api import meta, views
+from nodes._kubelet.runtime import RuntimeFailure
+from nodes._runtime.simulated import SimulatedRuntime
 from tests.nodes.kubelet.test_component import play
 
 

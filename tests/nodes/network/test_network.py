@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster.addresses import machine_ip, pod_cidr, real_port, service_cidr
-from cluster.errors import StatusError, UsageError
-from nodes.network.ipam import Pool
+from cluster._base.addresses import machine_ip, pod_cidr, real_port, service_cidr
+from cluster._base.errors import StatusError, UsageError
+from nodes._network.ipam import Pool
 
 
 def test_the_address_plan() -> None:

@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nodes.kubelet.runtime import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume
-from nodes.runtime.container_files import ContainerFiles, path_inside
-from nodes.runtime.logfile import tail_start
+from nodes._kubelet.runtime import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume
+from nodes._runtime.container_files import ContainerFiles, path_inside
+from nodes._runtime.logfile import tail_start
 
 KEY = ContainerKey("u-1", "main", 0)
 

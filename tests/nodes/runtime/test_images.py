@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.runtime.images import BUILTINS, PLACEHOLDER, program
+from nodes._runtime.images import BUILTINS, PLACEHOLDER, program
 
 
 @pytest.mark.parametrize(

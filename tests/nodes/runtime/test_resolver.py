@@ -2,9 +2,9 @@
 
 import pytest
 
-from nodes.kubelet._isolation import isolation_of
-from nodes.kubelet.runtime import RuntimeFailure
-from nodes.runtime import _container_runtime
+from nodes._kubelet.isolation import isolation_of
+from nodes._kubelet.runtime import RuntimeFailure
+from nodes._runtime import container_runtime as _container_runtime
 
 CLUSTER, MACHINE, OWN = "127.9.240.10", "127.255.0.53", "127.9.0.7"
 

@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster.errors import UsageError
-from nodes.runtime.stages import (
+from cluster._base.errors import UsageError
+from nodes._runtime.stages import (
     ContainerRun,
     container_end,
     find_behaviour,

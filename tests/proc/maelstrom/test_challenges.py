@@ -17,11 +17,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster.cli.lab import grade_command, gradescope_command
-from cluster.errors import UsageError
-from cluster.maelstrom import _grading, node, process, world
-from cluster.maelstrom._challenges import CHALLENGES
-from cluster.maelstrom.workloads import Workload
+from cluster._base.errors import UsageError
+from cluster._course.maelstrom import grading as _grading
+from cluster._course.maelstrom import node, process, world
+from cluster._course.maelstrom.challenges import CHALLENGES
+from cluster._course.maelstrom.workloads import Workload
+from cluster._entrances.cli.lab import grade_command, gradescope_command
 from tests.proc.maelstrom.test_lab_run import expect, here, invoke, misbehave, solve  # noqa: F401
 
 pytestmark = pytest.mark.proc

@@ -12,11 +12,11 @@ from functools import partial
 from random import Random
 from typing import Any
 
-from cluster.errors import StatusError
-from cluster.rpc import Rpc
-from cluster.world.faults import Delay, Duplicate, Loss, Partition, Reorder, Rule
-from cluster.world.interface import Spec, eventually
-from cluster.world.sim import SimWorld
+from cluster._base.errors import StatusError
+from cluster._world.faults import Delay, Duplicate, Loss, Partition, Reorder, Rule
+from cluster._world.interface import Spec, eventually
+from cluster._world.rpc import Rpc
+from cluster._world.sim import SimWorld
 from store.client.client import KeyValue, LostWrite, StoreClient
 
 TARGET = "store.engines.eventual.member:run"

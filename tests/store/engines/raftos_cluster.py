@@ -11,15 +11,15 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Any
 
-from cluster.checkers.linearizability import check as linearizability
-from cluster.checkers.raft import find_duplicate_leaders
-from cluster.errors import StatusError
-from cluster.history.record import Kind, Operation, Recorder
-from cluster.rpc import Rpc
-from cluster.world.faults import Bandwidth, Delay, Duplicate, Loss, Partition, Reorder
-from cluster.world.host import Host
-from cluster.world.interface import eventually
-from cluster.world.sim import SimWorld
+from cluster._base.errors import StatusError
+from cluster._experiments.checkers.linearizability import check as linearizability
+from cluster._experiments.checkers.raft import find_duplicate_leaders
+from cluster._experiments.history.record import Kind, Operation, Recorder
+from cluster._world.faults import Bandwidth, Delay, Duplicate, Loss, Partition, Reorder
+from cluster._world.host import Host
+from cluster._world.interface import eventually
+from cluster._world.rpc import Rpc
+from cluster._world.sim import SimWorld
 from store.client.client import MemberStatus, StoreClient
 from store.engines.raftos.config import Config
 from store.engines.raftos.member import RaftosMember

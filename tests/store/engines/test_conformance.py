@@ -18,16 +18,16 @@ from typing import Any, Protocol, cast
 import pytest
 from _pytest.mark.structures import ParameterSet
 
-from cluster.config import ENGINES as NAMES
-from cluster.config import PROFILES, ClusterSpec
-from cluster.errors import StatusError
-from cluster.experiments.cap.experiment import CapSetup, run_cap
-from cluster.rpc import Rpc
-from cluster.topology import store_spec
-from cluster.world.faults import Partition
-from cluster.world.host import Host
-from cluster.world.interface import Spec, eventually
-from cluster.world.sim import SimWorld
+from cluster._base.config import ENGINES as NAMES
+from cluster._base.config import PROFILES, ClusterSpec
+from cluster._base.errors import StatusError
+from cluster._experiments.execution.cap.experiment import CapSetup, run_cap
+from cluster._kubernetes.topology import store_spec
+from cluster._world.faults import Partition
+from cluster._world.host import Host
+from cluster._world.interface import Spec, eventually
+from cluster._world.rpc import Rpc
+from cluster._world.sim import SimWorld
 from store.client.client import (
     Compare,
     Delete,

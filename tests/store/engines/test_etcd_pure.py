@@ -8,10 +8,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster.config import ClusterSpec, Etcd
-from cluster.errors import StatusError, UsageError
-from cluster.topology import members, placements
-from cluster.world.sim import SimWorld
+from cluster._base.config import ClusterSpec, Etcd
+from cluster._base.errors import StatusError, UsageError
+from cluster._kubernetes.topology import members, placements
+from cluster._world.sim import SimWorld
 from store.engines import engine
 from store.engines.etcd import messages, protobuf
 from store.engines.etcd.endpoints import endpoints

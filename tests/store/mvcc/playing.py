@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from cluster.errors import StatusError
+from cluster._base.errors import StatusError
 from store.mvcc.space import Dump, Space
 from tests.store.mvcc.twin import Refused, Twin
 

@@ -6,14 +6,14 @@ from collections import Counter
 from dataclasses import dataclass
 from functools import cache
 
-from cluster._hunt.plan import Plan
-from cluster._hunt.realizing import plan_of, realize
-from cluster.checkers.checker import Verdict
-from cluster.checkers.registry import evaluate
-from cluster.experiments.runner import simulate
-from cluster.history.run import Run
-from cluster.scenario import files
-from cluster.scenario.model import Scenario
+from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.checkers.registry import evaluate
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.history.run import Run
+from cluster._experiments.hunt.plan import Plan
+from cluster._experiments.hunt.realizing import plan_of, realize
+from cluster._experiments.scenario import files
+from cluster._experiments.scenario.model import Scenario
 
 
 class Violation(AssertionError):

@@ -7,13 +7,13 @@ from itertools import count, islice
 
 import pytest
 
-from cluster._hunt.realizing import for_seed, plan_of
-from cluster._hunt.store import CATALOGUE
-from cluster.checkers.registry import evaluate
-from cluster.experiments.runner import simulate
-from cluster.scenario import files
-from cluster.scenario.actions import ACTIONS
-from cluster.scenario.semantics import walk_steps
+from cluster._experiments.checkers.registry import evaluate
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.hunt.realizing import for_seed, plan_of
+from cluster._experiments.hunt.store import CATALOGUE
+from cluster._experiments.scenario import files
+from cluster._experiments.scenario.actions import ACTIONS
+from cluster._experiments.scenario.semantics import walk_steps
 from tests.store.proof.random_run import run_seed, store_hunt
 from tests.store.proof.search import moves_of
 

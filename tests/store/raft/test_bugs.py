@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from cluster.errors import InvariantViolation
+from cluster._base.errors import InvariantViolation
 from tests.store.bugs import mute_duties
 from tests.store.raft import test_disks as disks
 from tests.store.raft import test_lease as lease

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from cluster.errors import InvariantViolation
+from cluster._base.errors import InvariantViolation
 from store.raft.confchange import (
     ChangeRefusedError,
     Configurations,

@@ -8,11 +8,11 @@ from dataclasses import replace
 from random import Random
 from typing import Any
 
-from cluster.api import meta
-from cluster.client.cache import Cache
-from cluster.client.election import Candidate, Elector
-from cluster.client.informer import Informer
-from cluster.controllers import (
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.client.cache import Cache
+from cluster._kubernetes.client.election import Candidate, Elector
+from cluster._kubernetes.client.informer import Informer
+from cluster._kubernetes.controllers import (
     autoscaling_behavior,
     daemonset,
     daemonset_pods,
@@ -24,10 +24,10 @@ from cluster.controllers import (
     rollout,
     tainteviction,
 )
-from cluster.controllers.controller import Context, View
+from cluster._kubernetes.controllers.controller import Context, View
+from cluster._kubernetes.controllers.plan_executor import PlanExecutor
+from cluster._kubernetes.controllers.zones import Zones
 from cluster.controllers.plan import Delete, Plan, Purge, Verify
-from cluster.controllers.plan_executor import PlanExecutor
-from cluster.controllers.zones import Zones
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register
 
@@ -138,7 +138,7 @@ def namespace_let_go(patch: Patch) -> None:
 
 def _replace_in_manager(patch: Patch, module: Any, reconcile: Any) -> None:
     """Replace the function in the table of the manager too."""
-    from cluster.controllers import manager
+    from cluster._kubernetes.controllers import manager
 
     rows = tuple(
         replace(row, reconcile=reconcile) if row.name == module.CONTROLLER.name else row for row in manager.CONTROLLERS
@@ -172,7 +172,7 @@ def takes_over_at_once(patch: Patch) -> None:
 
 
 def _without_takeover_guard(patch: Patch) -> None:
-    from cluster.controllers.manager import Runner
+    from cluster._kubernetes.controllers.manager import Runner
 
     patch.setattr(Runner, "take_over", Runner.lead)
 
@@ -358,7 +358,7 @@ def no_renew_deadline(patch: Patch) -> None:
 @planted(
     "woken-not-fenced",
     "a leader that was paused checks its lease before it writes",
-    "cluster/client/election.py, rule 4 (Kleppmann: How to do distributed locking)",
+    "cluster/_kubernetes/client/election.py, rule 4 (Kleppmann: How to do distributed locking)",
     scenario="leaders",
     check="one-holder-per-lease",
 )

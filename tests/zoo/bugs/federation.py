@@ -6,8 +6,8 @@ import math
 from dataclasses import replace
 from typing import Any
 
-from cluster.api import meta
-from cluster.controllers._federation import cluster_lease, cluster_status, eviction, execution, scheduling
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.controllers.federation import cluster_lease, cluster_status, eviction, execution, scheduling
 from cluster.controllers.plan import Plan
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register

@@ -5,8 +5,8 @@ from __future__ import annotations
 from random import Random
 from typing import Any
 
-from cluster.api import meta
-from cluster.controllers import cronjob, job, job_tracking, ttlafterfinished
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.controllers import cronjob, job, job_tracking, ttlafterfinished
 from cluster.controllers.plan import PlanBuilder, Update
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register

@@ -6,13 +6,13 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from cluster.backoff import Backoff
-from nodes.kubelet import podstate, podworker, prober, probes
-from nodes.kubelet.observed_state import ContainerFacts, Instant, PodFacts
-from nodes.kubelet.pods import PodManager
-from nodes.kubelet.probes import Health
-from nodes.kubelet.status_manager import StatusManager
-from nodes.network.ipam import Pool
+from cluster._base.backoff import Backoff
+from nodes._kubelet import podstate, podworker, prober, probes
+from nodes._kubelet.observed_state import ContainerFacts, Instant, PodFacts
+from nodes._kubelet.pods import PodManager
+from nodes._kubelet.probes import Health
+from nodes._kubelet.status_manager import StatusManager
+from nodes._network.ipam import Pool
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register
 

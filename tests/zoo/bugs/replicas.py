@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from cluster.api import meta
-from cluster.controllers import replicaset, statefulset
-from cluster.controllers.controller import Context, View
-from cluster.controllers.controller_ref import ClaimResult
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.controllers import replicaset, statefulset
+from cluster._kubernetes.controllers.controller import Context, View
+from cluster._kubernetes.controllers.controller_ref import ClaimResult
 from cluster.controllers.plan import Delete, PlanBuilder
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register

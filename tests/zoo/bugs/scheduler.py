@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from cluster.api import meta, views
-from cluster.scheduler import filters
-from cluster.scheduler.component import LeaderSession
-from cluster.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
+from cluster._kubernetes.api import meta, views
+from cluster._kubernetes.scheduler import filters
+from cluster._kubernetes.scheduler.component import LeaderSession
+from cluster._kubernetes.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from cluster.controllers import attachdetach, persistentvolume
-from cluster.controllers import persistentvolume_ephemeral as ephemeral
-from cluster.controllers import persistentvolume_protection as protection
-from cluster.controllers import persistentvolume_provisioner as provisioner
-from nodes.kubelet.node_disks import NodeDisks
+from cluster._kubernetes.controllers import attachdetach, persistentvolume
+from cluster._kubernetes.controllers import persistentvolume_ephemeral as ephemeral
+from cluster._kubernetes.controllers import persistentvolume_protection as protection
+from cluster._kubernetes.controllers import persistentvolume_provisioner as provisioner
+from nodes._kubelet.node_disks import NodeDisks
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 from random import Random
 
-from cluster.api.meta import labels_of, name_of
-from cluster.client.client import Client
+from cluster._kubernetes.api.meta import labels_of, name_of
+from cluster._kubernetes.client.client import Client
 from tests.zoo.objects import Object, pod, workload
 from tests.zoo.simulated_cluster import SimulatedCluster, attempt
 from tests.zoo.workloads.api import run_clients

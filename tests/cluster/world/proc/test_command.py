@@ -7,7 +7,7 @@ import os
 import pytest
 import uvloop
 
-from cluster.world.proc.supervisor import _command
+from cluster._world.proc.supervisor import command as _command
 
 
 @pytest.mark.parametrize("run", [asyncio.run, uvloop.run], ids=["asyncio", "uvloop"])

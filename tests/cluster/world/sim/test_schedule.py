@@ -6,10 +6,10 @@ import asyncio
 
 import pytest
 
-from cluster.errors import UsageError
-from cluster.world.host import Component, Envelope, Host
-from cluster.world.sim import SimWorld
-from cluster.world.sim.schedule import parse_schedule
+from cluster._base.errors import UsageError
+from cluster._world.host import Component, Envelope, Host
+from cluster._world.sim import SimWorld
+from cluster._world.sim.schedule import parse_schedule
 
 RUNS = 300
 CHAIN = ("b", "c", "d")

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster.world.proc.transport.handshakes import (
+from cluster._world.proc.transport.handshakes import (
     CLOSED_EARLY,
     INVALID_HANDSHAKE,
     MECHANISM_MISMATCH,
@@ -22,7 +22,7 @@ from cluster.world.proc.transport.handshakes import (
     why_protocol,
     why_undetailed,
 )
-from cluster.world.proc.transport.network_state import NetworkState
+from cluster._world.proc.transport.network_state import NetworkState
 
 
 def test_a_peer_that_does_not_speak_zeromq() -> None:

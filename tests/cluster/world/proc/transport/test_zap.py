@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster.world.proc.transport.handshakes import MAX_REJECTED_PEERS, OTHERS, RejectedPeers
-from cluster.world.proc.transport.zap import AuthorizedKeys, ZapRequest, ZapVerdict, authorize, parse_request
+from cluster._world.proc.transport.handshakes import MAX_REJECTED_PEERS, OTHERS, RejectedPeers
+from cluster._world.proc.transport.zap import AuthorizedKeys, ZapRequest, ZapVerdict, authorize, parse_request
 
 A, B, C = (bytes([n]) * 32 for n in range(3))
 NAMES = ("store-0", "cli-1", "cli-2")

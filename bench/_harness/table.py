@@ -1,0 +1,220 @@
+"""The table of docs/benchmarks.md: which benchmarks it runs, which of their rows it shows, and its Markdown."""
+
+from __future__ import annotations
+
+import json
+import math
+import os
+import platform
+import re
+import subprocess
+import sys
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from bench.boot import LAUNCH
+from bench.rows import Row, number
+from cluster._base import compiled
+from cluster._base.errors import UsageError
+
+BEGIN, END = "<!-- figures -->", "<!-- end -->"
+UNITS = {"/s": "per s", "1/s": "per s"}
+
+
+@dataclass(frozen=True, slots=True)
+class Figure:
+    """One line of the table.
+
+    `row` is the benchmark's name for it. `peer` names the system that is compared; its value is part of the same row,
+    or is the row `peer_row`. The README repeats a `headline`."""
+
+    text: str
+    row: str
+    peer: str = ""
+    peer_row: str = ""
+    headline: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Part:
+    """One call of `capstan bench`, with the figures that are taken from it."""
+
+    options: str
+    figures: tuple[Figure, ...]
+
+
+_KILL = "kill -9 of the leader to the next acknowledged write"
+PARTS = {
+    "boot": Part(
+        "--rounds 5",
+        (
+            Figure("`up` until 3 masters and 3 workers are Ready", "up to all nodes Ready", headline=True),
+            Figure("Memory of that cluster's 19 processes", "memory of all processes"),
+        ),
+    ),
+    "links": Part("--rounds 5", (Figure("A partition is in force in all processes", "partition installed"),)),
+    "store": Part(
+        "--rounds 3 --seconds 1 --clients 1,64 --only puts,watch,failover,etcd",
+        (
+            Figure("Writes to the store, 1 client", "puts, 1 client", "etcd", headline=True),
+            Figure("Writes to the store, 64 clients", "puts, 64 clients", "etcd", headline=True),
+            Figure("Latency of those writes, 64 clients, p99", "puts, 64 clients, p99", "etcd"),
+            Figure("A write reaches 100 watchers, p99", "watch, 100 watchers, event to the last, p99", "etcd"),
+            Figure("SIGKILL of the store's leader until the next write", _KILL, "etcd", f"{_KILL}, etcd"),
+        ),
+    ),
+    "api": Part(
+        "--rounds 5 --seconds 1.5 --only kubernetes,watch,large",
+        (
+            Figure("API: creations of pods", "pod creates", "Kubernetes", headline=True),
+            Figure("API: creations of ConfigMaps", "ConfigMap creates", "Kubernetes"),
+            Figure("API: GETs of a pod", "pod GETs", "Kubernetes"),
+            Figure("API: list of 3,000 pods", "list of 3000 pods", "Kubernetes"),
+            Figure("API: CPU of the whole control plane for a created pod", "pod creates, CPU each", "Kubernetes"),
+            Figure("API: a change reaches 1,000 watchers, p99", "1000 watchers, 100 changes a second: p99 to each"),
+            Figure("API: memory of an idle watcher", "memory of an idle watcher"),
+            Figure("API: GET while large objects are written, p99", "GET beside large writes, p99"),
+        ),
+    ),
+    "traffic": Part(
+        "--rounds 3 --seconds 0.7",
+        (
+            Figure("Requests from a pod to a Service", "requests, 32 connections", "nginx", headline=True),
+            Figure("The same for each second of the relay's CPU", "requests per core of the relay", "nginx"),
+            Figure("Latency that the relay adds, p50", "added latency, p50"),
+        ),
+    ),
+    "containers": Part(
+        "--rounds 3",
+        (
+            Figure("A container starts from an unpacked image", "start of a container", "bubblewrap"),
+            Figure("100 pods of one image are ready", "100 pods of one image: all ready"),
+            Figure("Disk that each of them takes", "disk for each pod"),
+            Figure(
+                "GETs of real Redis through its Service, 32 connections",
+                "GETs of Redis through its Service, 32 connections",
+                "plain loopback",
+            ),
+        ),
+    ),
+    "dns": Part("--rounds 3 --seconds 0.7", (Figure("DNS answers for a known name", "a name asked before"),)),
+    "sim": Part(
+        "--rounds 3 --only cluster,runs,memory,longest",
+        (
+            Figure("An idle cluster in the simulator", "whole cluster, kubernetes profile", headline=True),
+            Figure("Simulated runs of the store under faults, on one core", "store runs, per core"),
+            Figure("Memory of a simulated run of 1,000 s", "memory of a simulated run of 1,000 s"),
+            Figure("Memory of a simulated run of 10,000 s", "memory of a simulated run of 10,000 s"),
+        ),
+    ),
+    "check": Part(
+        "--rounds 3 --only registers",
+        (
+            Figure(
+                "Linearizability check of 100,000 operations",
+                "linearizable, 100,000 operations, 500 registers, 10 clients",
+            ),
+        ),
+    ),
+    "scale": Part(
+        "--rounds 1 --only 1x1000,3x1000,1x5000,pods",
+        (
+            Figure("`up` until 1,000 workers are Ready", "up to all Ready, 1x1000", headline=True),
+            Figure("Memory of that cluster", "memory, 1x1000"),
+            Figure("Pods that become ready on it, 10,000 in all", "pods ready, 1x1000"),
+            Figure("Its memory with those pods", "memory with pods, 1x1000"),
+            Figure("The same pods with three masters", "pods ready, 3x1000"),
+            Figure("Memory with three masters and those pods", "memory with pods, 3x1000"),
+            Figure("`up` until 5,000 workers are Ready", "up to all Ready, 1x5000"),
+            Figure("Pods that become ready on those workers, 50,000 in all", "pods ready, 1x5000"),
+            Figure("Memory with 5,000 workers and 50,000 pods", "memory with pods, 1x5000"),
+        ),
+    ),
+}
+
+Results = Mapping[str, Mapping[str, Row]]
+"""The rows of each benchmark, by their names."""
+
+
+def measure(name: str, options: str) -> dict[str, Row]:
+    """Runs one benchmark in a process of its own, as a user would. Raises UsageError if it prints no rows."""
+    command = [sys.executable, str(LAUNCH), "bench", name, *options.split(), "-o", "json"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    if not done.stdout.startswith("["):
+        raise UsageError(done.stderr.strip().rpartition("\n")[2], place=f"bench {name}")
+    rows = (data if data["value"] is not None else data | {"value": math.nan} for data in json.loads(done.stdout))
+    return {data["what"]: Row(**data) for data in rows}
+
+
+def gaps(results: Results) -> list[str]:
+    """A line for each figure or peer that has no value, with the reasons that its benchmark gave."""
+    found = []
+    for name, rows in results.items():
+        reasons = "; ".join(row.detail for row in rows.values() if math.isnan(row.value))
+        for figure in PARTS[name].figures:
+            if not _is_measured(figure, rows):
+                found.append(f"{name}: no value for {figure.row!r}. {reasons}".strip())
+            elif figure.peer and _peer(figure, rows) is None:
+                found.append(f"{name}: no value of {figure.peer} for {figure.row!r}. {reasons}".strip())
+    return found
+
+
+def render(results: Results, machine: str, *, headlines: bool = False) -> str:
+    """The table, the machine, and the targets that were missed. With `headlines`, the README's shorter form."""
+    lines, missed = ["| what | Capstan | peer in the same run |", "| --- | --- | --- |"], []
+    for name, rows in results.items():
+        for figure in PARTS[name].figures:
+            if not _is_measured(figure, rows) or (headlines and not figure.headline):
+                continue
+            row, peer = rows[figure.row], _peer(figure, rows)
+            unit = UNITS.get(row.unit, row.unit)
+            spread = f" ({row.spread})" if row.spread and not headlines else ""
+            beside = "" if peer is None else f"{figure.peer}: {number(peer)} {unit}"
+            lines.append(f"| {figure.text} | {number(row.value)} {unit}{spread} | {beside} |")
+            if row.holds is False:
+                missed.append(f"- {figure.text}: `{row.bar}`")
+    lines += ["", machine]
+    if missed and not headlines:
+        lines += ["", "These figures miss the targets in `bench/bars.toml`:", "", *missed]
+    return "\n".join(lines)
+
+
+def _is_measured(figure: Figure, rows: Mapping[str, Row]) -> bool:
+    return figure.row in rows and not math.isnan(rows[figure.row].value)
+
+
+def _peer(figure: Figure, rows: Mapping[str, Row]) -> float | None:
+    if figure.peer_row:
+        return rows[figure.peer_row].value if figure.peer_row in rows else None
+    return rows[figure.row].peer
+
+
+def describe_machine() -> str:
+    """One sentence on the hardware, the interpreter and the peers' versions."""
+    model = re.search(r"^model name\s*: (.*)", Path("/proc/cpuinfo").read_text(), re.MULTILINE)
+    memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30
+    is_plain = compiled.obstacle() or os.environ.get(compiled.VARIABLE) == compiled.PLAIN
+    versions = {"etcd": _version("etcd", "--version"), "nginx": _version(os.getenv("CAPSTAN_NGINX") or "nginx", "-v")}
+    versions["Kubernetes"] = _version("kube-apiserver", "--version")
+    peers = "".join(f", {name} {version}" for name, version in versions.items() if version)
+    return (
+        f"Measured on {len(os.sched_getaffinity(0))} cores ({model[1] if model else platform.machine()}) with "
+        f"{memory:.0f} GiB of memory, on Linux with Python {platform.python_version()}{peers}. "
+        f"The store and the simulator {'ran as plain Python' if is_plain else 'were compiled'}."
+    )
+
+
+def _version(*command: str) -> str:
+    try:
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+    except OSError:
+        return ""
+    found = re.search(r"\d+\.\d+\.\d+", done.stdout + done.stderr)
+    return found[0] if found else ""
+
+
+def with_figures(page: str, figures: str) -> str:
+    """`page` with `figures` between its two markers. Raises ValueError if it lacks one."""
+    start = page.index(BEGIN) + len(BEGIN)
+    return f"{page[:start]}\n\n{figures}\n\n{page[page.index(END, start) :]}"

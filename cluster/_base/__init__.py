@@ -1,0 +1,11 @@
+"""What every other wing may use. Nothing here imports another wing.
+
+errors, program                 the errors of the product, and the command lines that their remedies suggest
+config, addresses               what a cluster consists of, and its plan of addresses
+cluster_names, name_ranges      the names of a federation's hosts, and ranges of names such as `worker-0..9`
+units, quantiles, backoff       durations and sizes as people write them; percentiles; pauses between retries
+documents                       reads and writes YAML and JSON, with the place of each value
+durable, framing, spool         files that survive a crash; records with checksums; sequences too long for memory
+state_folder, formats           makes and guards `.capstan`; checks the version of what is stored
+compiled                        builds and finds the compiled cores
+"""

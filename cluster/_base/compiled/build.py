@@ -1,0 +1,136 @@
+"""Compiles the cores with mypyc: `python -m cluster._base.compiled.build`, which `make cores` and a wheel's build call.
+
+What compiled code does otherwise than plain Python: it checks annotations as it runs, turns an int into a float where
+one is declared, believes mypy that a call leaves a narrowed attribute as it was, and makes a list of a generator
+expression. tests/sim/test_compiled.py compares the two.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+import sysconfig
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import chdir
+from importlib.util import find_spec
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+from cluster._base.compiled import LIBRARY, MANIFEST, PLAIN, ROOT, SUFFIX, VARIABLE, checksum, obstacle
+
+CORES = {
+    "cluster/_kubernetes/api": "walkers",
+    "cluster/_world": "rpc rpc_batching ruleset stream wire",
+    "cluster/_world/sim": "disk host loop owner",
+    "store": "codec duties member",
+    "store/client": "client requests router",
+    "store/mvcc": "history leases lessor rows space transactions watchers",
+    "store/raft": "adaptive_timeout confchange config election follower leader log messages node "
+    "progress quorum read_index state",
+    "store/server": "commands kv_service maintenance pending sessions snapshotter "
+    "state_machine storage term_guard watch_service",
+    "store/wal": "format log records",
+}
+SOURCES = [f"{folder}/{name}.py" for folder, names in CORES.items() for name in names.split()]
+MYPY = ("--config-file=", "--explicit-package-bases", "--ignore-missing-imports", "--follow-imports=silent")
+_PYTHONS = ("3.11", "3.12", "3.13", "3.14")
+FLAGS = ("-O1", "-g0", "-w", "-DNDEBUG", "-fwrapv", "-fno-plt", "-fvisibility=hidden", "-ffp-contract=off")
+"""The code mostly calls the interpreter, so -O2 would make it only 2 % faster, and take half as long again to compile.
+The last flag keeps floats as the interpreter's to the bit, also on processors that multiply and add in one step."""
+
+
+def missing_tool() -> str:
+    if not shutil.which(_command("CC")[0]):
+        return f"there is no C compiler {_command('CC')[0]!r}"
+    if not Path(sysconfig.get_path("include"), "Python.h").exists():
+        return "Python's headers are missing (Debian: python3-dev)"
+    return "" if find_spec("mypyc") else "mypy is not installed"
+
+
+def build() -> None:
+    """An interrupted build leaves the earlier library, or none."""
+    from mypyc.build import mypycify
+
+    manifest = "".join(f"{checksum(ROOT / name)} {name}\n" for name in _dependencies())
+    with TemporaryDirectory() as work, chdir(ROOT), ThreadPoolExecutor(os.cpu_count()) as pool:
+        arguments = [*MYPY, f"--cache-dir={os.devnull}", *SOURCES]
+        extensions = mypycify(arguments, multi_file=True, target_dir=work, group_name="capstan_cores")
+        objects = [[pool.submit(_compile, each, source) for source in each.sources] for each in extensions]
+        made = [Path(work, each.name + SUFFIX) for each in extensions]
+        for path, parts in zip(made, objects, strict=True):
+            _run("LDSHARED", [*(part.result() for part in parts), "-o", str(path)])
+        LIBRARY.mkdir(exist_ok=True)
+        for old in (LIBRARY / MANIFEST, *LIBRARY.glob(f"*{SUFFIX}")):
+            old.unlink(missing_ok=True)  # not overwritten: a running cluster has them mapped
+        for path in made:
+            shutil.copy(path, LIBRARY)
+        (LIBRARY / "sources.new").write_text(manifest)
+        (LIBRARY / "sources.new").replace(LIBRARY / MANIFEST)
+
+
+def _dependencies() -> list[str]:
+    """The cores, this recipe, and the modules whose annotations the cores rely on."""
+    text = "".join((ROOT / name).read_text("utf-8") for name in SOURCES)
+    imported = {f"{module.replace('.', '/')}.py" for module in re.findall(r"^from (\S+) import", text, re.MULTILINE)}
+    return sorted(name for name in {*SOURCES, *imported, "cluster/_base/compiled/build.py"} if (ROOT / name).exists())
+
+
+def _compile(extension: Any, source: str) -> str:
+    folders = (*extension.include_dirs, sysconfig.get_path("include"), sysconfig.get_path("platinclude"))
+    flags = [*extension.extra_compile_args, *FLAGS, "-fPIC", *(f"-I{folder}" for folder in folders)]
+    _run("CC", [*flags, "-c", source, "-o", f"{source}.o"])
+    return f"{source}.o"
+
+
+def _command(name: str) -> list[str]:
+    return shlex.split(os.environ.get(name) or sysconfig.get_config_var(name) or "cc")
+
+
+def _run(command: str, arguments: Sequence[str]) -> None:
+    subprocess.run([*_command(command), *arguments], check=True)
+
+
+def _type_errors(python: str) -> str:
+    """Returns what mypy finds in the cores under the stubs of that Python; mypyc compiles nothing if it finds any."""
+    command = [sys.executable, "-m", "mypy", f"--python-version={python}", *MYPY, f"--cache-dir={os.devnull}", *SOURCES]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    return f"Python {python}:\n{done.stdout}{done.stderr}" if done.returncode else ""
+
+
+def main() -> None:
+    """Compiles the cores, unless they are up to date.
+
+    `--list` only prints the files of a library that is up to date. `--check` only type-checks the cores for each
+    supported Python.
+    """
+    if sys.argv[1:] == ["--check"]:
+        if errors := "".join(map(_type_errors, _PYTHONS)):
+            sys.exit(errors)
+        print(f"The cores type-check for Python {', '.join(_PYTHONS)}.")
+        return
+    if os.environ.get(VARIABLE) == PLAIN:
+        return
+    if sys.argv[1:] == ["--list"]:
+        for path in () if obstacle() else (ROOT / LIBRARY).glob(f"*{SUFFIX}*"):
+            print(LIBRARY / path.name)
+        return
+    if not obstacle():
+        return
+    if why := missing_tool():
+        print(f"The cores stay plain Python: {why}.")
+        return
+    print(f"Compiling {len(SOURCES)} modules, which takes a minute or two.", flush=True)
+    try:
+        build()
+    except (OSError, subprocess.CalledProcessError) as error:
+        sys.exit(f"The cores could not be compiled ({VARIABLE}={PLAIN} does without): {error}")
+
+
+if __name__ == "__main__":
+    main()

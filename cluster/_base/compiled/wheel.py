@@ -1,0 +1,78 @@
+"""The commands of setuptools that put the compiled cores, the scenarios and the labs into a wheel.
+
+Where the cores cannot be compiled, the build warns and the wheel is plain Python; with CAPSTAN_CORES=compiled it fails.
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from contextlib import suppress
+from functools import cache
+from pathlib import Path
+
+from setuptools.command.bdist_wheel import bdist_wheel
+from setuptools.command.build_py import build_py
+
+_SHIPPED = {
+    "scenarios": ("cluster/scenarios", ("**/*.yaml",)),
+    "labs": ("cluster/labs/course", ("[0-9]*/**/*.py", "[0-9]*/**/*.yaml", "[0-9]*/*.md")),
+}
+"""For each folder of the checkout: where its files lie in a wheel, and which ones."""
+
+
+def _shipped_files() -> dict[Path, Path]:
+    """Maps each shipped file of the checkout to its place in a wheel."""
+    files: dict[Path, Path] = {}
+    for folder, (target, patterns) in _SHIPPED.items():
+        found = sorted(path for pattern in patterns for path in Path(folder).glob(pattern))
+        if not found:
+            sys.exit(f"error: the folder {folder} is missing or empty; build from a whole checkout")
+        files |= {path: target / path.relative_to(folder) for path in found}
+    return files
+
+
+@cache
+def _library() -> list[Path]:
+    """In another process: mypyc ends its own when it fails, and setuptools loads this file outside its package."""
+    command = [sys.executable, "-m", "cluster._base.compiled.build"]
+    built = subprocess.run(command, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    print(built.stdout, end="")
+    listed = subprocess.run([*command, "--list"], check=False, stdout=subprocess.PIPE, text=True)
+    wish = os.environ.get("CAPSTAN_CORES")
+    if not listed.stdout and wish != "plain":
+        why = "\n".join(built.stdout.splitlines()[-10:])
+        if wish == "compiled":
+            sys.exit(f"error: CAPSTAN_CORES is {wish}, but the cores were not compiled:\n{why}")
+        _warn(f"WARNING: Capstan is built without compiled cores. It works, but its store is slower.\n{why}")
+    return [Path(line) for line in listed.stdout.splitlines()]
+
+
+def _warn(text: str) -> None:
+    """Prints a warning, on the terminal too, because pip and uv hide the output of a build that succeeds."""
+    print(text, file=sys.stderr)
+    if not sys.stderr.isatty():
+        with suppress(OSError), open("/dev/tty", "w") as terminal:
+            print(f"\n{text}", file=terminal)
+
+
+class BuildPy(build_py):  # type: ignore[misc]
+    def run(self) -> None:
+        super().run()
+        if self.editable_mode:
+            return
+        for path, target in (_shipped_files() | {path: path for path in _library()}).items():
+            self.mkpath(str(self.build_lib / target.parent))
+            self.copy_file(str(path), str(self.build_lib / target))
+
+    def get_source_files(self) -> list[str]:
+        """Returns the files for an sdist."""
+        return [*super().get_source_files(), *map(str, _shipped_files())]
+
+
+class Wheel(bdist_wheel):  # type: ignore[misc]
+    def finalize_options(self) -> None:
+        if "bdist_wheel" in self.distribution.commands and _library():
+            self.distribution.has_ext_modules = lambda: True  # it is for this platform only
+        super().finalize_options()

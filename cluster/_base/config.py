@@ -1,0 +1,429 @@
+"""Configuration as frozen dataclasses: parsing them from plain data, the cluster's shape, the timing profiles."""
+
+from __future__ import annotations
+
+import dataclasses
+import types
+import typing
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from functools import cache
+from typing import Any, TypeVar
+
+from cluster._base.cluster_names import check_member_name
+from cluster._base.errors import UsageError
+
+T = TypeVar("T")
+
+
+def parse(cls: type[T], data: Mapping[str, Any], place: str = "") -> T:
+    """A frozen dataclass from plain data: nested dataclasses, tuples, optionals and dicts. UsageError with the field's
+    path for an unknown key, a wrong type or a missing value. A whole number is accepted for a float."""
+    if not isinstance(data, Mapping):
+        raise UsageError(f"{type(data).__name__} where a mapping is meant", place=place)
+    hints = _hints(typing.cast(Any, cls))
+    known = {f.name: f for f in dataclasses.fields(typing.cast(Any, cls)) if f.init}
+    for key in data:
+        if key not in known:
+            raise UsageError(f"unknown key {key!r}", place=place, remedy=f"known: {', '.join(known)}")
+    values = {key: _value(hints[key], value, f"{place}.{key}") for key, value in data.items()}
+    for key, spec in known.items():
+        no_default = spec.default is dataclasses.MISSING and spec.default_factory is dataclasses.MISSING
+        if key not in values and no_default:
+            raise UsageError(f"{key!r} is missing", place=place)
+    return cls(**values)
+
+
+@cache
+def _hints(cls: Any) -> dict[str, Any]:
+    return typing.get_type_hints(cls)
+
+
+def _value(hint: Any, value: Any, place: str) -> Any:
+    origin = typing.get_origin(hint)
+    args = typing.get_args(hint)
+    if hint is Any:
+        return value
+    if origin in (types.UnionType, typing.Union):
+        if value is None and type(None) in args:
+            return None
+        return _value(next(a for a in args if a is not type(None)), value, place)
+    if origin is tuple:
+        if not isinstance(value, list | tuple):
+            raise UsageError(f"{value!r} where a list is meant", place=place)
+        return tuple(_value(args[0], item, f"{place}[{i}]") for i, item in enumerate(value))
+    if origin in (dict, Mapping) or (origin is not None and issubclass(origin, Mapping)):
+        if not isinstance(value, Mapping):
+            raise UsageError(f"{value!r} where a mapping is meant", place=place)
+        return {k: _value(args[1], v, f"{place}.{k}") for k, v in value.items()}
+    if dataclasses.is_dataclass(hint):
+        return value if isinstance(value, typing.cast(type, hint)) else parse(typing.cast(type, hint), value, place)
+    if hint is float and type(value) is int:
+        return float(value)
+    if not isinstance(value, hint) or (type(value) is bool and hint is not bool):
+        raise UsageError(f"{value!r} where {hint.__name__} is meant", place=place)
+    return value
+
+
+@dataclass(frozen=True, slots=True)
+class Timing:
+    """Every interval of the cluster, in seconds. The defaults are Kubernetes' own (profile `kubernetes`)."""
+
+    node_lease_renew: float = 10.0
+    """The kubelet renews its Lease in kube-node-lease this often (a quarter of the lease's duration)."""
+    node_lease_duration: float = 40.0
+    node_status_update: float = 10.0
+    """The kubelet looks for changes of its node status this often and writes them; unchanged status every 30th time."""
+    node_monitor_period: float = 5.0
+    """The node lifecycle controller looks at the leases this often (--node-monitor-period)."""
+    node_monitor_grace: float = 40.0
+    """Without a renewal for so long Ready becomes Unknown (--node-monitor-grace-period)."""
+    default_toleration: float = 300.0
+    """tolerationSeconds for not-ready and unreachable that admission gives to pods."""
+    eviction_interval: float = 10.0
+    """Between the evictions of two nodes in a healthy zone (--node-eviction-rate 0.1)."""
+    leader_lease: float = 15.0
+    leader_renew_deadline: float = 10.0
+    leader_retry: float = 2.0
+    pod_sync: float = 1.0
+    """The kubelet looks at all its pods this often, besides reacting to changes."""
+    crash_backoff_start: float = 10.0
+    crash_backoff_max: float = 300.0
+    scheduler_backoff_start: float = 1.0
+    scheduler_backoff_max: float = 10.0
+    unschedulable_retry: float = 60.0
+    """The scheduler retries a pod that fits nowhere at least this often; changes of the cluster wake it earlier."""
+    queue_backoff_start: float = 0.005
+    queue_backoff_max: float = 60.0
+    """Of work queues: first and longest wait after a failed reconcile."""
+    resync: float = 600.0
+    """Controllers reconcile every object again this often; informers do not list again."""
+    request_timeout: float = 5.0
+    """A component waits so long for an apiserver before it tries another."""
+    watch_keepalive: float = 5.0
+    """An idle watch stream sends a keep-alive this often; three missed ones in a row break it."""
+    bookmark: float = 10.0
+    raft_heartbeat: float = 0.1
+    raft_election: float = 1.0
+    """Shortest election timeout; each is drawn from [1, 2) of it (Raft thesis 3.4, 9.3)."""
+    node_ttl_gc: float = 20.0
+    """The garbage collector sweeps, and looks for pods of deleted nodes, this often."""
+    disruption_timeout: float = 120.0
+    """A pod that was evicted and is still there after this counts as staying."""
+    force_detach: float = 360.0
+    """A volume that no pod needs is taken from a node that is not ready after this, though its kubelet has not released
+    it (--attach-detach-reconcile-max-wait-unmount)."""
+    volume_wait: float = 123.0
+    """The kubelet waits so long for a volume to be attached before it says so and begins again."""
+    volume_refresh: float = 60.0
+    """The kubelet compares mounted ConfigMaps, Secrets and labels with their sources this often."""
+    volume_measure: float = 10.0
+    """The kubelet measures emptyDir volumes that have a size limit this often."""
+
+    autoscaler_sync: float = 15.0
+    """The autoscaler looks at each workload this often (--horizontal-pod-autoscaler-sync-period)."""
+    autoscaler_scale_down_window: float = 300.0
+    """The highest recommendation of this time counts (--horizontal-pod-autoscaler-downscale-stabilization)."""
+    autoscaler_cpu_initialization: float = 300.0
+    """After its start, the cpu of a pod may be that of its start-up (--horizontal-pod-autoscaler-cpu-
+    initialization-period)."""
+    autoscaler_initial_readiness: float = 30.0
+    """A pod that was not ready later than this after its start has been ready once."""
+    volume_bind: float = 600.0
+    """The scheduler waits so long for the volumes of a pod, then chooses again (VolumeBinding: bindTimeoutSeconds)."""
+    job_sync: float = 1.0
+    """The job controller looks at one Job at most this often, unless its spec has changed."""
+    job_backoff_start: float = 10.0
+    job_backoff_max: float = 600.0
+    """A failed pod of a Job is replaced after this long, doubled with each further failure in a row."""
+
+    def scaled(self, factor: float) -> Timing:
+        """All intervals divided by `factor`, but not below what the machine's own speed allows."""
+        floor = {
+            "raft_heartbeat": 0.05,
+            "raft_election": 0.2,
+            "watch_keepalive": 0.5,
+            "request_timeout": 1.0,
+            "queue_backoff_start": 0.005,
+            "pod_sync": 0.25,
+            "resync": 30.0,
+            "scheduler_backoff_start": 0.1,
+        }
+        values = {f.name: max(getattr(self, f.name) / factor, floor.get(f.name, 0.0)) for f in dataclasses.fields(self)}
+        return Timing(**values)
+
+    def _federated(self, masters: int) -> Timing:
+        """Returns the timing of a cluster in a federation. Renewals of leaders' Leases are most of an idle cluster's
+        work, and with one master no standby waits for them. So they are five times rarer, down to Kubernetes' rate."""
+        if masters > 1:
+            return self
+        names = ("leader_lease", "leader_renew_deadline", "leader_retry")
+        slower = {name: min(5 * getattr(self, name), getattr(Timing(), name)) for name in names}
+        return dataclasses.replace(self, **slower)
+
+
+_FAST = 20
+PROFILES: Mapping[str, Timing] = {"kubernetes": Timing(), "fast": Timing().scaled(_FAST)}
+_MAX_MEMBERS, _MAX_WORKERS = 10, 5000
+
+ENGINES = ("raft", "eventual", "etcd", "raftos")
+ADDONS = ("dns", "ingress", "cloud")
+_UPSTREAM = "upstream"
+"""The value in `ClusterSpec.replace` that stands for Kubernetes' own program."""
+_UPSTREAM_COMPONENTS = ("scheduler", "controller-manager")
+_LAB = "lab:"
+"""A value in `ClusterSpec.replace` that begins with this names the folder of a student's solution."""
+_LAB_PARTS = {
+    "store": "store",
+    "scheduler": "scheduler",
+    "daemonset-controller": "controller-manager",
+    "node-lifecycle-controller": "controller-manager",
+    "proxy": "proxy",
+}
+"""Maps each part that a lab replaces to the component in which it runs."""
+_LAB_MEMBERS = 4
+"""The texts of the Raft labs promise so many members, and solutions may count on it."""
+_NOT_IN_LAB_RAFT = (
+    "patience",
+    "commit_delay",
+    "retain_bytes",
+    "retain_entries",
+    "snapshot_bytes",
+    "snapshot_chunk_bytes",
+    "snapshot_entries",
+    "snapshot_share",
+)
+_ETCD_OPTIONS = ("heartbeat", "election", "snapshot_entries", "quota_bytes", "max_request_bytes")
+"""The options of the store's members that etcd has too."""
+
+
+@dataclass(frozen=True, slots=True)
+class Etcd:
+    """The addresses of a real etcd cluster and the credentials for it. Only the engine `etcd` uses them."""
+
+    endpoints: tuple[str, ...]
+    """A member's client URL each, or MACHINE=URL: then a partition of that machine cuts it off from the others."""
+    cacert: str = ""
+    """PEM files: the authority that signed the members' certificates; the client's certificate and key."""
+    cert: str = ""
+    key: str = ""
+    user: str = ""
+    password_file: str = ""
+    hosted: bool = False
+    """Says whether the members are the cluster's own hosts, store-0 and so on."""
+
+    def __post_init__(self) -> None:
+        checks = (
+            (bool(self.endpoints), "engine etcd needs a member's URL", "--etcd http://127.0.0.1:2379"),
+            (bool(self.cert) == bool(self.key), "a certificate goes with its key", "--etcd-cert and --etcd-key"),
+            (bool(self.user) == bool(self.password_file), "a user goes with a password", "--etcd-password-file"),
+        )
+        for holds, what, right in checks:
+            if not holds:
+                raise UsageError(what, place="etcd", remedy=right)
+
+
+@dataclass(frozen=True, slots=True)
+class _FederationSettings:
+    """The switch and the intervals of a federation's controllers, in seconds. The defaults are Karmada's."""
+
+    failover: bool = False
+    """Whether a NoExecute taint evicts what runs in a member."""
+    status_update: float = 10.0
+    """A member's health is probed this often."""
+    failure_threshold: float = 30.0
+    """A Ready member has to fail its probes for this long before it is not Ready."""
+    success_threshold: float = 30.0
+    """A member that is not Ready has to pass its probes for this long before it is Ready again."""
+    lease_duration: float = 40.0
+    lease_renew: float = 10.0
+    """An agent renews its Lease in the hub this often."""
+    monitor_grace: float = 40.0
+    """A member from which no status and no renewal has come for this long gets Ready=Unknown."""
+    startup_grace: float = 60.0
+    """This takes the place of `monitor_grace` for a member that has never reported."""
+    eviction_interval: float = 2.0
+    """This much time passes between two evictions."""
+    graceful_eviction: float = 600.0
+    """An evicted copy stays for at most this long while its replacement is not healthy."""
+
+    def scaled(self, factor: float) -> _FederationSettings:
+        intervals: dict[str, Any] = {k: v / factor for k, v in dataclasses.asdict(self).items() if k != "failover"}
+        return dataclasses.replace(self, **intervals)
+
+
+@dataclass(frozen=True, slots=True)
+class _Member:
+    """A member as it is created and registered. Afterwards its own spec and its Cluster in the hub are what counts."""
+
+    masters: int = 1
+    workers: int = 2
+    pull: bool = False
+    """Whether an agent in the member fetches its Works. Otherwise the hub pushes them."""
+    labels: Mapping[str, str] = field(default_factory=dict)
+    provider: str = ""
+    region: str = ""
+    zones: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class _Federation:
+    """The clusters that run in a hub's world, by name."""
+
+    members: Mapping[str, _Member] = field(default_factory=dict)
+    failover: bool = False
+
+    def __post_init__(self) -> None:
+        for name in self.members:
+            check_member_name(name, "members")
+        if len(self.members) > _MAX_MEMBERS:
+            remedy = f"at most {_MAX_MEMBERS}"
+            raise UsageError(f"{len(self.members)} members are too many", place="members", remedy=remedy)
+
+    def settings(self, profile: str) -> _FederationSettings:
+        return _FederationSettings(self.failover).scaled(_FAST if profile == "fast" else 1)
+
+
+def _labs_in(replace: Mapping[str, str]) -> dict[str, str]:
+    """Returns the folders of students' solutions by the part that each replaces."""
+    return {part: target.removeprefix(_LAB) for part, target in replace.items() if target.startswith(_LAB)}
+
+
+def _check_lab_options(replace: Mapping[str, str], options: Mapping[str, Any], place: str) -> None:
+    """Raises UsageError for an option of the store's members that would have no effect on a lab's Raft."""
+    if "store" in _labs_in(replace) and (name := next((name for name in options if name in _NOT_IN_LAB_RAFT), "")):
+        raise UsageError(f"a lab's Raft has no option {name}", place=place, remedy="leave it out")
+
+
+def default_pack(workers: int) -> int:
+    """Beyond 200 workers, two processes for each take more memory than a laptop has."""
+    return 250 if workers > 200 else 0
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterSpec:
+    """The cluster's shape. `store` members run on the first `store` masters (default: on every master)."""
+
+    masters: int = 3
+    workers: int = 3
+    store: int | None = None
+    engine: str = "raft"
+    profile: str = "fast"
+    runtime: str = "process"
+    """What kubelets run: `container` (processes in namespaces), `process` (plain ones) or `simulated` (stages)."""
+    timing: Timing = field(default_factory=lambda: PROFILES["fast"])
+    zones: tuple[str, ...] = ()
+    """Worker i is in zones[i % len]; empty: no zone labels."""
+    subnet: int = 77
+    """Second octet of every address: 127.SUBNET.x.y (proc world)."""
+    bus_curve: bool = True
+    """The bus is encrypted, and accepts only peers with a key of this cluster (proc world)."""
+    etcd: Etcd | None = None
+    """An etcd outside of the cluster, for engine `etcd` only. Without it the cluster runs etcd's members itself."""
+    stores: Mapping[str, str] = field(default_factory=dict)
+    """Members of the store (store-N) with their machines, once `store member add`, `remove` or `replace` has changed
+    them. Engine `raft` only."""
+    store_options: Mapping[str, float] = field(default_factory=dict)
+    """Holds the options of each member, by the names of `store.config.Config`. They apply to `raft` and to a cluster's
+    own etcd."""
+    strict_images: bool = False
+    """An image or tag that is neither built in nor built fails to be pulled."""
+    dns: bool = False
+    """Whether `up` installs kube-dns as the name server of pods. Simulated pods look up no names."""
+    dns_upstream: str = ""
+    """Servers for other names than the cluster's: IP[:PORT],... or the path of a resolv.conf."""
+    ingress: bool = False
+    """Whether `up` installs the controller for Ingresses and Gateways, which needs real pods."""
+    cloud: bool = False
+    """There is a pretend cloud, and a cloud-controller-manager on each master."""
+    replace: Mapping[str, str] = field(default_factory=dict)
+    """Maps a component or host to the user's "FOLDER/module:function" that runs in its place, or to "upstream".
+    It also maps a part that a lab replaces to "lab:FOLDER"."""
+    without: tuple[str, ...] = ()
+    """Components that are not started."""
+    pack: int = 0
+    """Workers that share one process (proc world); 0: each host has its own. With the runtime `simulated` only."""
+    worker_numbers: tuple[int, ...] = ()
+    """The N of each worker-N, once `node add` or `node remove` has left a gap in the numbers."""
+    pull: bool = False
+    """Whether kubelets download the images that were neither loaded nor built. If not, they contact no registry."""
+    scheduler_config: Mapping[str, Any] = field(default_factory=dict)
+    """The schedulers' KubeSchedulerConfiguration as plain data. It is empty for the default profile."""
+    federation: _Federation | None = None
+    """The members of a federation whose hub this cluster is. A member's spec is that of any other cluster."""
+
+    def __post_init__(self) -> None:
+        checks = (
+            (1 <= self.masters <= 9, "masters", "1 to 9"),
+            (0 <= self.workers <= _MAX_WORKERS, "workers", f"0 to {_MAX_WORKERS}"),
+            (self.workers <= 2000 or self.pack >= 50, "workers", "0 to 2000, or more with a --pack of at least 50"),
+            # The addresses of further workers would be those of the load balancers.
+            (self.workers <= 3000 or not self.cloud, "workers", "0 to 3000 with --cloud"),
+            (len({*self.worker_numbers}) in (0, self.workers), "worker_numbers", "none, or one for each worker"),
+            (
+                self.etcd is not None or bool(self.stores) or 1 <= self.members <= self.masters,
+                "store",
+                "1 to the number of masters",
+            ),
+            (not self.stores or self.engine == "raft", "stores", "none but with engine raft"),
+            (
+                not self.store_options or self.engine == "raft" or self._runs_etcd,
+                "store_options",
+                "none but with engine raft, or with etcd and no URLs",
+            ),
+            (self.engine in ENGINES, "engine", f"one of {', '.join(ENGINES)}"),
+            (self.profile in PROFILES, "profile", f"one of {', '.join(PROFILES)}"),
+            (self.runtime in ("container", "process", "simulated"), "runtime", "container, process or simulated"),
+            (0 <= self.pack <= 1000, "pack", "0 to 1000"),
+            (not self.pack or self.runtime == "simulated", "pack", "--pack 0, or --runtime simulated"),
+            (1 <= self.subnet <= 254, "subnet", "1 to 254"),
+            (self.engine == "etcd" or self.etcd is None, "etcd", "URLs (--etcd) only with engine etcd"),
+            (self.federation is None or not self.workers, "workers", "0, since a hub runs no pods"),
+        )
+        for holds, name, right in checks:
+            if not holds:
+                raise UsageError(f"{name}={getattr(self, name)!r} is not possible", place="cluster", remedy=right)
+        for part in _labs_in(self.replace):
+            self._check_lab(part)
+
+    def _check_lab(self, part: str) -> None:
+        if part not in _LAB_PARTS:
+            raise UsageError(f"no lab replaces {part!r}", place="--replace", remedy=f"one of {', '.join(_LAB_PARTS)}")
+        component, raft = _LAB_PARTS[part], part == "store"
+        others = (name for name, target in self.replace.items() if not target.startswith(_LAB))
+        twice = any(component in (name, name.rpartition("-")[0]) for name in others)
+        refusals = (
+            (twice, f"and --replace both name the {component}", "leave one of them out"),
+            (component in self.without, f"cannot run without the {component}", "--without none"),
+            (raft and self.engine != "raft", f"is a Raft, and not engine {self.engine}", "--store raft"),
+            (raft and bool(self.stores), "cannot change its members", "use a cluster with our Raft for that"),
+            (raft and self.members != _LAB_MEMBERS, f"has {_LAB_MEMBERS} members", f"--masters {_LAB_MEMBERS}"),
+            (part == "scheduler" and bool(self.scheduler_config), "has no profiles", "--scheduler-config none"),
+            (part == "proxy" and self.pack > 0, "cannot run in packed workers", "--pack 0"),
+        )
+        for applies, what, remedy in refusals:
+            if applies:
+                raise UsageError(f"a lab's {part} {what}", place="cluster", remedy=remedy)
+        _check_lab_options(self.replace, self.store_options, "--store-option")
+
+    @property
+    def addons(self) -> tuple[str, ...]:
+        return tuple(name for name in ADDONS if getattr(self, name))
+
+    @property
+    def _runs_etcd(self) -> bool:
+        return self.engine == "etcd" and self.etcd is None
+
+    @property
+    def _runs_own_code(self) -> bool:
+        """Returns whether a component is replaced by Python code of the user's."""
+        return any(target != _UPSTREAM for target in self.replace.values())
+
+    @property
+    def members(self) -> int:
+        """Returns how many members of the store the cluster runs, which is none with an etcd outside of it."""
+        if self.etcd is not None:
+            return 0
+        if self.stores:
+            return len(self.stores)
+        return self.masters if self.store is None else self.store

@@ -1,0 +1,28 @@
+"""Checks the version of stored data. docs/operations.md lists every format and its version."""
+
+from __future__ import annotations
+
+from cluster._base.errors import UsageError
+
+FIELD = "format"
+"""A mapping has its version under this key."""
+
+
+def check_format(what: str, found: object, newest: int, place: str) -> None:
+    """Raises UsageError unless this release reads version `found` of a format. None is version 1.
+
+    Call it before anything else is read or written, since a newer format may differ in every other way."""
+    if found is None:
+        return
+    if type(found) is not int or found < 1:
+        remedy = f"put the right number back; this Capstan writes {newest}"
+        raise UsageError(f"{what} has {repr(found)[:40]} as its version", place=place, remedy=remedy, status=1)
+    if found > newest:
+        text = f"{what} has format {found}, and this Capstan reads formats up to {newest}"
+        raise UsageError(text, place=place, remedy="it is left as it is: use a newer Capstan", status=1)
+
+
+def version_in(text: str) -> int | str:
+    """Returns the number in a text, or else the text, for `check_format` to name."""
+    text = text.strip()
+    return int(text) if text.isascii() and text.isdigit() and len(text) < 10 else text

@@ -1,0 +1,79 @@
+"""The zip from which Gradescope builds its grader: this very product, a lab or a challenge, and the teacher's key."""
+
+from __future__ import annotations
+
+import io
+import shlex
+import zipfile
+from collections.abc import Iterator, Mapping, Sequence
+from importlib import metadata
+from pathlib import Path
+
+from cluster._course.labs.definition import COURSE, Lab, shipped_folders
+
+SETUP = """\
+#!/bin/bash
+set -eu
+cd "$(dirname "$0")"
+python=python3
+$python -c 'import sys; sys.exit(sys.version_info < (3, 11))' || python=python3.11
+apt-get update
+DEBIAN_FRONTEND=noninteractive apt-get install -y "$python" "$python-venv" $(cat packages.txt)
+$python -m venv /opt/capstan
+/opt/capstan/bin/pip install -r requirements.txt
+/opt/capstan/bin/python -m compileall -q product
+useradd --system --create-home solution
+chmod -R a+rX . /opt/capstan
+chmod a+x ..
+for secret in key lab product/cluster/labs/course; do [ ! -e $secret ] || chmod -R go-rwx $secret; done
+"""
+RUN = """\
+#!/bin/bash
+set -eu
+cd "${{AUTOGRADER:-/autograder}}"
+python="${{PYTHON:-/opt/capstan/bin/python}}"
+chmod go-rwx results
+student=$("$python" -c 'import json; print(json.load(open("submission_metadata.json"))["users"][0]["email"])')
+# Compilers keep their caches in HOME, and the account of the solutions cannot write to root's.
+"$python" source/product/capstan lab grade submission {lab} --key source/key --student "$student" \\
+    --wrap "${{WRAP-env HOME=/home/solution setpriv --reuid solution --regid solution --clear-groups}}" \\
+    --gradescope results/results.json || test -s results/results.json
+"""
+
+
+def autograder_zip(lab: Lab, key: bytes) -> bytes:
+    labs = dict(_tree(lab.folder, f"lab/{lab.name}", "*"))
+    for folder in shipped_folders():
+        labs.update(_tree(folder, f"product/cluster/labs/course/{folder.relative_to(COURSE)}", "*"))
+    return _zip(["--lab", f"source/lab/{lab.name}"], key, labs)
+
+
+def _zip(options: Sequence[str], key: bytes, labs: Mapping[str, bytes], packages: Sequence[str] = ()) -> bytes:
+    """Returns a grader that runs `lab grade` with these options. Its setup installs the `packages` with apt."""
+    root = Path(__file__).parents[3]
+    requirements = [line for line in metadata.requires("capstan") or () if "extra ==" not in line]
+    files = {
+        "setup.sh": SETUP.encode(),
+        "run_autograder": RUN.format(lab=shlex.join(options)).encode(),
+        "requirements.txt": "\n".join([*requirements, ""]).encode(),
+        "packages.txt": "".join(f"{package}\n" for package in packages).encode(),
+        "key": key,
+        "product/capstan": (root / "launch.py").read_bytes(),
+        **labs,
+    }
+    for package in ("cluster", "store", "nodes"):
+        files.update(_tree(root / package, f"product/{package}", "*.py"))
+    data = io.BytesIO()
+    with zipfile.ZipFile(data, "w") as archive:
+        for name, content in files.items():
+            entry = zipfile.ZipInfo(name)
+            entry.external_attr = (0o100755 if content.startswith(b"#!") else 0o100644) << 16
+            archive.writestr(entry, content, zipfile.ZIP_DEFLATED)
+    return data.getvalue()
+
+
+def _tree(folder: Path, name: str, pattern: str) -> Iterator[tuple[str, bytes]]:
+    for path in sorted(folder.rglob(pattern)):
+        inside = path.relative_to(folder)
+        if path.is_file() and not {"__pycache__", ".git"} & set(inside.parts):
+            yield f"{name}/{inside}", path.read_bytes()

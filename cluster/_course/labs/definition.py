@@ -1,0 +1,221 @@
+"""A lab as its folder defines it: lab.yaml, README.md, skeleton/, reference/ and wrong.yaml."""
+
+from __future__ import annotations
+
+import io
+import json
+import re
+import tokenize
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import MISSING, dataclass, field, fields
+from functools import cached_property
+from importlib.util import decode_source
+from pathlib import Path
+from random import Random
+from typing import Any, TypeVar, get_type_hints
+
+from cluster._base.documents import encoding, reader
+from cluster._base.errors import UsageError
+from cluster._base.formats import FIELD, check_format
+from cluster._base.program import program
+from cluster._course.labs.process import values
+
+_INSTALLED = Path(__file__).resolve().parents[2] / "labs" / "course"
+COURSE = _INSTALLED if _INSTALLED.is_dir() else _INSTALLED.parents[2] / "labs"
+"""The folder of the shipped labs: `labs/` in a checkout, and a copy of it in an installed package."""
+FORMAT = 1
+"""The version of the form of a lab's folder. `Lab.version` is the teacher's number for its content."""
+OTHER_RULES = "other-rules"
+"""The check for all rules that have none of their own."""
+MAX_FILES, MAX_BYTES = 50, 256 << 10
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, slots=True)
+class Check:
+    """`share`: of the seeds in which the rule must hold for full points, with fewer points below; 0: all or nothing.
+    `hidden`: only `grade` judges it."""
+
+    points: int
+    share: float = 0.0
+    hidden: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class WrongSolution:
+    """The reference with the texts in `replace` replaced. It must lose points at `check`, in words that match the
+    regular expression `says`."""
+
+    check: str
+    says: str
+    replace: dict[str, str]
+
+
+@dataclass(frozen=True)
+class Lab:
+    """docs/teachers.md explains the fields."""
+
+    folder: Path
+    title: str
+    trials: list[str]
+    checks: dict[str, Check]
+    requires: str
+    version: int = 1
+    hours: int = 4
+    public: int = 50
+    hidden: int = 200
+    extends: str = ""
+    imports: list[str] = field(default_factory=list)
+    settings: dict[str, Any] = field(default_factory=dict)
+    parameters: dict[str, list[Any]] = field(default_factory=dict)
+    questions: dict[str, str] = field(default_factory=dict)
+    builds_on: dict[str, str] = field(default_factory=dict)
+    search: str = ""
+    effort: int = 1
+
+    @property
+    def name(self) -> str:
+        return self.folder.name
+
+    @property
+    def address(self) -> str:
+        """By which `find_lab` finds it."""
+        return self.name if self.folder.parent == COURSE else str(self.folder)
+
+    @cached_property
+    def wrong(self) -> dict[str, WrongSolution]:
+        file = self.folder / "wrong.yaml"
+        return {name: build(WrongSolution, data, f"{file}: {name}") for name, data in read_mapping(file).items()}
+
+    def parameters_of(self, student: str) -> dict[str, Any]:
+        """A parameter of one name is the same in all labs, so that a student can build on an earlier solution."""
+        drawn = {name: Random(f"{student}/{name}").choice(choices) for name, choices in self.parameters.items()}
+        return {**self.settings, **drawn}
+
+    def files(self, part: str, parameters: Mapping[str, Any]) -> dict[str, str]:
+        """Of "skeleton" or "reference", with the parameters as the values of the constants of their names."""
+        files = self._base.files(part, parameters) if self._base else {}
+        files |= read_files(self.folder / part)
+        for name, value in parameters.items():
+            if name in self.parameters and value and (variant := self.folder / part / str(value)).is_dir():
+                files |= read_files(variant)
+        return {file: _with_constants(text, parameters) for file, text in files.items()}
+
+    @cached_property
+    def _base(self) -> Lab | None:
+        return shipped_lab(self.extends) if self.extends else None
+
+
+def _with_constants(text: str, parameters: Mapping[str, Any]) -> str:
+    for name, value in parameters.items():
+        constant = f"{name.upper()} = {json.dumps(value) if isinstance(value, str) else value}"
+        text = constant.join(re.split(rf"(?m)^{re.escape(name.upper())} = .*", text))
+    return text
+
+
+def edited(files: Mapping[str, str], replace: Mapping[str, str], place: str) -> dict[str, str]:
+    result = dict(files)
+    for old, new in replace.items():
+        if (found := sum(text.count(old) for text in result.values())) != 1:
+            raise UsageError(f"{old!r} is {found} times in the reference", place=place, remedy="it must be there once")
+        result = {file: text.replace(old, str(new)) for file, text in result.items()}
+    return result
+
+
+def read_files(folder: Path) -> dict[str, str]:
+    """The Python and YAML files in it. Links are left out: they could name the reference, or another's solution."""
+    if not folder.is_dir():
+        raise UsageError("no such folder", place=str(folder))
+    paths = [p for p in sorted(folder.glob("[!.]*")) if _is_source(p.name) and p.is_file() and not p.is_symlink()]
+    _require_small([path.stat().st_size for path in paths], str(folder))
+    return {path.name: _source_text(path.read_bytes(), str(path)) for path in paths}
+
+
+def _is_source(name: str) -> bool:
+    return name.endswith((".py", ".yaml")) and name.isprintable()
+
+
+def _require_small(sizes: Sequence[int], place: str) -> None:
+    if len(sizes) > MAX_FILES or sum(sizes) > MAX_BYTES:
+        raise UsageError(f"more than {MAX_FILES} files or {MAX_BYTES >> 10} KiB of Python and YAML", place=place)
+
+
+def _source_text(data: bytes, place: str) -> str:
+    """Decodes a file as Python would if it is Python, and else as YAML files are decoded. Raises UsageError."""
+    if place.endswith(".py") and b"\0" not in data:
+        with suppress(SyntaxError, UnicodeError, LookupError):
+            return decode_source(data).encode().decode()
+        # Python imports a file with bytes that are not UTF-8 as long as they stand in comments.
+        text = encoding.decode(data, place, "replace")
+        with suppress(SyntaxError, tokenize.TokenError):
+            tokens = tokenize.generate_tokens(io.StringIO(text).readline)
+            if not any("\ufffd" in token.string for token in tokens if token.type != tokenize.COMMENT):
+                return text
+        return encoding.decode(data, place)
+    return reader.read_stream(io.BytesIO(data), place)
+
+
+def parse_mapping(text: str, place: str) -> dict[str, Any]:
+    data = reader.load(text, place)
+    if not isinstance(data, dict | None):
+        raise UsageError("not a mapping", place=place, remedy="write lines of `name: value`")
+    return data or {}
+
+
+def read_mapping(file: Path) -> dict[str, Any]:
+    return parse_mapping(reader.read_text(file), str(file))
+
+
+def build(kind: type[T], data: Any, place: str, **given: Any) -> T:
+    """A dataclass from a mapping of a file; UsageError for a field that is unknown, missing or of another type."""
+    known = {f.name: f for f in fields(kind) if f.name not in given}  # type: ignore[arg-type]
+    remedy = f"the fields are {', '.join(known)}"
+    if not isinstance(data, dict):
+        raise UsageError("not a mapping", place=place, remedy=remedy)
+    for name in sorted(data.keys() - known):
+        raise UsageError(f"unknown field {name!r}", place=place, remedy=remedy)
+    for name, declared in known.items():
+        if name not in data and declared.default is MISSING and declared.default_factory is MISSING:
+            raise UsageError(f"{name!r} is missing", place=place)
+    hints = get_type_hints(kind)
+    try:
+        return kind(**{name: values.reader(hints[name], name)(value) for name, value in data.items()}, **given)
+    except values.NonsenseError as error:
+        raise UsageError(str(error), place=place) from None
+
+
+def load_lab(folder: Path) -> Lab:
+    place = str(folder / "lab.yaml")
+    stated = read_mapping(folder / "lab.yaml")
+    check_format("the lab", stated.pop(FIELD, None), FORMAT, place)
+    lab = build(Lab, stated, place, folder=folder.resolve())
+    for name, data in lab.checks.items():
+        lab.checks[name] = build(Check, data if isinstance(data, dict) else {"points": data}, f"{place}: {name}")
+    for holds, problem in (
+        (lab.effort > 0, "`effort` must be at least 1"),
+        (lab.requires in lab.checks, "`requires` must name one of the checks"),
+        (lab.trials and lab.public > 0 and lab.hidden > 0, "a lab needs trials, public seeds and hidden seeds"),
+        (all(c.points > 0 and 0 <= c.share <= 1 for c in lab.checks.values()), "points are above 0, shares 0 to 1"),
+        (all(isinstance(c, list) and c for c in lab.parameters.values()), "a parameter is a list of its choices"),
+    ):
+        if not holds:
+            raise UsageError(problem, place=place)
+    return lab
+
+
+def shipped_folders() -> list[Path]:
+    return sorted(file.parent for file in COURSE.glob("*/lab.yaml"))
+
+
+def shipped_lab(name: str) -> Lab:
+    """By "2", "election" or "02-election"."""
+    for folder in shipped_folders():
+        if name.zfill(2) in (folder.name, *folder.name.split("-", 1)):
+            return load_lab(folder)
+    raise UsageError(f"no lab {name!r}", remedy=f"see `{program()} lab list`, or name a folder with a lab.yaml")
+
+
+def find_lab(name: str) -> Lab:
+    return load_lab(Path(name)) if Path(name, "lab.yaml").is_file() else shipped_lab(name)

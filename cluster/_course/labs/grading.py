@@ -1,0 +1,246 @@
+"""From a solution and seeds to points. What is unknown, crashed or was never seen at work earns none."""
+
+from __future__ import annotations
+
+import hmac
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import zip_longest
+from random import Random
+from typing import Any
+
+from cluster._course.labs import answers as _answers
+from cluster._course.labs.definition import OTHER_RULES, Check, Lab
+from cluster._course.labs.process.client import SolutionError, one_line
+from cluster._course.labs.search import explore
+from cluster._course.labs.simulation import Failure, Simulation, Solution, StopTrial
+from cluster._course.labs.trace import Trace
+from cluster._course.labs.trials.registry import TRIALS
+
+QUESTION_POINTS = 2
+_SEARCH_SECONDS = 60
+"""The CPU that a solution may use in the search. The references need a fifteenth of it."""
+TOLERANCE = _answers.TOLERANCE
+
+
+@dataclass(frozen=True, slots=True)
+class Score:
+    name: str
+    points: int
+    most: int
+    reason: str
+    failure: Failure | None = None
+    _detail: str = ""
+    """The lines that explain the loss of a program in any language, which has no `failure`."""
+
+    @property
+    def passed(self) -> bool:
+        return self.points == self.most
+
+
+@dataclass(slots=True)
+class Grade:
+    """`error`: why the solution could not be judged; `error_seed` shows it again."""
+
+    lab: Lab
+    student: str
+    folder: str
+    scores: list[Score]
+    error: str = ""
+    error_seed: int | None = None
+    notes: list[str] = field(default_factory=list)
+    options: Sequence[str] = ()
+    """With which `lab check` judges the folder in the same way."""
+    _options_at_home: Sequence[str] = ()
+    """These options do the same on the student's machine."""
+    _listed: tuple[str, str] | None = None
+    """The student's name and number in the roster, if the class has one."""
+    _search: explore.Outcome | None = None
+    _postponed: bool = False
+    """Whether `error` is the grading machine's. The student then has no points yet, which is not 0 points."""
+
+    @property
+    def points(self) -> int:
+        return sum(score.points for score in self.scores)
+
+    @property
+    def most(self) -> int:
+        return sum(score.most for score in self.scores)
+
+    @property
+    def status(self) -> int:
+        return 2 if self.error else int(self.points < self.most)
+
+
+def hidden_seeds(lab: Lab, key: bytes, student: str) -> list[int]:
+    """One of them says nothing about the others, so a failing one can be given to the student."""
+    texts = (f"{lab.name}/{student}/{number}".encode() for number in range(lab.hidden))
+    return [int.from_bytes(hmac.digest(key, text, "sha256")[:5]) for text in texts]
+
+
+def own_seed(student: str) -> int:
+    """The seed that the questions are about."""
+    return Random(student).randrange(1000, 1_000_000)
+
+
+def cpu_seconds(seeds: int, search: float = 0) -> int:
+    return 10 + seeds * 3 // 5 + int(_SEARCH_SECONDS * search)
+
+
+def play(
+    solution: Solution, seed: int, *, traced: bool = False, stop_at: str = "", trials: Sequence[str] = ()
+) -> Iterator[Simulation]:
+    """These trials, or all of the lab, up to one in which the solution crashes."""
+    for trial in trials or solution.lab.trials:
+        sim = Simulation(solution, trial, seed, Trace() if traced else None, stop_at)
+        try:
+            solution.process.ask("begin", solution.files, solution.lab.imports)
+            TRIALS[trial](sim)
+        except StopTrial:
+            pass
+        except SolutionError as error:
+            sim.error = str(error)
+        yield sim
+        if sim.error:
+            return
+
+
+def failures_of(sim: Simulation) -> list[Failure]:
+    """A broken duty does no harm by itself; it gets the first harm that followed it."""
+    found = list(sim.failures.values())
+    harms = [next((f"{f.saw} (at {f.time:.3f} s)" for f in found[n:] if f.saw), "") for n in range(len(found))]
+    return [replace(failure, saw=failure.saw or harm) for failure, harm in zip(found, harms, strict=True)]
+
+
+def points_for(check: Check, failed: int, seeds: int) -> int:
+    if not check.share:
+        return 0 if failed else check.points
+    return min(check.points, math.floor(check.points * (seeds - failed) / (seeds * check.share) + 1e-9))
+
+
+class Tally:
+    """What the trials have found, by check and seed."""
+
+    def __init__(self, lab: Lab) -> None:
+        self._lab = lab
+        self._judged: dict[str, set[int]] = {}
+        self._failed: dict[str, dict[int, Failure]] = {}
+        self._seeds: set[int] = set()
+        self._found: dict[str, Failure] = {}
+        self.error = ""
+        self.error_seed: int | None = None
+
+    def add(self, sim: Simulation) -> None:
+        self._seeds.add(sim.seed)
+        for rule in sim.judged:
+            self._judged.setdefault(self._check_of(rule), set()).add(sim.seed)
+        for failure in failures_of(sim):
+            self._failed.setdefault(self._check_of(failure.rule), {}).setdefault(sim.seed, failure)
+        if sim.error:
+            self.error, self.error_seed = sim.error, sim.seed
+
+    def _search(self, solution: Solution, factor: float) -> explore.Outcome | None:
+        """Runs the search and counts its failure, unless the solution has no points to lose."""
+        if not (factor and self._lab.search) or self.error or not self._held(self._lab.requires):
+            return None
+        try:
+            outcome = explore.search(solution, factor)
+        except SolutionError as error:
+            self.error = str(error)
+            return None
+        if outcome.found:
+            self._found[explore.check_of(self._lab, outcome.found.rule)] = outcome.found
+        return outcome
+
+    def scores(self, *, hidden: bool) -> list[Score]:
+        return [self._score(name, check) for name, check in self._lab.checks.items() if hidden or not check.hidden]
+
+    def _check_of(self, rule: str) -> str:
+        return rule if rule in self._lab.checks else OTHER_RULES
+
+    def _held(self, name: str) -> int:
+        return len(self._judged.get(name, ())) - len(self._failed.get(name, ()))
+
+    def _score(self, name: str, check: Check) -> Score:
+        failed, held, seeds = self._failed.get(name, {}), self._held(name), len(self._seeds)
+        if self.error:
+            points, reason = 0, "unknown: the solution was stopped"
+        elif not self._held(self._lab.requires):
+            points, reason = 0, f"unknown until {self._lab.requires} holds"
+        elif not held:
+            points, reason = 0, "unknown: no run came so far"
+        else:
+            points = points_for(check, seeds - held if check.share else len(failed), seeds)
+            unjudged = ", and the others do not judge it" * (held < seeds and not failed and not check.share)
+            reason = f"holds in {held} of {seeds} seeds{unjudged}"
+        if failed and points < check.points:
+            reason = f"broken in {len(failed)} of {seeds} seeds"
+            return Score(name, points, check.points, reason, next(iter(failed.values())))
+        if name in self._found:
+            return Score(name, 0, check.points, "broken in an order that the search found", self._found[name])
+        return Score(name, points, check.points, reason)
+
+
+def difference(first: Sequence[Simulation], second: Sequence[Simulation]) -> str:
+    """Between two traced runs of a seed; "" if there is none."""
+    calls = [[call for sim in run if sim.trace for call in sim.trace.calls] for run in (first, second)]
+    for one, other in zip_longest(*calls, fillvalue="nothing"):
+        if one != other:
+            at = next(n for n, (a, b) in enumerate(zip_longest(one, other)) if a != b)
+            shown = [one_line(text[max(0, at - 40) : at + 30]) for text in (one, other)]
+            where = " ".join(one.partition("(")[0].split())
+            return f"two runs of one seed differ at {where}: {shown[0]!r}, then {shown[1]!r}; does it depend on id()?"
+    return ""
+
+
+def score_questions(lab: Lab, run: Sequence[Simulation], answers: Mapping[str, Any]) -> Iterator[Score]:
+    figures = {name: value for sim in run for name, value in sim.figures.items()}
+    strict = {name for name, check in lab.checks.items() if not check.share and not check.hidden}
+    sound = not any(sim.error or strict & sim.failures.keys() for sim in run)
+    for name in lab.questions:
+        given, found, right = answers.get(name), figures.get(name), False
+        if given is None:
+            reason = "no prediction in answers.yaml"
+        elif found is None or not sound:
+            reason = "unknown until the run of your own seed passes"
+        else:
+            right, reason = _answers.judge(given, found, lab.questions[name])
+        yield Score(f"question {name}", QUESTION_POINTS * right, QUESTION_POINTS, one_line(reason))
+
+
+def grade(
+    solution: Solution, student: str, seeds: Sequence[int], answers: Mapping[str, Any], search: float = 0
+) -> Grade:
+    """Returns the grade under these seeds. The search goes `search` times as far as the lab's does."""
+    lab, tally = solution.lab, Tally(solution.lab)
+    notes: list[str] = []
+    for seed in seeds:
+        for sim in play(solution, seed):
+            tally.add(sim)
+            if seed == seeds[0] and not sim.error:
+                notes += _changed_globals(solution)
+        if tally.error:
+            break
+    own: list[Simulation] = []
+    if not tally.error:
+        own = list(play(solution, own_seed(student), traced=True))
+        again = list(play(solution, own_seed(student), traced=True))
+        if error := own[-1].error or again[-1].error or difference(own, again):
+            tally.error, tally.error_seed, own = error, own_seed(student), []
+    outcome = tally._search(solution, search)
+    scores = [*tally.scores(hidden=solution.hidden), *score_questions(lab, [] if tally.error else own, answers)]
+    return Grade(lab, student, "", scores, tally.error, tally.error_seed, list(dict.fromkeys(notes)), _search=outcome)
+
+
+def _changed_globals(solution: Solution) -> list[str]:
+    try:
+        return [one_line(note) for note in solution.process.ask("changed_globals")[:5]]
+    except SolutionError as error:
+        return [str(error)]
+
+
+def ungraded(lab: Lab, student: str, error: str) -> Grade:
+    tally = Tally(lab)
+    tally.error = one_line(error)
+    return Grade(lab, student, "", [*tally.scores(hidden=True), *score_questions(lab, [], {})], tally.error)

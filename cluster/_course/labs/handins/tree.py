@@ -1,0 +1,176 @@
+"""Lists the files of a folder or a zip, and of the zips in them. A file is read only when it is needed."""
+
+from __future__ import annotations
+
+import io
+import os
+import re
+import stat
+import tempfile
+import zipfile
+import zlib
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+
+from cluster._base.errors import UsageError
+
+MAX_BYTES, MAX_FILES, MAX_NESTED_ZIPS = 256 << 20, 50_000, 3
+_CLUTTER = ("__MACOSX", "__pycache__", "Thumbs.db", "desktop.ini")
+_ZIP_ERRORS = (zipfile.BadZipFile, zlib.error, EOFError, ValueError, OverflowError, RuntimeError, OSError)
+_UTF8_FLAG, _ENCRYPTED_FLAG = 0x800, 0x1
+
+Name = tuple[str, ...]
+"""A name is the path of a file in a tree, divided into its parts."""
+
+
+@dataclass(frozen=True, slots=True)
+class File:
+    """A file of a tree. If `refusal` is set, it says why the hand-in that has this file is refused."""
+
+    size: int
+    read: Callable[[], bytes]
+    executable: bool = False
+    refusal: str = ""
+
+
+Tree = Mapping[Name, File]
+
+
+def is_zip(name: str) -> bool:
+    return name.lower().endswith(".zip")
+
+
+def file_on_disk(path: Path) -> File:
+    status = path.stat()
+    return File(status.st_size, partial(_read, path), bool(status.st_mode & stat.S_IXUSR))
+
+
+def _read(path: Path) -> bytes:
+    try:
+        return path.read_bytes()
+    except OSError as error:
+        raise UsageError(f"cannot be read: {error.strerror}", place=path.name) from None
+
+
+def _is_clutter(part: str) -> bool:
+    return part.startswith(".") or part in _CLUTTER
+
+
+def of_folder(folder: Path) -> dict[Name, File]:
+    """Lists a folder without its hidden files and virtual environments. Raises UsageError if it cannot be read.
+
+    Links are left out, because they could name the reference or another student's solution.
+    """
+    tree: dict[Name, File] = {}
+    waiting: list[Name] = [()]
+    while waiting:
+        parent = waiting.pop()
+        try:
+            with os.scandir(folder.joinpath(*parent)) as listing:
+                entries = sorted((e for e in listing if not _is_clutter(e.name)), key=lambda e: e.name)
+            if parent and any(entry.name == "pyvenv.cfg" for entry in entries):
+                continue
+            waiting += [(*parent, e.name) for e in entries if e.is_dir(follow_symlinks=False)]
+            tree |= {(*parent, e.name): file_on_disk(Path(e)) for e in entries if e.is_file(follow_symlinks=False)}
+        except OSError as error:
+            if not parent:
+                raise UsageError(f"cannot be read: {error.strerror}", place=str(folder)) from None
+            tree[parent] = File(0, partial(_read, folder.joinpath(*parent)))
+    return tree
+
+
+def of_zip(source: Path | io.BytesIO, name: str) -> dict[Name, File]:
+    """Lists a zip as `of_folder` lists a folder. Raises UsageError if it is damaged."""
+    try:
+        archive = zipfile.ZipFile(source)
+    except _ZIP_ERRORS as error:
+        raise UsageError(f"is no zip that can be read: {error}", place=name, remedy="pack it again") from None
+    tree: dict[Name, File] = {}
+    for entry in archive.infolist():
+        path, mode = _path_of(entry), entry.external_attr >> 16
+        parts = tuple(part for part in path.split("/") if part not in ("", "."))
+        if ".." in parts or re.match(r"/|[A-Za-z]:", path):
+            tree[parts or (path,)] = File(0, bytes, refusal=f"{name} has the path {path!r}, which leads outside of it")
+        elif parts and not (path.endswith("/") or stat.S_ISLNK(mode) or any(map(_is_clutter, parts))):
+            read = partial(_read_entry, archive, entry, name)
+            tree[parts] = File(entry.file_size, read, bool(mode & stat.S_IXUSR), _refusal(entry, name))
+    environments = {path[:-1] for path in tree if path[-1] == "pyvenv.cfg" and len(path) > 1}
+    depths = {len(path) for path in environments}
+    return {path: f for path, f in tree.items() if f.refusal or not any(path[:n] in environments for n in depths)}
+
+
+def _path_of(entry: zipfile.ZipInfo) -> str:
+    """Returns an entry's path. macOS writes UTF-8 without the flag for it, and PowerShell writes backslashes."""
+    path = entry.filename
+    if not entry.flag_bits & _UTF8_FLAG:
+        try:
+            path = path.encode("cp437").decode()
+        except UnicodeError:
+            path = entry.filename
+    return path.replace("\\", "/")
+
+
+def _refusal(entry: zipfile.ZipInfo, name: str) -> str:
+    if entry.flag_bits & _ENCRYPTED_FLAG:
+        return f"{name} has a password; pack it without one"
+    # Python unpacks bzip2 and LZMA without a bound, whatever size the entry declares.
+    if entry.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
+        return f"{name} is not compressed with deflate; pack it as an ordinary zip"
+    return ""
+
+
+def _read_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, name: str) -> bytes:
+    try:
+        with archive.open(entry) as stream:
+            # A bounded read also bounds the work for an entry that is larger than it declares.
+            return stream.read(entry.file_size + 1)
+    except _ZIP_ERRORS as error:
+        raise UsageError(f"is damaged: {error}", place=name, remedy="pack it again") from None
+
+
+def opened(tree: Tree, name: str) -> dict[Name, File]:
+    """Returns one hand-in with each zip replaced by a folder of its name. Raises UsageError if it is refused."""
+    files: dict[Name, File] = {}
+    size = count = 0
+    waiting: list[tuple[Name, Tree, int]] = [((), tree, 0)]
+    while waiting:
+        parent, inner, depth = waiting.pop()
+        place = parent[-1] if parent else name
+        size, count = size + sum(file.size for file in inner.values()), count + len(inner)
+        if refusal := next((file.refusal for file in inner.values() if file.refusal), ""):
+            raise UsageError(refusal)
+        if size > MAX_BYTES or count > MAX_FILES:
+            problem = f"unpacks to more than {MAX_BYTES >> 20} MiB or {MAX_FILES:,} files"
+            raise UsageError(problem, place=place, remedy="hand in the solution's folder alone")
+        for path, file in inner.items():
+            if not is_zip(path[-1]):
+                files[parent + path] = file
+            elif depth == MAX_NESTED_ZIPS:
+                raise UsageError(f"has more than {MAX_NESTED_ZIPS} zips inside each other", place=place)
+            else:
+                waiting.append((parent + path, of_zip(io.BytesIO(file.read()), path[-1]), depth + 1))
+    return files
+
+
+def without_wrappers(tree: Tree) -> dict[Name, File]:
+    """Returns the tree without the folders that hold nothing but one other folder."""
+    common = len(os.path.commonprefix([path[:-1] for path in tree]))
+    return {path[common:]: file for path, file in tree.items()}
+
+
+@contextmanager
+def written(tree: Tree) -> Iterator[Path]:
+    """Yields a temporary folder with the files of an `opened` tree. Raises UsageError if they cannot be written."""
+    with tempfile.TemporaryDirectory(prefix="capstan-hand-in-") as folder:
+        for name, file in without_wrappers(tree).items():
+            path = Path(folder, *name)
+            try:
+                path.parent.mkdir(parents=True, exist_ok=True)
+                path.write_bytes(file.read())
+                path.chmod(0o755 if file.executable else 0o644)
+            except OSError as error:
+                raise UsageError(f"cannot be unpacked: {error.strerror}", place="/".join(name)) from None
+        yield Path(folder)

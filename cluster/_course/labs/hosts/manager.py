@@ -1,0 +1,32 @@
+"""The controller manager with a student's DaemonSet controller (lab 7), or node lifecycle and Lease (lab 9)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from functools import partial
+
+from cluster._course.labs.hosts import daemonset, lifecycle
+from cluster._course.labs.hosts.lease import StudentElector
+from cluster._course.labs.hosts.seam import Seams
+from cluster._kubernetes.client.election import Elector
+from cluster._kubernetes.controllers import manager
+from cluster._world.host import Host
+
+
+@dataclass(frozen=True, slots=True)
+class Config:
+    folders: Mapping[str, str]
+    config: manager.Config
+
+
+async def run(host: Host, config: Config) -> None:
+    seams = Seams(host, config.folders)
+    controllers = {controller.name: controller for controller in manager.CONTROLLERS}
+    elector: Callable[..., Elector] = Elector
+    if seam := seams.by_part.get("daemonset-controller"):
+        controllers |= {controller.name: controller for controller in daemonset.controllers(seam)}
+    if seam := seams.by_part.get("node-lifecycle-controller"):
+        controllers |= {controller.name: controller for controller in lifecycle.controllers(seam)}
+        elector = partial(StudentElector, seam)
+    await seams.run(manager._serve(host, config.config, tuple(controllers.values()), elector))

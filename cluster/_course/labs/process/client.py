@@ -1,0 +1,149 @@
+"""The grader's end of a solution's process: start it, ask it, and end it with all that it has started."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import re
+import select
+import signal
+import subprocess
+import sys
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any, Self
+
+from cluster._base.errors import UsageError
+from cluster._base.framing import FrameBuffer, encode_frame
+from cluster._course.labs.process.modules import PREFIX
+from cluster._course.labs.process.values import decode, encode
+
+SILENT_SECONDS = 50.0
+"""The one limit in wall time, for a process that neither computes nor answers."""
+ANSWER_BYTES = 8 << 20
+STDERR_BYTES = 1 << 20
+
+
+class SolutionError(Exception):
+    """The solution has crashed, was stopped, or has answered nonsense. The text is one line."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__(one_line(reason))
+
+
+def one_line(text: str, limit: int = 500) -> str:
+    """Text that a solution had a part in, fit for a terminal and for XML."""
+    return "".join(c if c.isprintable() else " " for c in text[:limit]).strip() + "..." * (len(text) > limit)
+
+
+class SolutionProcess:
+    """Starts at the first request, and again after it was stopped. `seconds`: of CPU for all requests. `wrap`: the
+    command that is put before Python's. `printed`: by the solution during the last request."""
+
+    def __init__(self, seconds: int, wrap: Sequence[str] = ()) -> None:
+        self._seconds = seconds
+        self._wrap = wrap
+        self._process: subprocess.Popen[bytes] | None = None
+        self._cleanup = contextlib.ExitStack()
+        self.printed = ""
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> int:
+        """The exit status."""
+        process, self._process = self._process, None
+        if process is not None:
+            # Another account's process cannot be signalled: it ends when its pipes close, or at its limit of CPU.
+            with contextlib.suppress(ProcessLookupError, PermissionError):
+                os.killpg(process.pid, signal.SIGKILL)
+        self._cleanup.close()
+        return process.returncode if process else 0
+
+    def ask(self, *request: Any) -> Any:
+        if self._process is None:
+            self._start()
+        self.printed = ""
+        try:
+            outcome, value, printed = decode(self._exchange(encode_frame(encode(request))))
+        except (ValueError, TypeError):
+            raise self._ended(f"answers nonsense, or more than {ANSWER_BYTES >> 20} MiB at once") from None
+        self.printed = str(printed)
+        if outcome == "ok":
+            return value
+        raise SolutionError(str(value)) if outcome == "raised" else self._ended(str(value))
+
+    def _start(self) -> None:
+        folder = self._cleanup.enter_context(tempfile.TemporaryDirectory(prefix="capstan-lab-"))
+        # Through `env`, so that the wrapper has the grader's variables and the solution has none of them.
+        variables = ["env", "-i", "PYTHONHASHSEED=0", f"PYTHONPATH={Path(__file__).parents[4]}"]
+        variables += [f"{name}={os.environ[name]}" for name in ("LD_LIBRARY_PATH",) if name in os.environ]
+        python = [sys.executable, "-B", "-P", "-m", "cluster._course.labs.process.worker", str(self._seconds)]
+        command, pipe = [*self._wrap, *variables, *python], subprocess.PIPE
+        if os.sep in command[0]:
+            command[0] = os.path.abspath(command[0])
+        try:
+            process = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, cwd=folder, process_group=0)
+            self._process = self._cleanup.enter_context(process)
+            assert process.stdin is not None
+            assert process.stdout is not None
+            assert process.stderr is not None
+            self._in, self._out, self._err = (f.fileno() for f in (process.stdin, process.stdout, process.stderr))
+            os.set_blocking(self._in, False)
+            self._frames, self._stderr = FrameBuffer(ANSWER_BYTES), b""
+            self.ask("begin", {}, [])
+        except (OSError, SolutionError) as error:  # no student's fault, so it must not become a grade
+            self.close()
+            remedy = f"it must pass on stdin and stdout, and run {sys.executable}" if self._wrap else ""
+            place = "--wrap" if self._wrap else ""
+            raise UsageError(f"no process for solutions: {error}", place=place, remedy=remedy) from None
+
+    def _exchange(self, request: bytes) -> bytes:
+        sources, begun = [self._out, self._err], False
+        while True:
+            try:
+                request = request and request[os.write(self._in, request) :]
+            except BlockingIOError:
+                pass
+            except BrokenPipeError:
+                request = b""
+            readable, writable, _ = select.select(sources, [self._in] if request else [], [], SILENT_SECONDS)
+            if self._err in readable:
+                if not (data := os.read(self._err, 1 << 16)):
+                    sources.remove(self._err)
+                self._stderr += data
+                if len(self._stderr) > STDERR_BYTES:
+                    raise self._ended(f"prints more than {STDERR_BYTES >> 20} MiB")
+            elif readable:
+                if not (data := os.read(self._out, 1 << 16)):
+                    raise SolutionError(self._cause_of_end())
+                if not begun and int.from_bytes(data[:4]) + 4 == len(data):  # nearly every answer comes in one piece
+                    return data[4:]
+                begun = True
+                if frames := self._frames.feed(data):
+                    return frames[0]
+            elif not writable and not self._is_starved():
+                raise self._ended(f"no answer in {SILENT_SECONDS:g} s: a solution never waits")
+
+    def _is_starved(self) -> bool:
+        """Returns whether the process waits for a CPU or a disk, which is not the solution's fault."""
+        assert self._process is not None
+        try:
+            return Path(f"/proc/{self._process.pid}/stat").read_bytes().rpartition(b") ")[2][:1] in (b"R", b"D")
+        except OSError:
+            return False
+
+    def _cause_of_end(self) -> str:
+        status, text = self.close(), self._stderr.decode(errors="replace").strip()
+        if found := re.search(rf'File "{PREFIX}(.*)", line (\d+)', text):
+            cause = "crashed Python" if "Fatal Python error" in text else "one call does not return: an endless loop?"
+            return f"{found[1]}:{found[2]}: {cause}"
+        return ": ".join([f"the process ended without an answer, status {status}", *text.splitlines()[-1:]])
+
+    def _ended(self, reason: str) -> SolutionError:
+        self.close()
+        return SolutionError(reason)

@@ -1,0 +1,203 @@
+"""What a solution must not do, found as it happens and named by its line.
+
+They catch mistakes. They are no sandbox: code that wants to get round them can.
+"""
+
+from __future__ import annotations
+
+import _thread
+import contextlib
+import datetime
+import faulthandler
+import io
+import os
+import random
+import resource
+import select
+import signal
+import sys
+import sysconfig
+import threading
+import time
+from collections.abc import Callable
+from pathlib import Path
+from types import FrameType
+from typing import Any, NoReturn
+
+from cluster._course.labs.process.modules import PREFIX
+
+CALL_SECONDS = 2.0
+"""Of CPU, so that a busy machine changes nothing."""
+TICK_SECONDS = 0.25
+MEMORY_BYTES = 1 << 30
+PRINTED_CHARACTERS = 1 << 20
+
+_CHANCE = "chance from `{}` does not repeat: draw from the `rng` that you are given"
+_CLOCK = "`{}` reads the machine's clock: use the time that you are given"
+_PROCESS = "starts or signals a process: a solution only computes"
+_FILE = "writes to the file system: return what is to be stored, and print what you want to see"
+_SOCKET = "opens a socket: return messages, and the shell sends them"
+_FOREIGN = "loads a reference or other code that it may not import: a solution is its own files and Python's library"
+_PRODUCT = f"{Path(__file__).parents[3]}{os.sep}"
+_OWN_PACKAGES = ("capstan", "cluster", "labs", "nodes", "store")
+_LIBRARY = tuple(f"{os.path.realpath(sysconfig.get_path(name))}{os.sep}" for name in ("stdlib", "platstdlib"))
+_EVENTS = {
+    **dict.fromkeys(("os.fork", "os.forkpty", "os.exec", "os.posix_spawn", "os.system"), _PROCESS),
+    **dict.fromkeys(("subprocess.Popen", "os.kill", "os.killpg"), _PROCESS),
+    **dict.fromkeys(("os.mkdir", "os.remove", "os.rename", "os.rmdir", "os.link", "os.symlink"), _FILE),
+    **dict.fromkeys(("os.truncate", "os.chmod", "os.chown", "os.utime", "sqlite3.connect"), _FILE),
+    **dict.fromkeys(("socket.__new__", "socket.getaddrinfo", "socket.gethostbyname"), _SOCKET),
+    "ctypes.dlopen": "loads native code: a solution is Python",
+    "builtins.input": "waits for input: there is no terminal",
+    "builtins.breakpoint": "starts a debugger: there is no terminal; print, and read the trace of `--seed`",
+}
+
+
+_read_clock = time.clock_gettime
+_PROFILING_CLOCK = -8
+"""Linux's number for the CPU time of this process as the timer interrupt samples it."""
+
+
+def _charged_seconds() -> float:
+    """Returns the CPU time that RLIMIT_CPU is compared with. On a busy Linux it drifts from `os.times` by a tenth or
+    more, so a limit that was set from those would end a solution that has long been well behaved."""
+    return _read_clock(_PROFILING_CLOCK) if sys.platform == "linux" else sum(os.times()[:2])
+
+
+def _place(frame: FrameType | None, *, unless_in: tuple[str, ...] = ()) -> str:
+    """The innermost line of the solution; "" if there is none, or if it has called one of the modules `unless_in`."""
+    while frame is not None and frame.f_globals.get("__name__") not in unless_in:
+        if frame.f_code.co_filename.startswith(PREFIX):
+            return f"{frame.f_code.co_filename.removeprefix(PREFIX)}:{frame.f_lineno}"
+        frame = frame.f_back
+    return ""
+
+
+def _imports_directly(frame: FrameType | None) -> bool:
+    """Returns whether the solution has called Python's import machinery past the `import` that its lab gives it."""
+    importing = False
+    while frame is not None and not frame.f_code.co_filename.startswith(PREFIX):
+        if frame.f_code.co_filename.startswith(_PRODUCT):
+            return False
+        importing |= frame.f_code.co_filename.startswith("<frozen importlib")
+        frame = frame.f_back
+    return importing and frame is not None
+
+
+def _is_foreign_code(path: str, frame: FrameType) -> bool:
+    """Returns whether a file that this frame opens is a reference, or a module that is not of Python's library."""
+    real = os.path.realpath(path)
+    if any(folder.name == "reference" and folder.with_name("lab.yaml").exists() for folder in Path(real).parents):
+        return True
+    return _imports_directly(frame) and (not real.startswith(_LIBRARY) or "-packages" in real)
+
+
+class Guards(io.TextIOBase):
+    """Also the solution's stdout and stderr. `stop(reason)` ends the process, which no `except` can prevent."""
+
+    def __init__(self, stop: Callable[[str], NoReturn], seconds: int) -> None:
+        self._stop = stop
+        self._seconds = seconds
+        self._ticks = 0
+        self.ticks_in_call = 0
+        self.printed: list[str] = []
+        self.printed_in_run = 0
+
+    def install(self) -> None:
+        for limit, value in (
+            (resource.RLIMIT_AS, MEMORY_BYTES),
+            (resource.RLIMIT_CPU, self._seconds + 5),
+            (resource.RLIMIT_FSIZE, 0),
+            (resource.RLIMIT_CORE, 0),
+            (resource.RLIMIT_NPROC, 0),
+        ):
+            with contextlib.suppress(ValueError, OSError):  # it is lower already, or this system lacks it
+                resource.setrlimit(limit, (value, value))
+        self._guard_chance()
+        self._guard_clocks()
+        self._forbid(time, "sleep", "`time.sleep` holds up all hosts: return, and ask to be called again later")
+        for owner, name in ((threading.Thread, "start"), (_thread, "start_new_thread")):
+            self._forbid(owner, name, "starts a thread, whose order does not repeat: do the work in the call")
+        for waiter, name in ((threading.Condition, "wait"), (select, "select"), (signal, "pause")):
+            self._forbid(waiter, name, "waits, which holds up all hosts: return, and ask to be called again later")
+        faulthandler.enable()
+        faulthandler.register(signal.SIGXCPU, chain=True)
+        self._extend_cpu_limit()
+        sys.dont_write_bytecode = True
+        sys.stdout = sys.stderr = self
+        sys.addaudithook(self._audit)
+        sys.meta_path.insert(0, self)
+        signal.signal(signal.SIGPROF, self._tick)
+        signal.setitimer(signal.ITIMER_PROF, TICK_SECONDS, TICK_SECONDS)
+
+    def write(self, text: str) -> int:
+        self.printed_in_run += len(text)
+        if self.printed_in_run > PRINTED_CHARACTERS:
+            self._stop(f"{_place(sys._getframe())}: prints more than {PRINTED_CHARACTERS >> 20} MiB in one run")
+        self.printed.append(text)
+        return len(text)
+
+    def find_spec(self, name: str, path: object, target: object = None) -> None:
+        """Sees every import first, also that of a compiled module, for which no file is opened. It finds nothing."""
+        if name.partition(".")[0] in _OWN_PACKAGES and _imports_directly(sys._getframe(1)):
+            self._stop(f"{_place(sys._getframe())}: {_FOREIGN}")
+
+    def _refuse(self, reason: str) -> None:
+        """But not what Python does by itself to import a module, to date a log record or to show a traceback."""
+        harmless = ("importlib._bootstrap", "_frozen_importlib", "logging", "linecache")
+        if place := _place(sys._getframe(), unless_in=harmless):
+            self._stop(f"{place}: {reason}")
+
+    def _forbid(self, owner: Any, name: str, reason: str, when: Callable[..., bool] = lambda *_: True) -> None:
+        original = getattr(owner, name)
+
+        def guarded(*args: Any, **named: Any) -> Any:
+            if when(*args):
+                self._refuse(reason)
+            return original(*args, **named)
+
+        setattr(owner, name, guarded)
+
+    def _guard_chance(self) -> None:
+        for name in random.__all__:
+            if name.islower():
+                self._forbid(random, name, _CHANCE.format(f"random.{name}"))
+        self._forbid(random.Random, "seed", _CHANCE.format("Random()"), lambda _, seed=None, *rest: seed is None)
+        self._forbid(random, "_urandom", _CHANCE.format("SystemRandom"))
+        self._forbid(os, "urandom", _CHANCE.format("os.urandom"))
+
+    def _guard_clocks(self) -> None:
+        for clock in ("time", "monotonic", "perf_counter", "process_time", "thread_time", "clock_gettime"):
+            for name in (clock, f"{clock}_ns"):
+                self._forbid(time, name, _CLOCK.format(f"time.{name}"))
+        guarded = vars(datetime)["datetime"] = type("datetime", (datetime.datetime,), {})
+        for name in ("now", "utcnow"):
+            self._forbid(guarded, name, _CLOCK.format(f"datetime.{name}"))
+
+    def _audit(self, event: str, args: tuple[Any, ...]) -> None:
+        reason = _EVENTS.get(event)
+        if event == "open":
+            if args[2] & (os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC):
+                reason = _FILE
+            elif _is_foreign_code(str(args[0]), sys._getframe(1)):
+                reason = _FOREIGN
+            else:
+                self._refuse("reads a file: all that a solution knows comes in its arguments")
+        if reason and (place := _place(sys._getframe())):
+            self._stop(f"{place}: {reason}")
+
+    def _extend_cpu_limit(self) -> None:
+        """A loop in native code lets no tick run. It reaches this limit, and faulthandler prints its line."""
+        used, hard = _charged_seconds(), resource.getrlimit(resource.RLIMIT_CPU)[1]
+        resource.setrlimit(resource.RLIMIT_CPU, (min(int(used + CALL_SECONDS) + 1, hard), hard))
+
+    def _tick(self, number: int, frame: FrameType | None) -> None:
+        self._ticks += 1
+        self._extend_cpu_limit()
+        if not (place := _place(frame, unless_in=("importlib._bootstrap",))):
+            return
+        self.ticks_in_call += 1
+        if self.ticks_in_call * TICK_SECONDS >= CALL_SECONDS:
+            self._stop(f"{place}: one call has computed for {CALL_SECONDS:g} s: an endless loop?")
+        if self._ticks * TICK_SECONDS > self._seconds:
+            self._stop(f"{place}: too slow: all runs together may take {self._seconds} s of CPU")

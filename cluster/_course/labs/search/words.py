@@ -1,0 +1,23 @@
+"""Reports in sentences what a search has covered and found."""
+
+from __future__ import annotations
+
+from cluster._course.labs.search.explore import Coverage, Outcome
+
+
+def outcome_lines(outcome: Outcome) -> list[str]:
+    states = f"{sum(coverage.states for coverage in outcome.covered):,} states"
+    if outcome.doubt:
+        return [f"search: unknown, since {outcome.doubt}"]
+    if outcome.found is None:
+        return [f"search: no rule is broken within {states}. It tried orders of", *map(_scope_line, outcome.covered)]
+    lines = [f"search: a rule is broken, found after {states}."]
+    if outcome.covered:
+        scope = outcome.covered[-1].scope.words
+        lines.append(f"This is the shortest order that it found among those of {scope}:")
+    return lines
+
+
+def _scope_line(coverage: Coverage) -> str:
+    depth = "of any length" if coverage.complete else f"up to {coverage.depth} steps, and some longer ones"
+    return f"  {coverage.scope.words}: {depth} ({coverage.states:,} states)"

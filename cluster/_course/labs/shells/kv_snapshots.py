@@ -1,0 +1,15 @@
+"""The shell of a server that hands over its state, and is restored from it."""
+
+from __future__ import annotations
+
+from cluster._course.labs.process.plain import pack
+from cluster._course.labs.process.values import decode
+from cluster._course.labs.shells.service import ServerShell, Turn
+
+
+class SnapshotServerShell(ServerShell):
+    def snapshot(self) -> bytes:
+        return pack(self._program.snapshot())
+
+    def restore(self, data: bytes, now: float) -> Turn:
+        return self._call("restore", now, decode(data))

@@ -1,0 +1,40 @@
+"""Around a table and a balancer with the methods of those in nodes/proxy: it keeps the rules that the table sets."""
+
+from __future__ import annotations
+
+from random import Random
+from typing import Any
+
+from cluster._course.labs.shells import Object, Shell
+
+
+class ProxyShell(Shell):
+    def boot(self, seed: int) -> None:
+        module = self.load("proxy")
+        self._table = module.ServiceTable("worker-0", "10.0.1.0")
+        self._balancer = module.EndpointBalancer("round-robin", Random(seed))
+        self._rules: dict[str, Any] = {}
+
+    def change(self, kind: str, old: Object | None, new: Object | None) -> dict[str, list[str]]:
+        """All rules: address to endpoints."""
+        changes = (self._table.service if kind == "Service" else self._table.slice)(old, new)
+        for key in changes.removed:
+            self._rules.pop(_address(key), None)
+        self._rules |= {_address(key): rule for key, rule in changes.set.items()}
+        return {address: sorted(map(_address, rule.endpoints)) for address, rule in self._rules.items()}
+
+    def _labels(self) -> dict[str, list[str]]:
+        """Returns for each address what else its rule says: its key, Service, port name and its endpoints' nodes."""
+        return {
+            address: [_address(rule.key), str(rule.service), str(rule.port_name)]
+            + [f"{_address(endpoint)} on {endpoint.node}" for endpoint in rule.endpoints]
+            for address, rule in self._rules.items()
+        }
+
+    def pick(self, address: str, clients: list[str], now: float) -> list[str]:
+        return [_address(self._balancer.pick(self._rules[address], client, now)) for client in clients]
+
+
+def _address(place: Any) -> str:
+    protocol = getattr(place, "protocol", "TCP")
+    return f"{place.ip}:{place.port}" + f"/{protocol}" * (protocol != "TCP") if place else ""

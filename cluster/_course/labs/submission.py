@@ -1,0 +1,235 @@
+"""Finds the solution in what a student has handed in, and grades it."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import islice
+from pathlib import Path
+from typing import Any
+
+from cluster._base.errors import UsageError
+from cluster._base.formats import FIELD, check_format
+from cluster._course.labs import grading
+from cluster._course.labs.definition import COURSE, Lab, _is_source, _require_small, _source_text, parse_mapping
+from cluster._course.labs.handins.exports import HandIn, one_hand_in
+from cluster._course.labs.handins.parameters import best_fit, in_constants
+from cluster._course.labs.handins.tree import File, Name
+from cluster._course.labs.process.client import SolutionProcess, one_line
+from cluster._course.labs.simulation import Solution
+
+IDENTITY, ANSWERS = "student.yaml", "answers.yaml"
+FORMAT = 1
+"""The version of a student's folder, which its student.yaml states."""
+_COPY = re.compile(r"( ?\(\d+\)|-\d+|( -)? copy( \d+)?)(?=\.\w+$)")
+"""Browsers and file managers add this to the name of a second copy, as in `raft (1).py`."""
+
+
+@dataclass(frozen=True, slots=True)
+class Submission:
+    """The Python and YAML files of the folder that holds a solution.
+
+    `lab` and `student` are what its student.yaml says; without one, `student` is the name of the hand-in. `error` says
+    why the hand-in cannot be read, and `_unreadable` says that of single files. `_inside` is the solution's folder
+    within the hand-in.
+    """
+
+    folder: Path
+    files: dict[str, str]
+    lab: str
+    student: str
+    error: str = ""
+    _unreadable: Mapping[str, str] = field(default_factory=dict)
+    _notes: Sequence[str] = ()
+    _inside: Name = ()
+    _anonymous: bool = False
+    _ours: Sequence[str] = ()
+    """The files that began as our solution of an earlier lab."""
+    _seen: Sequence[str] = ()
+    """The first names of files in the hand-in, for the remark on one without a solution."""
+    _chosen: Mapping[str, Any] = field(default_factory=dict)
+    """These parameters take the place of those that are drawn from the student's name."""
+
+    def options(self, lab: Lab, student: str) -> list[str]:
+        """Returns the options of `lab check` for what the folder does not say."""
+        other_lab = Path(self.lab).name != lab.name
+        chosen = [word for name, value in self._chosen.items() for word in ("--parameter", f"{name}={value}")]
+        return ["--lab", lab.address] * other_lab + ["--student", student] * (student != self.student) + chosen
+
+    def _options_at_home(self, lab: Lab, student: str) -> list[str]:
+        """Returns those options for the student's machine, where a teacher's own lab lies in another place."""
+        options = self.options(lab, student)
+        return options[2:] if options[:1] == ["--lab"] and lab.folder.parent != COURSE else options
+
+    def _lab_address(self) -> str:
+        """Returns the lab's name or path. A relative path starts at the solution, so both can be moved together."""
+        if not self.lab.startswith(("../", "/")):
+            return self.lab
+        if not (path := self.folder.joinpath(*self._inside, self.lab)).is_dir():
+            remedy = "give its folder with --lab, or correct the line `lab:`"
+            raise UsageError(f"the lab is no longer at {one_line(self.lab)}", place=IDENTITY, remedy=remedy)
+        return str(path)
+
+    def _problem(self, lab: Lab, parameters: Mapping[str, Any]) -> str:
+        """Returns why the hand-in, or a file of it that the lab needs, cannot be read, or ""."""
+        needed = lab.files("skeleton", parameters)
+        if problem := self.error or next(filter(None, map(self._unreadable.get, needed)), ""):
+            return problem
+        if needed and not needed.keys() & self.files.keys():
+            return one_line(f"there is no {' and no '.join(needed)}; the files are {', '.join(self._seen) or 'none'}")
+        return ""
+
+    def _parameters(self, lab: Lab, student: str) -> dict[str, Any]:
+        """Returns the student's parameters. Without a student.yaml they are those in the solution's constants."""
+        return {**lab.parameters_of(student), **self._known_parameters(lab, student)}
+
+    def _known_parameters(self, lab: Lab, student: str) -> dict[str, Any]:
+        unnamed = self._anonymous and student == self.student
+        return {**(in_constants(lab, self.files) if unnamed else {}), **self._chosen}
+
+
+def read_submission(folder: Path) -> Submission:
+    """Reads the solution in a folder or a zip."""
+    return _submission_of(one_hand_in(folder), None)
+
+
+def _submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
+    """Reads the solution of this lab, or the only solution, in a hand-in."""
+    place, name = Path(hand_in.place), one_line(hand_in.name)
+    try:
+        inside, sources, others = _solution_folder(hand_in, lab)
+        _require_small([file.size for file in sources.values()], "/".join(inside) or place.name)
+    except UsageError as error:
+        return Submission(place, {}, "", name, str(error), _anonymous=True)
+    notes = [f"{_shown([inside])} was graded, and not {_shown(others)}"] * bool(others)
+    for wanted in lab.files("skeleton", lab.parameters_of("")) if lab else ():
+        copies = [other for other in sources if _COPY.sub("", other.lower()) == wanted]
+        if wanted not in sources and len(copies) == 1:
+            sources[wanted] = sources.pop(copies[0])
+            notes.append(f"{copies[0]} was taken for {wanted}")
+    files, unreadable = {}, {}
+    for file_name, file in sources.items():
+        try:
+            files[file_name] = _source_text(file.read(), file_name)
+        except UsageError as error:
+            unreadable[file_name] = str(error)
+    try:
+        identity = parse_mapping(files.get(IDENTITY, ""), IDENTITY)
+    except UsageError as error:
+        identity, unreadable[IDENTITY] = {}, str(error)
+    try:
+        check_format("the student's folder", identity.get(FIELD), FORMAT, IDENTITY)
+    except UsageError as error:
+        return Submission(place, {}, "", one_line(str(identity.get("student") or name)), one_line(str(error)))
+    ours = list(map(str, identity["ours"])) if isinstance(identity.get("ours"), list) else []
+    notes += [one_line(f"started with our {' and '.join(ours)}")] * bool(ours)
+    named, student = str(identity.get("lab") or ""), one_line(str(identity.get("student") or ""))
+    seen = list(sources) or [path[-1] for path in islice(hand_in.files, 5)]
+    return Submission(place, files, named, student or name, "", unreadable, notes, inside, not student, ours, seen)
+
+
+def _shown(folders: Sequence[Name]) -> str:
+    return one_line(", ".join("/".join(folder) or "the top folder" for folder in folders[:5]), 300)
+
+
+def _solution_folder(hand_in: HandIn, lab: Lab | None) -> tuple[Name, dict[str, File], list[Name]]:
+    """Returns the folder that holds the solution, its source files, and deeper folders that would have done too."""
+    wanted = set(lab.files("skeleton", lab.parameters_of(""))) if lab else {IDENTITY}
+    tree = hand_in.files
+    # A zip that lies beside a solution is not opened, so it cannot harm the grade.
+    if any(file.refusal for file in tree.values()) or not any(path[-1] in wanted for path in tree):
+        tree = hand_in.opened()
+    folders: dict[Name, dict[str, File]] = defaultdict(dict)
+    for path, file in tree.items():
+        if _is_source(path[-1]):
+            folders[path[:-1]][path[-1]] = file
+
+    def fitness(folder: Name) -> tuple[bool, bool, bool]:
+        files = folders[folder]
+        return bool(wanted & files.keys()), _names_lab(files.get(IDENTITY), lab), IDENTITY in files
+
+    fitnesses = {folder: fitness(folder) for folder in folders}
+    most = max(fitnesses.values(), default=None)
+    best = sorted((folder for folder in folders if fitnesses[folder] == most), key=lambda name: (len(name), name))
+    if not best or (len(best) > 1 and not any(fitnesses[best[0]])):
+        packed = next((p[-1] for p in tree if p[-1].endswith((".rar", ".7z", ".tar", ".gz", ".tgz", ".xz"))), "")
+        if packed:
+            raise UsageError("is not unpacked", place=one_line(packed), remedy="hand in a folder or a zip")
+        return (), folders[()], []
+    if len(best) > 1 and len(best[0]) == len(best[1]):
+        raise UsageError(f"there are several solutions: {_shown(best)}", remedy="name each of them, or hand in one")
+    return best[0], folders[best[0]], best[1:]
+
+
+def _names_lab(identity: File | None, lab: Lab | None) -> bool:
+    if identity is None or lab is None or identity.size > 4096:
+        return False
+    try:
+        return Path(str(parse_mapping(_source_text(identity.read(), IDENTITY), IDENTITY).get("lab"))).name == lab.name
+    except UsageError:
+        return False
+
+
+def grade_submission(
+    lab: Lab,
+    submission: Submission,
+    student: str,
+    seeds: Sequence[int],
+    *,
+    hidden: bool,
+    wrap: Sequence[str] = (),
+    search: float | None = None,
+) -> grading.Grade:
+    """Returns the grade of a folder. The search goes `search` times as far as the lab's does. By default it goes all
+    the way, but a check with fewer seeds than the public ones is meant to be quick, and searches that much less."""
+    if search is None:
+        search = 1 if hidden else min(1, len(seeds) / lab.public)
+    parameters = submission._parameters(lab, student)
+    problem = submission._problem(lab, parameters)
+    notes = [*submission._notes, *(one_line(text) for text in submission._unreadable.values() if text != problem)]
+    answers = _read_answers(submission.files.get(ANSWERS, ""))
+    if problem:
+        grade = grading.ungraded(lab, student, problem)
+    else:
+        if submission._anonymous and student == submission.student:
+            known = submission._known_parameters(lab, student)
+            submission = replace(submission, _chosen=best_fit(lab, submission.files, parameters, known, wrap))
+            parameters = submission._parameters(lab, student)
+        notes += _notes_on_identity(lab, submission, student)
+        seconds = grading.cpu_seconds(len(seeds) * lab.effort, search if lab.search else 0)
+        with SolutionProcess(seconds, wrap) as process:
+            solution = Solution(lab, submission.files, parameters, process, hidden)
+            try:
+                grade = grading.grade(solution, student, seeds, answers, search)
+            except (LookupError, TypeError, ValueError, AttributeError, ArithmeticError, RecursionError) as error:
+                # An answer that no trial foresaw must not end the grading of a class.
+                grade = grading.ungraded(lab, student, f"answers what the lab cannot judge: {error!r}")
+    grade.folder = one_line(str(submission.folder), 4096)
+    grade.options = submission.options(lab, student)
+    grade._options_at_home = submission._options_at_home(lab, student)
+    grade.notes += notes
+    return grade
+
+
+def _read_answers(text: str) -> dict[str, Any]:
+    """Reads answers.yaml. If it is no valid YAML, as with `leaders:3`, each line is read by itself."""
+    try:
+        return parse_mapping(text, ANSWERS)
+    except UsageError:
+        lines = re.findall(r"^[ \t]*([\w-]+)[ \t]*[:=]([^#\n]*)", text, re.MULTILINE)
+        return {name: value.strip() or None for name, value in lines}
+
+
+def _notes_on_identity(lab: Lab, submission: Submission, student: str) -> list[str]:
+    notes = []
+    if submission.lab and Path(submission.lab).name != lab.name:
+        notes.append(one_line(f"the folder was started for lab {Path(submission.lab).name}"))
+    if submission._anonymous and submission.files:
+        values = ", ".join(f"{name} {value}" for name, value in submission._chosen.items())
+        fitting = f", with the parameters that fit the solution best ({values})" * bool(values)
+        notes.append(f"no {IDENTITY} names the student, so it was graded as {student}{fitting}")
+    elif student != submission.student and not submission._anonymous:
+        notes.append(f"the folder was started for {submission.student}, but has to fit the parameters of {student}")
+    return notes

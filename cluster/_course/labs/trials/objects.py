@@ -1,0 +1,67 @@
+"""What the trials of controllers need of an apiserver: objects with uids and revisions, and their past."""
+
+from __future__ import annotations
+
+from typing import Any, TypeVar
+
+from cluster._course.labs.process.client import SolutionError
+from cluster._course.labs.shells import Object
+from cluster._kubernetes.api.meta import name_of
+
+T = TypeVar("T")
+
+
+def field(obj: Any, path: str, kind: type[T]) -> T:
+    """Of an object that a solution has made."""
+    for name in path.split("."):
+        obj = obj.get(name) if isinstance(obj, dict) else None
+    if not isinstance(obj, kind):
+        raise SolutionError(f"answers nonsense: {path} of an object in its plan is {obj!r}, not {kind.__name__}")
+    return obj
+
+
+class Objects:
+    """Of one kind, by name. `changes[n - 1]`: (old, new) at revision n. No object is changed in place."""
+
+    def __init__(self, kind: str, namespace: str = "") -> None:
+        self.kind = kind
+        self.changes: list[tuple[Object | None, Object | None]] = []
+        self._place = {"namespace": namespace} if namespace else {}
+        self._states: list[dict[str, Object]] = [{}]
+
+    @property
+    def revision(self) -> int:
+        return len(self.changes)
+
+    @property
+    def now(self) -> dict[str, Object]:
+        return self._states[-1]
+
+    def at(self, revision: int) -> dict[str, Object]:
+        return self._states[revision]
+
+    def put(self, name: str, metadata: Object | None = None, **parts: Any) -> Object:
+        """Create it, or replace these parts and these fields of its metadata."""
+        old, revision = self.now.get(name), self.revision + 1
+        base: Object = old or {"kind": self.kind, "metadata": {"uid": f"{self.kind.lower()}-{revision}"}}
+        fixed = {"name": name, **self._place, "uid": base["metadata"]["uid"], "resourceVersion": str(revision)}
+        new = {**base, "metadata": {**base["metadata"], **(metadata or {}), **fixed}, **parts}
+        self.changes.append((old, new))
+        self._states.append({**self.now, name: new})
+        return new
+
+    def delete(self, name: str) -> None:
+        self.changes.append((self.now[name], None))
+        self._states.append({other: obj for other, obj in self.now.items() if other != name})
+
+    def event(self, revision: int) -> tuple[str, Object]:
+        """As a watch delivers it."""
+        old, new = self.changes[revision - 1]
+        if new is not None:
+            return "MODIFIED" if old else "ADDED", new
+        assert old is not None
+        gone = {"resourceVersion": str(revision), "deletionTimestamp": "2030-01-01T00:00:00Z"}
+        return "DELETED", {**old, "metadata": {**old["metadata"], **gone}}
+
+    def last_change(self, name: str, revision: int) -> int:
+        return next((n for n in range(revision, 0, -1) if name_of(self.event(n)[1]) == name), 0)

@@ -1,0 +1,132 @@
+"""A write-ahead log that loses power in the middle of an append, again and again."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from cluster._course.labs.shells.wal import WalShell
+from cluster._course.labs.simulation import Simulation
+from cluster._course.labs.trials.raft_case import thorough, variants
+
+RULES = {
+    "records-kept": ("A record whose append has returned is found after every restart", "the lab's text"),
+    "no-torn-records": ("Recovery returns only whole records that were written", "the lab's text"),
+    "failed-sync-is-final": ("An append whose sync has failed raises the error", "Rebello et al., USENIX ATC 2020"),
+    "one-sync-a-batch": ("An append syncs once, however many records it has", "Raft thesis 10.2.2"),
+}
+HOST = "store-0"
+
+
+def _append(sim: Simulation, log: WalShell, records: list[bytes]) -> bytes:
+    """Appends the records, and returns what is durable after that."""
+    sim.run(1)
+    file = log.append(records, False)
+    syncs, durable = (file.syncs, file.durable) if file else (0, b"")
+    sim.require(syncs <= 1, "one-sync-a-batch", f"{HOST} synced {syncs} times for {len(records)} records")
+    return durable
+
+
+def _draw_records(sim: Simulation) -> list[bytes]:
+    return [sim.rng.randbytes(sim.rng.choice((0, 3, 12, 30))) for _ in range(sim.rng.randint(2, 4))]
+
+
+def _recover(
+    sim: Simulation, data: bytes, kept: Sequence[bytes], unsure: Sequence[bytes] = ()
+) -> tuple[WalShell, list[bytes]]:
+    """Starts a log on these bytes. It must find the records in `kept`, and may find the first of those in `unsure`."""
+    log = sim.start(HOST, WalShell)
+    found = log.recover(data)
+    same = sum(a == b for a, b in zip(found, kept, strict=False))
+    text = f"{HOST} recovered {same} of {len(kept)} acknowledged records"
+    sim.insist(same == len(kept), "records-kept", text, "an acknowledged write is gone")
+    torn = [record for n, record in enumerate(found[len(kept) :]) if [record] != list(unsure[n : n + 1])]
+    shown = f"a record of {len(torn[0]):,} bytes" if torn and len(torn[0]) > 40 else torn[:1]
+    text = f"{HOST} recovered {shown}, which was never written there"
+    sim.insist(not torn, "no-torn-records", text, "a value that no client wrote")
+    return log, found
+
+
+def _fail_sync(sim: Simulation, log: WalShell, records: list[bytes]) -> None:
+    sim.scene("the disk is full, and one sync fails", "disk")
+    text = f"{HOST} returned from append, though a sync had failed"
+    sim.require(log.append(records, True) is None, "failed-sync-is-final", text, "an acknowledged write is gone")
+
+
+def wal(sim: Simulation) -> None:
+    rng, extra = sim.rng, 0
+    log, kept = _recover(sim, b"", [])
+    for damage in rng.sample(["missing", "zeros", "garbage", "wrong in one byte"] * 2, 8):
+        before = _append(sim, log, records := _draw_records(sim))
+        kept += records
+        after = _append(sim, log, unsure := _draw_records(sim))
+        at = rng.randint(len(before), max(len(before), len(after) - 1))
+        rest = after[at:]
+        ends = {"missing": b"", "zeros": bytes(len(rest)), "garbage": rng.randbytes(len(rest))}
+        sim.scene(f"the power goes during the last append, whose end from byte {at} on is {damage}", "poweroff", 0)
+        data = after[:at] + ends.get(damage, bytes(b ^ 1 for b in rest[:1]) + rest[1:])
+        log, found = _recover(sim, data, kept, unsure)
+        extra, kept = extra + len(found) - len(kept), found
+    sim.figures["unacknowledged-kept"] = extra
+    _fail_sync(sim, log, [b"last"])
+    _fail_sync(sim, _recover(sim, b"", [])[0], [b"", b"first", b"second"])
+    _shapes(sim)
+    _holes(sim)
+    _flips(sim)
+
+
+def _shapes(sim: Simulation) -> None:
+    """Appends batches and records of every size, with a clean restart after each."""
+    batches = {
+        "no record": [],
+        "one empty record": [b""],
+        "equal records": [b"same", b"same", b"", b""],
+        "records of zeros, of line ends and of every byte": [bytes(24), b"\n", b" a\r\n", bytes(range(256))],
+    }
+    if thorough(sim):
+        batches["300 records"] = [b"%d" % number for number in range(300)]
+        batches["records of 65,535 to 100,000 bytes"] = [sim.rng.randbytes(n) for n in (65_535, 65_536, 100_000)]
+    for what in variants(sim, list(batches)):
+        sim.scene(f"a new log takes a batch of {what}, and restarts without a fault")
+        log, kept = _recover(sim, b"", [])
+        for records in (batches[what], [b"next"]):
+            log, kept = _recover(sim, _append(sim, log, records), kept + records)
+
+
+def _holes(sim: Simulation) -> None:
+    """Damages an append in other places than its end, and restarts twice."""
+    rng = sim.rng
+    damages: dict[str, Callable[[bytes], bytes]] = {
+        "zeros": lambda part: bytes(len(part)),
+        "garbage": lambda part: rng.randbytes(len(part)),
+        "bytes of 255": lambda part: b"\xff" * len(part),
+        "in the wrong order": lambda part: part[::-1],
+    }
+    for damage, first in variants(sim, [(damage, first) for damage in damages for first in ([], [b"first"])]):
+        log, _ = _recover(sim, b"", [])
+        before = _append(sim, log, first) if first else log._durable()
+        # A record that holds a piece of a log must not be taken for records when the bytes before it are damaged.
+        unsure = [rng.randbytes(12), before + rng.randbytes(4), rng.randbytes(12)]
+        after = _append(sim, log, unsure)
+        at = rng.choice((len(before), rng.randint(len(before), max(len(before), len(after) - 1))))
+        end = min(len(after), at + rng.choice((2, 4, 9)))
+        sim.scene(f"the power goes during an append, whose bytes {at} to {end - 1} are {damage}", "poweroff", 0)
+        log, kept = _recover(sim, after[:at] + damages[damage](after[at:end]) + after[end:], first, unsure)
+        sim.scene("the log takes one more record, and restarts without a fault")
+        _recover(sim, _append(sim, log, unsure[:1]), kept + unsure[:1])
+        if (least := log._truncated()) is not None:
+            sim.scene(f"the power goes just after the log has truncated its file to {len(least)} bytes", "poweroff", 0)
+            _recover(sim, least, first, [*kept[len(first) :], *unsure[:1]])
+
+
+def _flips(sim: Simulation) -> None:
+    """Damages a long record in many ways, one at a time, which a short or partial checksum does not survive."""
+    rng, unsure = sim.rng, [sim.rng.randbytes(2000)]
+    log, _ = _recover(sim, b"", [])
+    start, after = len(log._durable()), _append(sim, log, unsure)
+    for _ in range(150 if thorough(sim) else 1):
+        at = rng.randint(start, max(start, len(after) - 3))
+        sim.scene(f"the power goes during an append, whose bytes {at} to {at + 2} are garbage")
+        _recover(sim, after[:at] + rng.randbytes(3) + after[at + 3 :], [], unsure)
+
+
+TRIALS = {"wal": wal}

@@ -1,0 +1,101 @@
+"""Does a lab grade fairly: full points for the reference, none for the skeleton, each wrong solution caught?"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from math import gcd
+from statistics import median
+
+from cluster._base.errors import UsageError
+from cluster._course.labs import grading
+from cluster._course.labs.definition import OTHER_RULES, Lab, WrongSolution, edited
+from cluster._course.labs.process.client import SolutionProcess
+from cluster._course.labs.simulation import Solution
+
+CAUGHT_SHARE = 0.95
+
+Line = tuple[bool, str]
+"""Whether it is as it should be, and what was found."""
+
+
+def verify(lab: Lab, seeds: int, sets: int) -> Iterator[Line]:
+    """Each seed and each set is another student's, with other parameters."""
+    place = f"{lab.folder / 'wrong.yaml'}"
+    for name, wrong in lab.wrong.items():
+        _validate(lab, wrong, f"{place}: {name}")
+    with SolutionProcess(grading.cpu_seconds((seeds + sets * lab.hidden) * lab.effort)) as process:
+        yield from _reference(lab, process, seeds)
+        empty = grading.grade(_solution(lab, process, "skeleton", 0), "0", [0], {})
+        explained = any(score.failure for score in empty.scores) and not empty.error
+        yield explained and not empty.points, f"skeleton: {empty.error or f'{empty.points} points'}"
+        if not lab.wrong:
+            yield False, "there are no wrong solutions"
+        for name, wrong in lab.wrong.items():
+            found = [_catch(_solution(lab, process, "reference", n, wrong.replace), wrong, n) for n in range(sets)]
+            caught = sum(ok for ok, _ in found)
+            good = caught >= CAUGHT_SHARE * sets
+            example = next(text for ok, text in found if ok == good)
+            yield good, f"{name}: caught by {wrong.check} in {caught} of {sets} sets: {example}"
+
+
+def _validate(lab: Lab, wrong: WrongSolution, place: str) -> None:
+    if wrong.check not in lab.checks:
+        raise UsageError(f"no check {wrong.check!r}", place=place, remedy=f"one of {', '.join(lab.checks)}")
+    edited(lab.files("reference", lab.parameters_of("0")), wrong.replace, place)
+    try:
+        re.compile(wrong.says)
+    except re.error as error:
+        raise UsageError(f"`says` is no regular expression: {error}", place=place) from None
+
+
+def _solution(
+    lab: Lab, process: SolutionProcess, part: str, student: int, replace: Mapping[str, str] | None = None
+) -> Solution:
+    parameters = lab.parameters_of(str(student))
+    return Solution(lab, edited(lab.files(part, parameters), replace or {}, lab.name), parameters, process, True)
+
+
+def _reference(lab: Lab, process: SolutionProcess, seeds: int) -> Iterator[Line]:
+    tally = grading.Tally(lab)
+    figures: dict[str, list[float | str]] = {name: [] for name in lab.questions}
+    for seed in range(seeds):
+        for sim in grading.play(_solution(lab, process, "reference", seed), seed):
+            tally.add(sim)
+            for name, value in sim.figures.items():
+                figures.setdefault(name, []).append(value)
+        if tally.error:
+            yield False, f"reference, student and seed {seed}: {tally.error}"
+            return
+    lost = [score for score in tally.scores(hidden=True) if not score.passed]
+    for score in lost:
+        example = f"; student and seed {score.failure.seed}: {score.failure.sentence}" if score.failure else ""
+        yield False, f"reference: {score.name} {score.reason}{example}"
+    if not lost:
+        yield True, f"reference: full points on {seeds} seeds"
+    for name, values in figures.items():
+        numbers = [value for value in values if not isinstance(value, str)]
+        spread = f"{min(numbers):g} to {max(numbers):g}, median {median(numbers):g}" if numbers else ""
+        answered = len(values) >= seeds or name not in lab.questions
+        yield answered, f"figure {name}, of {len(values)} runs: {spread or ', '.join(sorted(map(str, set(values))))}"
+
+
+def _catch(solution: Solution, wrong: WrongSolution, student: int) -> Line:
+    """Plays a set of hidden seeds until it is certain that points are lost."""
+    checks = solution.lab.checks
+    check, failed = checks[wrong.check], 0
+    seeds = grading.hidden_seeds(solution.lab, b"verify", str(student))
+    # Labs keep their costly cases for seeds that are multiples of small numbers, so those follow the first seed.
+    seeds[1:] = sorted(seeds[1:], key=lambda seed: -gcd(seed, 240))
+    trials: list[str] = []
+    for seed in seeds:
+        for sim in grading.play(solution, seed, stop_at=wrong.check, trials=trials):
+            paid = (f for f in sim.failures.values() if wrong.check == (f.rule if f.rule in checks else OTHER_RULES))
+            if failure := next(paid, None):
+                failed, trials = failed + 1, [sim.trial]
+                if grading.points_for(check, failed, len(seeds)) < check.points:
+                    return bool(re.search(wrong.says, failure.sentence)), failure.sentence
+                break
+            if sim.error:
+                return False, sim.error
+    return False, "it keeps its points"

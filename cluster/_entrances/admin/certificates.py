@@ -1,0 +1,106 @@
+"""Makes a cluster's certificates, its keys and its kubeconfig."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from ipaddress import IPv4Network
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from cluster._base.addresses import BALANCER, _host_ip, machine_ip, service_cidr
+from cluster._base.cluster_names import HUB
+from cluster._base.config import ClusterSpec
+from cluster._base.durable import replace_file
+from cluster._base.errors import UsageError
+from cluster._entrances.admin.session import load_members, load_spec
+from cluster._kubernetes.pki import encryption_at_rest
+from cluster._kubernetes.pki.certificate_store import ENCRYPTION_FILE, CertificateStore
+from cluster._kubernetes.topology import API_PORT, masters, members, workers
+from cluster._world.proc.layout import Layout
+
+if TYPE_CHECKING:
+    from cluster._kubernetes.pki.certificate_store import CertificateRequest, CertificateStore
+
+PKI = "pki"
+KUBECONFIG = "kubeconfig"
+ADMIN = "admin"
+DAYS = 365
+
+
+def certificate_requests(spec: ClusterSpec) -> dict[str, CertificateRequest]:
+    """Every certificate that the cluster needs, but for that of its CA."""
+    from cluster._kubernetes.pki.ca import Subject
+    from cluster._kubernetes.pki.certificate_store import CertificateRequest
+
+    first = str(IPv4Network(service_cidr(spec.subnet))[1])
+    named = ("kubernetes", "kubernetes.default", "kubernetes.default.svc", "localhost", BALANCER)
+    inside = (*named, first, "127.0.0.1", machine_ip(spec.subnet, BALANCER))
+    found = {ADMIN: CertificateRequest(Subject("kubernetes-admin", ("system:masters",)))}
+    for component in ("kube-controller-manager", "kube-scheduler", "kube-proxy"):
+        found[component] = CertificateRequest(Subject(f"system:{component}"))
+    for machine in workers(spec):
+        kubelet = Subject(f"system:node:{machine}", ("system:nodes",))
+        hosts: tuple[str, ...] = (machine_ip(spec.subnet, machine), machine)
+        found[machine.replace("worker", "kubelet")] = CertificateRequest(kubelet, hosts)
+    for i, machine in enumerate(masters(spec)):
+        hosts = (machine_ip(spec.subnet, machine), machine, *inside)
+        found[f"apiserver-{i}"] = CertificateRequest(Subject("kube-apiserver"), hosts)
+    if spec._runs_etcd:
+        found["etcd-client"] = CertificateRequest(Subject("etcd-client"), ("etcd",))
+        for member in members(spec):
+            found[member] = CertificateRequest(Subject("etcd"), (_host_ip(spec.subnet, member), "etcd"))
+    return found
+
+
+def make_identities(where: Path, spec: ClusterSpec, days: int = DAYS) -> None:
+    """Make the certificates that are missing, valid for `days`, and the kubeconfig."""
+    from cluster._kubernetes.pki.certificate_store import CertificateStore
+
+    store = CertificateStore(where / PKI)
+    made = store.ensure_certificates(where.name, certificate_requests(spec), datetime.now(UTC), days)
+    store.ensure_keys()
+    if made or not (where / KUBECONFIG).exists() or not (where / KUBECONFIG).stat().st_size:
+        write_kubeconfig(where, spec, store)
+
+
+def write_kubeconfig(where: Path, spec: ClusterSpec, store: CertificateStore) -> None:
+    from cluster._kubernetes.pki.certificate_store import CA
+    from cluster._kubernetes.pki.kubeconfig import kubeconfig
+
+    if spec.federation is not None:
+        return write_federation_kubeconfig(where, spec)
+    name = where.name
+    servers = {
+        name if machine == BALANCER else f"{name}-{machine}": f"https://{machine_ip(spec.subnet, machine)}:{API_PORT}"
+        for machine in (BALANCER, *masters(spec))
+    }
+    text = kubeconfig(name, servers, store.read_pair(CA).cert, store.read_pair(ADMIN))
+    replace_file(where / KUBECONFIG, text.encode(), 0o600, sync=False)
+    if (layout := Layout.of(where))._member and name in load_members(layout._world.root):
+        write_federation_kubeconfig(layout._world.root)
+
+
+def write_federation_kubeconfig(hub: Path, hub_spec: ClusterSpec | None = None) -> None:
+    """Writes the hub's kubeconfig, which has the context `hub` and one for each member."""
+    from cluster._kubernetes.pki.certificate_store import CA
+    from cluster._kubernetes.pki.kubeconfig import _of_clusters
+
+    clusters, folders = {}, {HUB: Layout.of(hub), **Layout.of(hub)._members()}
+    for name, spec in {HUB: hub_spec or load_spec(hub), **load_members(hub)}.items():
+        store = CertificateStore(folders[name].root / PKI)
+        server = f"https://{machine_ip(spec.subnet, BALANCER)}:{API_PORT}"
+        clusters[name] = {name: server}, store.read_pair(CA).cert, store.read_pair(ADMIN)
+    replace_file(hub / KUBECONFIG, _of_clusters(clusters).encode(), 0o600, sync=False)
+
+
+def import_keys(where: Path, file: Path) -> None:
+    """For `store restore --keys`: give a new cluster the keys that its data is encrypted with."""
+    encryption_at_rest.read_encryption_config(str(file))
+    there = where / PKI / ENCRYPTION_FILE
+    if there.exists():
+        if there.read_bytes() == file.read_bytes():
+            return
+        raise UsageError(
+            "there are keys already", place=str(there), remedy="merge the keys of both files there", status=1
+        )
+    CertificateStore(where / PKI).import_encryption_keys(file)

@@ -1,0 +1,102 @@
+"""Checks a change of members or workers that a user has asked for by name, and carries it out."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from cluster._base.addresses import machine_ip
+from cluster._base.errors import UsageError
+from cluster._experiments.execution import membership as _membership
+from cluster._experiments.execution.context import RunContext
+from cluster._kubernetes.topology import store_machines
+
+if TYPE_CHECKING:
+    from store.client.admin import AdminClient, Membership
+
+CATCH_UP = 60.0
+"""Timeout, in seconds, for a new member to catch up."""
+
+
+async def admin_of(context: RunContext, verb: str) -> AdminClient:
+    await context._shape()  # another command may have changed the members
+    return await _membership.admin_of(context, f"store member {verb}")
+
+
+async def add_member(
+    context: RunContext, member: str = "", machine: str = "", *, learner: bool = False, within: float = CATCH_UP
+) -> str:
+    """Adds a member, or goes on with one whose addition was interrupted. Returns its name."""
+    admin = await admin_of(context, "add")
+    member = member or f"store-{context.next_member()}"
+    machine = await machine_for(context, await admin.members(), member, machine)
+    await _membership.add_member(context, admin, member, machine, within=within, learner=learner)
+    return member
+
+
+async def remove_member(context: RunContext, member: str) -> None:
+    admin = await admin_of(context, "remove")
+    now = await admin.members()
+    if now.role(member):
+        await admin.remove(member)
+    elif member not in store_machines(context.spec):
+        raise _unknown(member, now)
+    await _membership.discard_member(context, member)
+
+
+async def replace_member(
+    context: RunContext, old: str, new: str = "", machine: str = "", *, within: float = CATCH_UP
+) -> str:
+    """Gives a new member the vote of an old one, or finishes doing so. Returns the new one's name."""
+    admin = await admin_of(context, "replace")
+    now = await admin.members()
+    if now.role(old) != "voter" and now.role(new) != "voter":
+        raise _unknown(old, now)
+    new = new or f"store-{context.next_member()}"
+    if now.role(new) != "voter" or now.role(old):
+        machine = await machine_for(context, now, new, machine)
+        await _membership.add_member(context, admin, new, machine, within=within, instead_of=old)
+    elif old in store_machines(context.spec):
+        await _membership.discard_member(context, old)
+    return new
+
+
+async def machine_for(context: RunContext, now: Membership, member: str, machine: str) -> str:
+    """Returns the machine of a member that is to join. Raises UsageError if it cannot have this name or machine."""
+    if now.role(member) == "voter":
+        raise UsageError(f"{member} is a member already", place="store member add", remedy="another name", status=1)
+    if not re.fullmatch(r"store-(0|[1-9][0-9]*)", member):
+        raise UsageError(f"{member!r} is not a member's name", place="store member", remedy="store-N, such as store-3")
+    if known := (await context.world.host_statuses()).get(member):
+        if machine not in ("", known.machine):
+            raise UsageError(f"{member} runs on {known.machine}", place="--machine", status=1)
+        return known.machine
+    if not (machine := machine or _membership.free_machine(context, member)):
+        text = f"{member.replace('store', 'master')} has a member already"
+        raise UsageError(text, place="store member", remedy="choose another with --machine master-N")
+    return machine
+
+
+def _unknown(member: str, now: Membership) -> UsageError:
+    known = f"one of {', '.join(seat.name for seat in now.members)}"
+    return UsageError(f"{member} is no member", place="store member", remedy=known, status=1)
+
+
+async def add_worker(context: RunContext, machine: str = "") -> tuple[str, list[str]]:
+    """Starts a worker, by default with the lowest free number. Returns its name and those of its hosts."""
+    if context.spec.federation is not None:
+        raise UsageError("a hub has no workers", place="node add", remedy="add one to a member: --name MEMBER")
+    have = set((await context._shape()).hosts)
+    machine = machine or next(f"worker-{i}" for i in range(len(have) + 1) if f"worker-{i}" not in have)
+    if machine in have:
+        raise UsageError(f"there is a machine {machine!r} already", place="node add", status=1)
+    if not re.fullmatch(r"worker-(0|[1-9][0-9]*)", machine):
+        raise UsageError(f"{machine!r} is not a worker's name", place="node add", remedy="such as worker-3")
+    machine_ip(context.spec.subnet, machine)  # UsageError for a number that has no address
+    return machine, await _membership.add_workers(context, [machine])
+
+
+async def remove_worker(context: RunContext, machine: str) -> None:
+    if machine not in (await context._shape()).hosts or not machine.startswith("worker-"):
+        raise UsageError(f"there is no worker {machine!r}", place="node remove")
+    await _membership.remove_worker(context, machine)

@@ -1,0 +1,151 @@
+"""The two places in which a federation runs. Each starts and stops members, and holds an object for every cluster."""
+
+from __future__ import annotations
+
+from contextlib import AbstractContextManager, nullcontext, suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, Self
+
+from cluster._base.cluster_names import cluster_of, in_world
+from cluster._base.config import ClusterSpec, _Federation, _Member
+from cluster._base.errors import StatusError, UsageError
+from cluster._entrances.admin import options
+from cluster._entrances.admin.certificates import write_federation_kubeconfig
+from cluster._entrances.admin.context import LiveContext, SimulatedContext
+from cluster._entrances.admin.federation import processes, registration
+from cluster._entrances.admin.federation.request import Request
+from cluster._entrances.admin.handle import TIMEOUT, AsyncCluster, PathLike
+from cluster._entrances.admin.session import load_members
+from cluster._experiments.execution import federation as _federation
+from cluster._experiments.execution.cluster_setup import wait_nodes_ready
+from cluster._kubernetes.topology import _agent_hosts, _member_spec, workers
+from cluster._world.member_world import MemberWorld
+
+if TYPE_CHECKING:
+    from cluster._world.sim import SimWorld
+
+
+class _Part(AsyncCluster):
+    """The hub or a member of an `AsyncFederation`, which alone ends it."""
+
+    async def close(self) -> None:
+        await self.heal()
+
+    async def down(self, *, wipe: bool = False) -> None:
+        remedy = "use the federation's `down`, or its `leave(NAME, stop=True)`"
+        raise UsageError("a cluster of a federation does not stop alone", remedy=remedy)
+
+
+class _World:
+    def __init__(self, hub: AsyncCluster) -> None:
+        self.hub = hub
+        self.members: dict[str, AsyncCluster] = {}
+
+    def save(self, federation: _Federation) -> None:
+        raise NotImplementedError
+
+    async def set_mode(self, name: str, federation: _Federation) -> None:
+        """Saves the federation, and starts or removes the agents of this member to fit it."""
+        self.save(federation)
+        world, pull = self.hub._live.world, federation.members[name].pull
+        agents, have = _agent_hosts(self.hub.spec, self.members[name].spec), await world.host_statuses()
+        if pull:
+            await _federation.start(world, name, [host for host in agents if in_world(name, host.name) not in have])
+        for host in () if pull else agents:
+            if in_world(name, host.name) in have:
+                await world.remove(in_world(name, host.name))
+
+    async def _forget(self, name: str) -> None:
+        if (member := self.members.pop(name, None)) is not None:
+            with suppress(UsageError, StatusError, OSError):
+                await AsyncCluster.close(member)
+                await member._context.close()
+
+
+class Processes(_World):
+    @classmethod
+    async def connect(cls, name: str, directory: PathLike) -> Self:
+        world = cls(await _Part.connect(name, directory))
+        await world.refresh()
+        return world
+
+    @property
+    def _context(self) -> LiveContext:
+        context = self.hub._live
+        assert isinstance(context, LiveContext)
+        return context
+
+    def one_change(self) -> AbstractContextManager[None]:
+        return processes.one_change(self.hub.folder)
+
+    async def refresh(self) -> None:
+        """Follows the members that other commands have started or stopped."""
+        self._context.reload()
+        now = load_members(self.hub.folder)
+        for name in self.members.keys() - now.keys():
+            await self._forget(name)
+        for name in (name for name in now if name not in self.members):
+            self.members[name] = await _Part.connect(name, self.hub.directory)
+
+    def save(self, federation: _Federation) -> None:
+        self._context._change(lambda spec: replace(spec, federation=federation))
+
+    async def spec_for(self, name: str, member: _Member) -> tuple[ClusterSpec, bool]:
+        """Returns the spec of a cluster that is to join, and whether it is a new one."""
+        return await processes.spec_for_join(self.hub.folder, name, member)
+
+    async def start_member(self, name: str, member: _Member, spec: ClusterSpec) -> None:
+        await processes.start_member(self._context.session.world, self.hub.spec, name, member, spec)
+        write_federation_kubeconfig(self.hub.folder)
+        await self.refresh()
+
+    async def stop_member(self, name: str, *, wipe: bool) -> None:
+        await self._forget(name)
+        await processes.stop_member(self._context.session.world, name, wipe=wipe)
+
+
+class Simulation(_World):
+    @classmethod
+    async def start(cls, world: SimWorld, request: Request) -> Self:
+        federation = request.federation()
+        spec = options.simulated_spec({"masters": 1, **request.hub_keywords(), "workers": 0})
+        self = cls(await _Part._simulated_as(world, replace(spec, federation=federation)))
+        hub = await self.hub._live.client()
+        for name, member in federation.members.items():
+            own, _ = await self.spec_for(name, member)
+            await self.start_member(name, member, own)
+            await registration.register(hub, name, member, own)
+        await registration.wait_ready(hub, list(federation.members))
+        return self
+
+    def one_change(self) -> AbstractContextManager[None]:
+        return nullcontext()
+
+    async def refresh(self) -> None:
+        context = self.hub._live
+        assert isinstance(context, SimulatedContext)
+        context._standing_members = {name: member._context for name, member in self.members.items()}
+
+    def save(self, federation: _Federation) -> None:
+        self.hub._live.spec = replace(self.hub.spec, federation=federation)
+
+    async def spec_for(self, name: str, member: _Member) -> tuple[ClusterSpec, bool]:
+        subnet = max(cluster.spec.subnet for cluster in (self.hub, *self.members.values())) + 1
+        return _member_spec(self.hub.spec, member, subnet), True
+
+    async def start_member(self, name: str, member: _Member, spec: ClusterSpec) -> None:
+        whole = self.hub._live
+        context = SimulatedContext(MemberWorld(whole.world, name), spec, whole.seed)
+        self.members[name] = cluster = _Part(context)
+        await self.refresh()
+        hosts = _federation.hosts_of(whole.spec, member, spec, None)
+        await _federation.start(whole.world, name, [context._for_this_run(host) for host in hosts])
+        await wait_nodes_ready(await cluster._prepare_client(), workers(spec), TIMEOUT)
+
+    async def stop_member(self, name: str, *, wipe: bool) -> None:
+        """Removes the member's hosts. A simulation has no folder in which their disks could stay."""
+        await self._forget(name)
+        await self.refresh()
+        world = self.hub._live.world
+        for host in [host for host in await world.host_statuses() if cluster_of(host) == name]:
+            await world.remove(host)

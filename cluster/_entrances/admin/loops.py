@@ -1,0 +1,150 @@
+"""The event loops on which blocking calls run: a real one in a thread of its own, or the simulator's."""
+
+from __future__ import annotations
+
+import asyncio
+import atexit
+import concurrent.futures
+import threading
+import weakref
+from collections.abc import Awaitable, Callable, Coroutine
+from contextlib import AbstractAsyncContextManager
+from contextvars import Context
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
+
+if TYPE_CHECKING:
+    from cluster._world.sim import SimWorld
+
+T = TypeVar("T")
+H = TypeVar("H", bound=AbstractAsyncContextManager[Any, None])
+_SIGNAL_DELAY = 0.2
+
+
+class _Call(Generic[T]):
+    """A coroutine that can be cancelled before or after it has begun."""
+
+    def __init__(self, work: Coroutine[Any, Any, T]) -> None:
+        self._work = work
+        self._task: asyncio.Task[Any] | None = None
+        self._cancelled = False
+
+    async def run(self) -> T:
+        if self._cancelled:
+            self._work.close()
+            raise asyncio.CancelledError
+        self._task = asyncio.current_task()
+        return await self._work
+
+    def cancel(self) -> None:
+        self._cancelled = True
+        if self._task is not None:
+            self._task.cancel()
+
+
+def _wait(future: concurrent.futures.Future[T], call: _Call[T], in_loop: Callable[[Callable[[], None]], object]) -> T:
+    """Returns the call's result. On Ctrl-C the call is cancelled, and has cleaned up when this raises."""
+    __tracebackhide__ = True
+    try:
+        # A signal that arrives just before a wait does not end it, so no wait is long.
+        while not concurrent.futures.wait([future], _SIGNAL_DELAY).done:
+            pass
+        return future.result()
+    finally:
+        if not future.done():
+            in_loop(call.cancel)
+            concurrent.futures.wait([future])
+
+
+class ThreadLoop:
+    """Keeps running between calls, so that connections stay alive and faults such as a crash loop go on."""
+
+    def __init__(self) -> None:
+        self._loop = asyncio.new_event_loop()
+        self._thread = threading.Thread(target=self._loop.run_forever, name="capstan", daemon=True)
+        self._thread.start()
+
+    def run(self, work: Coroutine[Any, Any, T]) -> T:
+        call = _Call(work)
+        return _wait(asyncio.run_coroutine_threadsafe(call.run(), self._loop), call, self._loop.call_soon_threadsafe)
+
+    def close(self) -> None:
+        self.run(self._end_tasks())
+        self._loop.call_soon_threadsafe(self._loop.stop)
+        self._thread.join()
+        self._loop.close()
+
+    async def _end_tasks(self) -> None:
+        others = asyncio.all_tasks() - {asyncio.current_task()}
+        for task in others:
+            task.cancel()
+        await asyncio.gather(*others, return_exceptions=True)
+        await self._loop.shutdown_default_executor()
+
+
+class VirtualLoop:
+    """Holds a simulated world, in which time passes only during a call."""
+
+    def __init__(self, seed: int) -> None:
+        from cluster._world.sim import SimWorld
+
+        for owner in list(_WORLDS):
+            if owner() is None:
+                _close(owner)
+        self.world = _WORLDS[weakref.ref(self)] = SimWorld(seed, tolerate_exits=True)
+        self._thread = concurrent.futures.ThreadPoolExecutor(1, "capstan")
+
+    def run(self, work: Coroutine[Any, Any, T]) -> T:
+        """Returns the result of `work`. It runs in another thread, since this one may have a loop already, as in a
+        notebook, and since Ctrl-C must not end a component in the middle of its turn."""
+        call = _Call(work)
+        return _wait(self._thread.submit(self.world.run, call.run()), call, self._call_soon)
+
+    def _call_soon(self, callback: Callable[[], None]) -> None:
+        self.world.loop.call_soon(callback, context=Context())  # it only appends to a deque, which threads may
+
+    def close(self) -> None:
+        self._thread.shutdown()
+        _close(weakref.ref(self))
+
+
+def simulate(
+    seed: int,
+    start: Callable[[SimWorld], Awaitable[H]],
+    main: Callable[[H], Awaitable[T]],
+) -> T:
+    """Runs `main` in a new simulated world, with the cluster or federation that `start` brings up there."""
+
+    async def run() -> T:
+        started = await start(loop.world)
+        async with started:
+            return await main(started)
+
+    loop = VirtualLoop(seed)
+    try:
+        return loop.run(run())
+    finally:
+        loop.close()
+
+
+_WORLDS: dict[weakref.ref[VirtualLoop], SimWorld] = {}
+"""The worlds that are not closed yet. The garbage collector would end their coroutines outside of their loop, each with
+a traceback. A finalizer cannot close them either, since it may run in the middle of another world's turn. So a world
+that was dropped stays here until the next one is made, or until the program ends."""
+
+
+def _close(owner: weakref.ref[VirtualLoop]) -> None:
+    """Closes a world in another thread, because since Python 3.14 a thread can be inside of one task only."""
+    if (world := _WORLDS.pop(owner, None)) is None:
+        return
+    with concurrent.futures.ThreadPoolExecutor(1, "capstan") as thread:
+        try:
+            closed = thread.submit(world.close)
+        except RuntimeError:  # the interpreter is ending, and starts no thread
+            return world.close()
+    return closed.result()
+
+
+@atexit.register
+def _close_all() -> None:
+    for owner in list(_WORLDS):
+        _close(owner)

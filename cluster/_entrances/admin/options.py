@@ -1,0 +1,265 @@
+"""The options of `up`, for the command, the fixture and the Python API, and the ClusterSpec that follows from them."""
+
+from __future__ import annotations
+
+import difflib
+import os
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any, TypeVar
+
+import click
+from click.core import ParameterSource
+
+from cluster._base.config import ENGINES, PROFILES, ClusterSpec, _labs_in
+from cluster._base.errors import UsageError
+from cluster._entrances.admin import scheduler_config as _scheduler_config
+from cluster._entrances.admin.addons import upstream_servers
+from cluster._entrances.admin.certificates import DAYS
+from cluster._entrances.admin.etcd import FLAGS, etcd_of, flags_of
+from cluster._entrances.admin.packs import with_packs
+from cluster._entrances.admin.replacements import DISPENSABLE, NONE, check_replacements, parse_replace
+from cluster._entrances.admin.runtime_choice import check_runtime, with_runtime
+from cluster._entrances.admin.session import load_spec
+from cluster._entrances.admin.store_options import PLACE, check_options, options_of
+from cluster._entrances.admin.subnets import free_subnet
+from cluster._world.proc.text_log import LEVELS
+from store.engines import engine
+
+F = TypeVar("F", bound=Callable[..., Any])
+LIFETIME = click.IntRange(1, 36500)
+"""Range of a certificate's lifetime in days."""
+SIMULATED = (
+    "masters",
+    "workers",
+    "store",
+    "profile",
+    "zones",
+    "cloud",
+    "strict_images",
+    "store_option",
+    "without",
+    "scheduler_config",
+)
+FIXED = {"masters": "--masters", "engine": "--store", "subnet": "--subnet"}
+"""Options that cannot change while there is data: it depends on the members, their engine and the addresses."""
+
+
+def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> dict[str, Any]:
+    """The options for `up`: of a cluster that exists, those not given are as before, and UsageError for one that cannot
+    change. A new cluster has the profile that suits its engine."""
+    if "dns_upstream" in given:
+        upstream_servers(flags["dns_upstream"])
+    if not (where / "cluster.json").exists():
+        if "profile" not in given and flags["engine"] in ENGINES:
+            flags = {**flags, "profile": engine(flags["engine"]).profile}
+        return with_runtime(with_packs(flags, given) if "pack" in flags else flags, given)
+    old = load_spec(where)
+    before = {**asdict(old), "zones": ",".join(old.zones), **flags_of(old.etcd)}
+    before["replace"] = [f"{name}={target}" for name, target in old.replace.items()]
+    if "store" in _labs_in(parse_replace(flags.get("replace", ()))) and "store" not in _labs_in(old.replace):
+        problem = f"cluster {where.name!r} has the data of another store, which a lab's Raft cannot take over"
+        raise UsageError(problem, remedy="`down --wipe` first, or another --name")
+    for name, option in FIXED.items():
+        if name in given and flags[name] != before[name]:
+            remedy = "`down --wipe` first, or another --name"
+            raise UsageError(f"cluster {where.name!r} has {before[name]}", place=option, remedy=remedy)
+    if old.engine == "etcd" and "etcd" in given and bool(flags["etcd"]) == old._runs_etcd:
+        has = "runs its own etcd" if old._runs_etcd else "has its objects in an etcd outside of it"
+        remedy = "`down --wipe` first, or another --name"
+        raise UsageError(f"cluster {where.name!r} {has}", place="--etcd", remedy=remedy)
+    now = {name: value if name in given else before[name] for name, value in flags.items()}
+    numbers = old.worker_numbers if now.get("workers") == old.workers else ()
+    return {**now, "stores": old.stores, "worker_numbers": numbers}
+
+
+def make_spec(where: Path, **flags: Any) -> ClusterSpec:
+    """UsageError for options that do not fit, before anything is started."""
+    engine, profile = flags["engine"], flags["profile"]
+    if profile not in PROFILES:
+        raise UsageError(f"unknown profile {profile!r}", place="--profile", remedy=f"one of {', '.join(PROFILES)}")
+    if engine not in ENGINES:
+        raise UsageError(f"unknown store engine {engine!r}", place="--store", remedy=f"one of {', '.join(ENGINES)}")
+    zones = tuple(z.strip() for z in flags["zones"].split(",") if z.strip())
+    subnet = flags["subnet"] or free_subnet(str(where))
+    spec = ClusterSpec(
+        masters=flags["masters"],
+        workers=flags["workers"],
+        engine=engine,
+        profile=profile,
+        runtime=flags["runtime"],
+        timing=PROFILES[profile],
+        pack=flags.get("pack", 0),
+        zones=zones,
+        subnet=subnet,
+        etcd=etcd_of(flags),
+        dns=flags.get("dns", False),
+        dns_upstream=flags.get("dns_upstream", ""),
+        strict_images=flags.get("strict_images", False),
+        pull=flags.get("pull", False),
+        bus_curve=flags.get("bus_curve", True),
+        stores=flags.get("stores", {}),
+        worker_numbers=flags.get("worker_numbers", ()),
+        store_options=flags.get("store_options", {}),
+        ingress=flags.get("ingress", False),
+        cloud=flags.get("cloud", False),
+        replace=parse_replace(flags.get("replace", ())),
+        scheduler_config=flags.get("scheduler_config", {}),
+        without=tuple(name for name in flags.get("without", ()) if name != NONE),
+    )
+    if spec.ingress and spec.runtime == "simulated":
+        raise UsageError("simulated pods serve no requests", place="--ingress", remedy="--runtime container")
+    check_runtime(spec)
+    check_options(spec)
+    check_replacements(spec)
+    _scheduler_config.check(spec)
+    return spec
+
+
+def etcd_options(function: F) -> F:
+    for name, text in reversed(FLAGS.items()):
+        function = click.option(f"--{name.replace('_', '-')}", name, default="", help=text)(function)
+    return function
+
+
+def _callback(context: click.Context, parameter: click.Parameter, words: Sequence[str]) -> dict[str, float]:
+    return options_of(words)
+
+
+def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
+    text = "Option of the store's members, such as keepSeconds=1h; may be repeated (docs/engines.md)."
+    return click.option(PLACE, "store_options", multiple=True, callback=_callback, help=text)(function)
+
+
+@click.command("up", add_help_option=False)
+@click.option("--masters", type=int, default=3, show_default=True, help="Number of master machines.")
+@click.option("--workers", type=int, default=3, show_default=True, help="Number of worker machines.")
+@click.option(
+    "--pack",
+    type=int,
+    default=0,
+    help="Run so many workers in one process; 0 turns that off.  [default: 0; beyond 200 workers: 250]",
+)
+@click.option("--store", "engine", default="raft", show_default=True, help=f"Store engine: {', '.join(ENGINES)}.")
+@click.option(
+    "--profile", default="fast", help="Timing profile: fast or kubernetes.  [default: fast; raftos: kubernetes]"
+)
+@click.option(
+    "--runtime", default="container", help="container, process or simulated.  [default: container, where possible]"
+)
+@click.option("--strict-images/--no-strict-images", help="Fail to pull what `image ls` does not show.")
+@click.option("--pull/--no-pull", help="Let kubelets download the images that were neither loaded nor built.")
+@click.option("--dns/--no-dns", help="Install kube-dns, and let pods ask it.  [default: on for real pods]")
+@click.option("--dns-upstream", default="", help="For names outside of the cluster: IP[:PORT] or /etc/resolv.conf.")
+@click.option("--ingress/--no-ingress", help="Install a controller for Ingresses and the Gateway API.")
+@click.option("--cloud/--no-cloud", help="Run a pretend cloud, which gives LoadBalancer Services an address.")
+@click.option(
+    "--replace",
+    multiple=True,
+    help="Run your own component, scheduler=MODULE:FUNCTION, or Kubernetes' own, scheduler=upstream; `none` ends it.",
+)
+@click.option("--without", multiple=True, type=click.Choice((*DISPENSABLE, NONE)), help="Do not start a component.")
+@click.option(
+    _scheduler_config.OPTION,
+    default="",
+    callback=lambda context, parameter, value: _scheduler_config.read(value),
+    help="File with a KubeSchedulerConfiguration, or `none` for the default profile.",
+)
+@click.option("--zones", default="", help="Zones, comma-separated: the workers are in them in turn.")
+@click.option("--subnet", type=int, default=0, help="Use the addresses 127.SUBNET.x.y.  [default: a free subnet]")
+@click.option(
+    "--audit-policy", default="", help="YAML file with an audit.k8s.io/v1 Policy, or `none` for no audit log."
+)
+@click.option("--cert-days", type=LIFETIME, default=DAYS, show_default=True, help="Days until new certificates expire.")
+@click.option(
+    "--bus-curve/--no-bus-curve",
+    default=True,
+    show_default=True,
+    help="Encrypt the message bus, and refuse peers without a key.",
+)
+@click.option(
+    "--log-level",
+    type=click.Choice(LEVELS),
+    default="info",
+    show_default=True,
+    help="Least level of the processes' log lines.",
+)
+@store_options
+@etcd_options
+@click.option("--wait/--no-wait", default=True, show_default=True, help="Wait until all nodes are Ready.")
+def _declared(**options: Any) -> None:
+    """Holds the declarations, from which the command's help is made too."""
+
+
+def up_options(function: F) -> F:
+    """Gives a click command the options of `up`."""
+    vars(function).setdefault("__click_params__", []).extend(reversed(_declared.params))
+    return function
+
+
+def given_in(context: click.Context) -> dict[str, Any]:
+    """Returns those options of `up` that a command line names."""
+    names = (str(option.name) for option in _declared.params)
+    return {n: context.params[n] for n in names if context.get_parameter_source(n) is not ParameterSource.DEFAULT}
+
+
+def defaults() -> dict[str, Any]:
+    return dict(_declared.make_context("up", []).params)
+
+
+def from_words(words: Sequence[str]) -> dict[str, Any]:
+    """Reads options as they are typed after `up`. Raises UsageError."""
+    try:
+        return given_in(_declared.make_context("up", list(words)))
+    except click.ClickException as error:
+        raise UsageError(error.format_message(), place="up") from None
+
+
+_FORMS: Mapping[str, tuple[tuple[type, ...], str]] = {
+    "store": ((str,), 'a name, such as store="etcd"'),
+    "replace": ((Mapping, str, list, tuple), 'a dict, such as replace={"scheduler": "upstream"}'),
+    "scheduler_config": ((Mapping, str, os.PathLike), "the path of a file, or a KubeSchedulerConfiguration as a dict"),
+}
+"""The types that these keywords take, and the remedy for any other."""
+
+
+def from_keywords(keywords: Mapping[str, Any]) -> dict[str, Any]:
+    """Reads options as Python gives them: `zones=["a", "b"]` is `--zones a,b`. Raises UsageError."""
+    known = {option.opts[0][2:].replace("-", "_"): option for option in _declared.params}
+    words = []
+    for name, value in keywords.items():
+        if (option := known.get(name)) is None:
+            near = difflib.get_close_matches({"engine": "store"}.get(name, name), known, n=1)
+            remedy = f"did you mean {near[0]!r}?" if near else f"one of {', '.join(known)}"
+            raise UsageError(f"there is no option {name!r}", place="up", remedy=remedy)
+        if name in _FORMS and not isinstance(value, _FORMS[name][0]):
+            raise UsageError(f"{name}={value!r} is not possible", place="up", remedy=_FORMS[name][1])
+        if isinstance(value, bool) != bool(option.secondary_opts) or value is None:
+            remedy = "True or False" if option.secondary_opts else "a value, or leave it out"
+            raise UsageError(f"{name}={value!r} is not possible", place="up", remedy=remedy)
+        if option.secondary_opts:
+            words.append(option.opts[0] if value else option.secondary_opts[0])
+            continue
+        if isinstance(value, Mapping) and name == "scheduler_config":
+            value = _scheduler_config.as_word(value)
+        if isinstance(value, Mapping):
+            value = [f"{key}={item}" for key, item in value.items()]
+        items = [str(item) for item in (value if isinstance(value, list | tuple) else [value])]
+        words += [f"{option.opts[0]}={item}" for item in (items if option.multiple else [",".join(items)])]
+    return from_words(words)
+
+
+def simulated_spec(keywords: Mapping[str, Any]) -> ClusterSpec:
+    """Returns the spec of a simulated cluster. Raises UsageError for options that only processes can follow."""
+    given = from_keywords(keywords)
+    replaced = parse_replace(given.get("replace", ()))
+    only_labs = bool(replaced) and _labs_in(replaced).keys() == replaced.keys()
+    for name in keywords:
+        if name not in SIMULATED and not (name == "replace" and only_labs):
+            remedy = f"one of {', '.join(SIMULATED)}"
+            raise UsageError(f"{name} is for a cluster of processes", place="simulated", remedy=remedy)
+    if given.get("engine") == "etcd":
+        raise UsageError("the simulator cannot run etcd", place="simulated", remedy='Cluster.up(store="etcd")')
+    nowhere, flags = Path(os.devnull), defaults() | given | {"runtime": "simulated", "subnet": ClusterSpec().subnet}
+    return make_spec(nowhere, **with_saved_flags(nowhere, flags, [*given, "runtime"]))

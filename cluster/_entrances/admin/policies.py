@@ -1,0 +1,16 @@
+"""Says whether a cluster can enforce NetworkPolicies."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.network import client as data_path
+
+NOT_ENFORCED = "NetworkPolicies are not enforced on connections that pods open"
+REMEDY = 'docs/faults.md says under "What is reached" what a machine needs for that'
+
+
+async def why_not_enforced(where: Path) -> list[str]:
+    """Returns the reasons that the data path of a running cluster knows. Without any, it sees every connection."""
+    return list((await data_path.ask(Layout.of(where).network, "status")).get("unreached", ()))

@@ -1,0 +1,80 @@
+"""Compares what a scenario needs with what this machine has, before anything of its run is started or written."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+from cluster._base.errors import UsageError
+from cluster._base.program import _command_line, _install_command
+from cluster._containers.images.catalogue import CATALOGUE
+from cluster._containers.images.reference import Reference
+from cluster._containers.images.registry import REGISTRY, Registry
+from cluster._entrances.admin.session import STATE, load_spec
+from cluster._experiments.execution.context import RunEnvironment, cluster_spec
+from cluster._experiments.scenario.images import named_images, required_images
+from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.own_client import missing_extras
+from cluster._kubernetes.topology import _programs
+from cluster._world.proc.programs import check_programs
+
+
+def with_own_images(scenario: Scenario) -> Scenario:
+    """Returns the scenario with the built-in names that images of the current folder have.
+
+    The simulator reads no image, so the verdict has to say where it took one of these for the built-in one."""
+    names = {reference.name for reference in Registry(Path.cwd() / STATE / REGISTRY).references()}
+    return replace(scenario, _own_images=tuple(sorted(names & CATALOGUE.keys())))
+
+
+def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
+    """Raises UsageError, with the commands that mend it, if a run on real processes lacks a program, a real image or
+    the library of a ready client. `cluster` is the folder of the running cluster in which it will run, if it gets none
+    of its own."""
+    if cluster is None:
+        check_programs(_programs(cluster_spec(scenario, RunEnvironment("proc"))).values())
+    state = Path.cwd() / STATE if cluster is None else cluster.absolute().parent
+    folder = None if state.parent == Path.cwd() else state.parent
+    images = _missing_images(scenario, cluster, Registry(state / REGISTRY)) if scenario.real_images else []
+    needs = [f"the real image{'s' * (len(images) > 1)} {', '.join(images)}"] if images else []
+    commands = [_command_line("image", "pull", image, folder=folder) for image in images]
+    if extras := missing_extras(scenario):
+        needs.append(f"the extra{'s' * (len(extras) > 1)} {', '.join(extras)} for its clients")
+        commands.append(_install_command(extras))
+    if needs:
+        remedy = "\n    ".join(["run this first:", *commands])
+        raise UsageError(f"this scenario needs {' and '.join(needs)}", place=scenario.place, remedy=remedy)
+
+
+def _missing_images(scenario: Scenario, cluster: Path | None, registry: Registry) -> list[str]:
+    if not named_images(scenario):
+        remedy = "name the manifests under cluster.objects or with -f, or leave it out"
+        raise UsageError("`realImages` is set, but the scenario names no image", place=scenario.place, remedy=remedy)
+    _check_runtime(scenario, cluster)
+    if cluster is not None and load_spec(cluster).pull:
+        return []
+    return [image for image in required_images(scenario) if not _is_real(image, registry, scenario)]
+
+
+def _check_runtime(scenario: Scenario, cluster: Path | None) -> None:
+    from cluster._world.proc.sandbox import support
+
+    text = "this scenario needs real images, which do not run"
+    if cluster is not None:
+        if (runtime := load_spec(cluster).runtime) != "container":
+            remedy = "use a cluster with the runtime container, or a new one (without --on)"
+            raise UsageError(f"{text} with the runtime {runtime}", place=scenario.place, remedy=remedy)
+    elif cluster_spec(scenario, RunEnvironment("proc")).pack:
+        raise UsageError(f"{text} on packed workers", place=scenario.place, remedy="cluster: {pack: 0}")
+    elif why := support.unavailable():
+        text = f"{text} where namespaces are forbidden ({why})"
+        raise UsageError(text, place=scenario.place, remedy=support.remedy())
+
+
+def _is_real(image: str, registry: Registry, scenario: Scenario) -> bool:
+    try:
+        reference = Reference.parse(image)
+    except UsageError as error:
+        raise UsageError(f"{image!r} is no name of an image", place=scenario.place, remedy=error.remedy) from None
+    found = registry.find(reference)
+    return found is not None and bool(found.config.layers)

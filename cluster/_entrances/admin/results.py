@@ -1,0 +1,39 @@
+"""What the Python API returns about a cluster and about a run."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal
+
+if TYPE_CHECKING:
+    from cluster._experiments.checkers.checker import CheckResult
+    from cluster._experiments.history.run import Run
+    from cluster._world.interface import HostStatus
+
+
+@dataclass(frozen=True, slots=True)
+class Status:
+    """A cluster at one moment. `leader` is "" while no member leads a majority of the store. `rules` are the fault
+    rules in force, whatever has installed them."""
+
+    hosts: Mapping[str, HostStatus]
+    members: tuple[str, ...]
+    workers: tuple[str, ...]
+    leader: str
+    rules: tuple[Mapping[str, Any], ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    """The verdict on a run, which is true only if it holds. `folder` is where the run was recorded, if anywhere."""
+
+    outcome: Literal["holds", "violated", "unknown"]
+    reason: str
+    folder: Path | None
+    checks: tuple[CheckResult, ...] = field(repr=False)
+    run: Run = field(repr=False)
+
+    def __bool__(self) -> bool:
+        return self.outcome == "holds"

@@ -1,0 +1,345 @@
+"""Runs a scenario in a world of its own or in a running cluster, and records it in a folder."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import os
+import shutil
+import tempfile
+import textwrap
+import time
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path
+
+from cluster._base.cluster_names import HUB
+from cluster._base.config import ClusterSpec
+from cluster._base.errors import UsageError
+from cluster._entrances.admin.requirements import check_requirements, with_own_images
+from cluster._entrances.admin.results import Result
+from cluster._entrances.admin.runtime_choice import default_runtime
+from cluster._entrances.admin.session import STATE, load_spec
+from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.checkers.registry import CHECKS, evaluate
+from cluster._experiments.execution import run_directory
+from cluster._experiments.execution.cluster_setup import check_supported
+from cluster._experiments.execution.context import RunContext, RunEnvironment, cluster_spec
+from cluster._experiments.execution.run_log import ProgressCallback, ignore_progress
+from cluster._experiments.execution.runner import Runner, simulate
+from cluster._experiments.history.run import Meta, Run
+from cluster._experiments.scenario import files
+from cluster._experiments.scenario.model import WORLDS, Scenario
+from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
+from cluster._experiments.scenario.upstream import component_options, with_components
+from cluster._kubernetes.topology import _member_spec
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.platform import require_linux
+from cluster._world.proc.world import ProcWorld
+
+PAGE, COMPARISON = "report.html", "comparison.html"
+LARGE = 1 << 50
+"""Limit of one journal in bytes: so high that no journal of a run is ever cut."""
+
+Drive = Callable[[Runner], Awaitable[None]]
+"""Carries out a run. The command's own one turns a signal into an incomplete run."""
+
+
+def load_run(folder: Path) -> tuple[Run, Verdict, list[str]]:
+    """The run, its verdict ("unknown" if there is none), and what is missing. UsageError for any other folder."""
+    run, verdict = run_directory.load(folder)
+    missing = []
+    if not run.meta.complete:
+        missing.append(
+            f"the run did not come to its end: {run.meta.problem or 'it was interrupted, or is still running'}"
+        )
+    missing += run_directory.missing_parts(folder, run)
+    if verdict is None:
+        missing.append(f"no {run_directory.VERDICT}: it has not been checked")
+        verdict = Verdict("unknown", "this run has not been checked")
+    if missing and verdict.outcome == "holds":
+        verdict = replace(verdict, outcome="unknown", reason=f"the run is incomplete: {missing[0]}")
+    return run, verdict, missing
+
+
+def replaying(
+    file: str, world: str, seed: int, *, schedule: str = "", on: str = "", more: Sequence[str | Path] = ()
+) -> str:
+    """Returns the command that repeats the run."""
+    return files._run_command(file, world, seed, schedule, on, folder=Path.cwd() if on else None, more=more)
+
+
+def now() -> str:
+    return datetime.now(UTC).isoformat(timespec="seconds")
+
+
+def begin_record(place: Path, scenario: Scenario, file: str, environment: RunEnvironment, seed: int) -> None:
+    """Makes the run's folder, which says that the run is incomplete until `judge` has written it."""
+    run_directory.create(place, _meta(scenario, environment, seed), scenario.text, file)
+
+
+def _meta(scenario: Scenario, environment: RunEnvironment, seed: int) -> Meta:
+    shape = scenario.shape
+    problem = "it is still running, or was killed"
+    return Meta(
+        scenario.name,
+        scenario.title,
+        environment.name,
+        seed,
+        shape.engine,
+        0.0,
+        environment.started_at,
+        environment.replay,
+        profile=shape.profile,
+        complete=False,
+        problem=problem,
+    )
+
+
+def judge(run: Run, scenario: Scenario, place: Path | None, *, report: bool = True) -> Verdict:
+    """Checks the run, and records it in `place` if there is one."""
+    verdict = evaluate(run, scenario.checks, time.monotonic)
+    if place is not None:
+        run_directory.write(run, verdict, place)
+        if report:
+            run_directory.write_reports(run, verdict, place)
+    return verdict
+
+
+async def carry_out(runner: Runner, drive: Drive = Runner.run) -> Run:
+    try:
+        await drive(runner)
+        return await runner.result()
+    finally:
+        await runner.context.close()
+
+
+def spec_to_run_on(where: Path) -> ClusterSpec:
+    """Returns the spec of the cluster in `where`. Raises UsageError if there is none, or if it is a member."""
+    if (layout := Layout.of(where))._member:
+        raise _not_in_member(layout._member, f"--on {layout._world.root.name}")
+    return load_spec(where)
+
+
+def _not_in_member(member: str, hub: str) -> UsageError:
+    text = f"the end of a run heals every fault, also in the other clusters of the federation that {member!r} is in"
+    return UsageError(text, remedy=f"run it {hub}, with `cluster: {member}` in its entries and checks")
+
+
+def _with_members(hub: RunEnvironment, members: Mapping[str, RunEnvironment]) -> RunEnvironment:
+    """Returns a running hub's environment with its members. Its spec gets the numbers of workers that they have now."""
+    if hub.spec is None or (federation := hub.spec.federation) is None:
+        return hub
+    specs = {name: each.spec for name, each in members.items() if each.spec is not None}
+    sized = {name: replace(federation.members[name], workers=spec.workers) for name, spec in specs.items()}
+    return replace(hub, spec=replace(hub.spec, federation=replace(federation, members=sized)), _members=members)
+
+
+async def on_cluster(
+    where: Path,
+    scenario: Scenario,
+    seed: int,
+    environment: RunEnvironment,
+    on_progress: ProgressCallback,
+    drive: Drive = Runner.run,
+) -> Run:
+    """Runs a scenario in the cluster that is up in `where`. Its faults are healed even if this process is killed."""
+    from cluster._entrances.admin.boot import (  # a slow import that simulated runs do without
+        folders,
+        member_environments,
+    )
+
+    spec = spec_to_run_on(where)
+    world = await ProcWorld.connect(where)
+    try:
+        there = replace(environment, spec=spec, folders=folders(where, world), subnet=spec.subnet)
+        there = _with_members(there, member_environments(where, world))
+        runner = Runner(world, scenario, seed, there, on_progress)  # first: a run that is refused heals nothing
+        await world.call("leash", end="heal")
+        run = await carry_out(runner, drive)
+        await world.call("leash", end="")
+        return run
+    finally:
+        await world.close()
+
+
+async def on_own_processes(
+    place: Path,
+    scenario: Scenario,
+    seed: int,
+    environment: RunEnvironment,
+    on_progress: ProgressCallback,
+    drive: Drive = Runner.run,
+) -> Run:
+    """Runs a scenario in a new cluster below the run's folder, and keeps only the logs of that cluster."""
+    from cluster._containers.images.registry import REGISTRY
+    from cluster._entrances.admin import boot
+    from cluster._entrances.admin.scenario_names import with_names
+    from cluster._entrances.admin.subnets import free_subnet
+
+    where, images = (place / "cluster").absolute(), Path.cwd() / STATE / REGISTRY
+    environment = replace(environment, subnet=free_subnet(str(where)))
+    spec = cluster_spec(scenario, environment)
+    if (spec.workers and not spec.pack) or spec.federation:
+        environment = with_names(replace(environment, runtime=default_runtime()), scenario, images)
+        spec = cluster_spec(scenario, environment)
+    drifting = any(step.action == "clockDrift" for step in walk_steps(scenario.timeline))
+    config = replace(
+        boot.proc_config(spec), seed=str(seed), journal=scenario.shape.journal, journal_bytes=LARGE, drifting=drifting
+    )
+    with boot.temporary_processes(where, config) as world:
+        try:
+            await world.call("leash", end="down")
+            folders = replace(boot.scenario_folders(where, world, spec), registry=str(images))
+            there = replace(environment, folders=folders, _members=await _prepare_members(world, spec, images))
+            return await carry_out(Runner(world, scenario, seed, there, on_progress), drive)
+        finally:
+            with contextlib.suppress(UsageError):
+                await world.close()
+            for logs in (where / "log", *where.glob("members/*/log")):
+                with contextlib.suppress(OSError):
+                    shutil.copytree(logs, place / logs.relative_to(where), dirs_exist_ok=True)
+
+
+async def _prepare_members(world: ProcWorld, hub: ClusterSpec, images: Path) -> dict[str, RunEnvironment]:
+    """Gives each member of a run's hub a subnet, a folder inside of the hub's, and the certificates that it needs."""
+    from cluster._entrances.admin import boot
+    from cluster._entrances.admin.subnets import free_subnet
+
+    found: dict[str, RunEnvironment] = {}
+    for name, member in hub.federation.members.items() if hub.federation else ():
+        where = world.layout.root / "members" / name
+        spec = _member_spec(hub, member, free_subnet(str(where), [hub.subnet, *(e.subnet for e in found.values())]))
+        await boot.attach(world, where, spec)
+        folders = replace(boot.scenario_folders(where, world, spec), registry=str(images))
+        found[name] = RunEnvironment("proc", folders=folders, subnet=spec.subnet)
+    return found
+
+
+def world_for(scenario: Scenario, wanted: str, option: str) -> str:
+    """Returns the world that is wanted, or else the first in which the scenario can run.
+
+    HTTP clients get real processes if they can, because only there do the pods' own programs answer. A nemesis gets
+    the simulator, because only there does a seed repeat its run."""
+    if wanted and wanted not in WORLDS:
+        raise UsageError(f"unknown world {wanted!r}", place=option, remedy=f"one of {', '.join(WORLDS)}")
+    worlds = possible_worlds(scenario) or scenario.worlds
+    http = any(workload.type == "http" for workload in scenario.workloads)
+    if scenario._nemesis is not None and "sim" in worlds:
+        return wanted or "sim"
+    return wanted or ("proc" if http and "proc" in worlds else worlds[0])
+
+
+def drawn(scenario: Scenario, seed: int | None, world: str, *, running: bool = False) -> Scenario:
+    """Returns the scenario with the faults and settings that its `nemesis`, if it has one, draws for the seed."""
+    if scenario._nemesis is None:
+        return scenario
+    from cluster._experiments.hunt.realizing import for_seed, validate
+
+    if running:
+        text = "a nemesis draws the cluster's settings too, so it needs a cluster of the run's own"
+        remedy = "run it in a new cluster, or adapt the plan that `scenario show FILE --seed N --world proc` prints"
+        raise UsageError(text, place=scenario._nemesis.places[""], remedy=remedy)
+    validate(scenario, world)
+    return for_seed(scenario, scenario.seed if seed is None else seed, world)
+
+
+def run(
+    scenario: Scenario | str | os.PathLike[str],
+    *,
+    world: str = "",
+    seed: int | None = None,
+    out: str | os.PathLike[str] | None = None,
+    store: str = "",
+    replace: Mapping[str, str] | None = None,
+) -> Result:
+    """Runs a scenario in a new cluster, simulated (`world="sim"`) or of processes ("proc"), as `capstan run` does.
+
+    `scenario` is a file, the name of a shipped one, or YAML text. `out` is a folder for its record and report.
+    `store="etcd"` and `replace={"scheduler": "upstream"}` run it on Kubernetes' own programs."""
+    from cluster._entrances.admin.loops import ThreadLoop
+
+    if not isinstance(store, str | None):
+        raise UsageError(f"store={store!r} is not possible", place="run", remedy='a name, such as store="etcd"')
+    if not isinstance(replace, Mapping | None):
+        remedy = 'a dict, such as replace={"scheduler": "upstream"}'
+        raise UsageError(f"replace={replace!r} is not possible", place="run", remedy=remedy)
+    loaded, file = _load(scenario)
+    loaded = with_components(loaded, store, replace or {})
+    chosen, place = world_for(loaded, world, "world"), None if out is None else Path(out)
+    loaded = drawn(loaded, seed, chosen)
+    check_supported(loaded, chosen)
+    more = component_options(store, replace or {})
+    seed, environment = _prepare(loaded, file, chosen, seed, place, None, repeatable=True, more=more)
+
+    async def work() -> Run:
+        if chosen == "sim":  # in a thread without a loop
+            return await asyncio.to_thread(simulate, loaded, seed, environment=environment)
+        with tempfile.TemporaryDirectory(prefix="capstan-") as elsewhere:
+            return await on_own_processes(place or Path(elsewhere), loaded, seed, environment, ignore_progress)
+
+    with contextlib.closing(ThreadLoop()) as loop:
+        return _result(loop.run(work()), loaded, place)
+
+
+async def in_cluster(
+    context: RunContext, scenario: Scenario | str | os.PathLike[str], seed: int | None, place: Path | None
+) -> Result:
+    """Runs a scenario in the cluster of a context, in either world."""
+    from cluster._entrances.admin.context import LiveContext
+
+    if context._cluster != HUB:
+        raise _not_in_member(context._cluster, "in the hub")
+    loaded, file = _load(scenario)
+    loaded = drawn(loaded, seed, context.environment.name, running=True)
+    await context._shape()
+    standing = _with_members(replace(context.environment, spec=context.spec), context.environment._members)
+    check_supported(loaded, context.environment.name, standing.spec)
+    where = context.session.folder if isinstance(context, LiveContext) else None
+    seed, environment = _prepare(loaded, file, context.environment.name, seed, place, where, repeatable=False)
+    if where is not None:
+        done = await on_cluster(where, loaded, seed, environment, ignore_progress)
+    else:
+        there = replace(environment, spec=standing.spec, _members=standing._members)
+        done = await carry_out(Runner(context.world, loaded, seed, there))
+    return _result(done, loaded, place)
+
+
+def _load(given: Scenario | str | os.PathLike[str]) -> tuple[Scenario, str]:
+    """Returns the scenario, and the absolute path of its file or ""."""
+    if isinstance(given, Scenario):
+        scenario, file = given, ""
+    elif isinstance(given, str) and ("\n" in given or given.startswith("{")):
+        scenario, file = files.parse(textwrap.dedent(given), "scenario", Path.cwd(), CHECKS), ""
+    else:
+        scenario, file = files.load(os.fspath(given), CHECKS), str(files.find(os.fspath(given)).absolute())
+    return with_own_images(scenario), file
+
+
+def _prepare(
+    scenario: Scenario,
+    file: str,
+    world: str,
+    seed: int | None,
+    place: Path | None,
+    cluster: Path | None,
+    *,
+    repeatable: bool,
+    more: Sequence[str] = (),
+) -> tuple[int, RunEnvironment]:
+    if world == "proc":
+        require_linux()
+        check_requirements(scenario, cluster)
+    seed = scenario.seed if seed is None else seed
+    environment = RunEnvironment(
+        world, replay=replaying(file, world, seed, more=more) if file and repeatable else "", started_at=now()
+    )
+    if place is not None:
+        begin_record(place, scenario, file, environment, seed)
+    return seed, environment
+
+
+def _result(run: Run, scenario: Scenario, place: Path | None) -> Result:
+    verdict = judge(run, scenario, place)
+    return Result(verdict.outcome, verdict.reason, place, verdict.results, run)

@@ -1,0 +1,45 @@
+"""The runtime and the names of a new cluster: containers and DNS, unless the user or the machine says no."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Any
+
+from cluster._base.config import ClusterSpec
+from cluster._base.errors import UsageError
+from cluster._entrances.admin.notices import notice
+from cluster._world.proc.machine_resolver import NAME_SERVER, machine_resolver
+from cluster._world.proc.sandbox import support
+
+LOST = "no real images, and pods see and can change your files, at their own paths"
+
+
+def default_runtime() -> str:
+    """Returns `container`, or where the kernel forbids it `process`, with a notice of what is lost."""
+    if why := support.unavailable():
+        notice(f"warning: containers are plain processes here (--runtime process): {LOST}")
+        notice(f"Namespaces are forbidden ({why}); {support.remedy()}.")
+    return "process" if why else "container"
+
+
+def with_runtime(flags: dict[str, Any], given: Collection[str]) -> dict[str, Any]:
+    """Returns the options of a new cluster, with a runtime and names that suit this machine unless they were given."""
+    chosen: dict[str, Any] = {}
+    if flags.get("runtime") == "container" and "runtime" not in given:
+        chosen["runtime"] = default_runtime()
+    if "dns" in flags and "dns" not in given:
+        chosen["dns"] = flags["runtime"] != "simulated" and flags["workers"] > 0
+        # Without kube-dns pods find the names of the outside world, and a default must not take that away.
+        if chosen["dns"] and "dns_upstream" not in given and NAME_SERVER.search(machine_resolver()):
+            chosen["dns_upstream"] = "/etc/resolv.conf"
+    return flags | chosen
+
+
+def check_runtime(spec: ClusterSpec) -> None:
+    """Raises UsageError if this machine or the other options rule out the runtime."""
+    if spec.runtime == "container" and (why := support.unavailable()):
+        remedy = f"{support.remedy()}; or give --runtime process: {LOST}"
+        raise UsageError(f"namespaces are forbidden ({why})", place="--runtime container", remedy=remedy, status=1)
+    if spec.pull and spec.runtime != "container":
+        remedy = "--runtime container, or --no-pull"
+        raise UsageError(f"the runtime {spec.runtime} runs no real images", place="--pull", remedy=remedy)

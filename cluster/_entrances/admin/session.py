@@ -1,0 +1,223 @@
+"""A connection to a running cluster: its folder, its world, and clients of the API and of the store."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+import shlex
+from collections.abc import Mapping
+from contextlib import AsyncExitStack, suppress
+from dataclasses import asdict
+from itertools import count
+from pathlib import Path
+from types import TracebackType
+from typing import TYPE_CHECKING, Any
+
+from cluster._base.cluster_names import HUB
+from cluster._base.config import ClusterSpec, Etcd, parse
+from cluster._base.durable import replace_file
+from cluster._base.errors import StatusError, UsageError
+from cluster._base.program import _cluster_command
+from cluster._base.state_folder import STATE as STATE
+from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.topology import _etcd_of, apiservers, members
+from cluster._world.proc.launch import is_running
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.platform import require_linux
+from cluster._world.proc.world import ProcWorld
+from cluster._world.rpc import Rpc
+
+if TYPE_CHECKING:
+    from store.engines import Store
+
+SPEC, SPEC_COPY = "cluster.json", "cluster.json.copy"
+CLIENT_MACHINE = "client"
+"""The machine that commands run on: outside of the cluster, so that no partition between its machines cuts it off."""
+API_TIMEOUT = 5.0
+"""Timeout, in seconds, of one request to an apiserver."""
+STORE_TIMEOUT = 0.3
+"""Timeout, in seconds, of a request for a store member's leader."""
+
+
+_joined = count()
+
+
+def unique(name: str) -> str:
+    """Returns a host name that no other client of the bus has: several may use one cluster at a time."""
+    return f"{name}-{os.getpid()}-{next(_joined)}"
+
+
+def suggest(where: Path, words: str) -> str:
+    """Returns a command for the cluster in `where`, as a message shows it. It can be pasted in any folder."""
+    if words in ("up", "down") and (layout := Layout.of(where))._member:
+        where, words = layout._world.root, f"federation {words}"
+    return f"`{_cluster_command(where, *shlex.split(words))}`"
+
+
+def folder(name: str, directory: Path | None = None) -> Path:
+    """The folder of a cluster: its data, logs, keys and kubeconfig."""
+    if not name or not all(c.isalnum() or c in "-_" for c in name):
+        raise UsageError(f"{name!r} is not a cluster's name", place="--name", remedy="letters, digits, - and _")
+    return (directory or Path.cwd()).absolute() / STATE / name
+
+
+def hides_faults(where: Path) -> bool:
+    """While a round of the gym is open."""
+    return (where / "gym.json").exists()
+
+
+def has_run(path: Path) -> bool:
+    """Whether the folder is of a cluster that was started or restored before."""
+    return (path / "boots" / "apiserver-0").exists() or any(path.glob("data/store-*/*"))
+
+
+def load_spec(path: Path, name: str = SPEC) -> ClusterSpec:
+    """The cluster's spec, as `up` has saved it."""
+    Layout.of(path).refuse_newer()
+    file = path / name
+    try:
+        return parse(ClusterSpec, json.loads(file.read_bytes()), place=name)
+    except FileNotFoundError:
+        if not has_run(path):
+            require_linux()
+            others = ", ".join(sorted(found.parent.name for found in path.parent.glob(f"*/{SPEC}")))
+            remedy = f"start one with {suggest(path, 'up')}" + (f", or name one of: {others}" if others else "")
+            if path.name == HUB and (hubs := _hubs_in(path.parent)):
+                remedy = f"the federation's hub is named by its folder: use --name {' or --name '.join(hubs)}"
+            raise UsageError(f"there is no cluster {path.name!r} here", remedy=remedy, status=1) from None
+        problem = "it is missing, and the cluster's data fits only the options that it had"
+    except ValueError as error:
+        problem = f"not JSON: {error}"
+    except UsageError as error:
+        problem = f"damaged, or written by another version: {error}"
+    raise UsageError(problem, place=str(file), remedy=f"{suggest(path, 'doctor')} shows the way back", status=1)
+
+
+def _hubs_in(state: Path) -> list[str]:
+    hubs = []
+    for file in sorted(state.glob(f"*/{SPEC}")):
+        with suppress(UsageError):
+            if load_spec(file.parent).federation is not None:
+                hubs.append(file.parent.name)
+    return hubs
+
+
+def load_members(hub: Path) -> dict[str, ClusterSpec]:
+    """Returns the spec of each cluster that runs in a hub's world, also of one that has left the hub."""
+    folders = Layout.of(hub)._members()
+    federation = load_spec(hub).federation if folders and (hub / SPEC).exists() else None
+    names = [name for name in (federation.members if federation else ()) if name in folders]
+    return {name: load_spec(folders[name].root) for name in names if (folders[name].root / SPEC).exists()}
+
+
+def save_spec(path: Path, spec: ClusterSpec) -> None:
+    """The next `up` and every command read the file; `doctor --fix` reads the copy."""
+    data = json.dumps(asdict(spec), indent=1).encode()
+    for file in (path / SPEC, path / SPEC_COPY):
+        if not file.exists() or file.read_bytes() != data:
+            replace_file(file, data, sync=file.name == SPEC)
+
+
+class Session:
+    """A connection to a cluster that is up: `async with Session("dev") as s: await (await s.client()).list("Pod")`.
+
+    A session with `observer` injects faults or watches them, so no fault applies to its own requests."""
+
+    def __init__(self, name: str, directory: Path | None = None, *, observer: bool = False) -> None:
+        self.name = name
+        self._observer = observer
+        self._joining = asyncio.Lock()
+        self.folder = folder(name, directory)
+        self.spec = load_spec(self.folder)
+        self._stack = AsyncExitStack()
+        self._world: ProcWorld | None = None
+        self._rpc: Rpc | None = None
+        self._client: Client | None = None
+        self._store: Store | None = None
+
+    @classmethod
+    def at(cls, where: Path, *, observer: bool = False) -> Session:
+        return cls(where.name, where.parent.parent, observer=observer)
+
+    async def __aenter__(self) -> Session:
+        try:
+            self._world = await ProcWorld.connect(self.folder)
+        except UsageError:
+            if is_running(Layout.of(self.folder)):
+                raise
+            remedy = f"start it with {suggest(self.folder, 'up')}"
+            raise UsageError("no cluster is up here", place=str(self.folder), remedy=remedy, status=1) from None
+        self._stack.push_async_callback(self._world.close)
+        return self
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        await self._stack.aclose()
+
+    @property
+    def world(self) -> ProcWorld:
+        assert self._world is not None
+        return self._world
+
+    async def rpc(self) -> Rpc:
+        """This command's connection to the message bus."""
+        async with self._joining:
+            if self._rpc is None:
+                name, machine = ("observer", "observer") if self._observer else ("cli", CLIENT_MACHINE)
+                host = await self.world.join(unique(name), machine)
+                self._rpc = Rpc(host, keepalive=self.spec.timing.watch_keepalive)
+        return self._rpc
+
+    async def client(self) -> Client:
+        """A client of the apiservers that run, those first that reach the store's leader. UsageError if none runs."""
+        if self._client is None:
+            servers = await self._servers()
+            if self._observer:  # it may outlast the faults that keep the others down
+                servers += [name for name in apiservers(self.spec) if name not in servers]
+            self._client = Client(await self.rpc(), servers, timeout=API_TIMEOUT, user="admin")
+        return self._client
+
+    @property
+    def _etcd(self) -> Etcd | None:
+        return _etcd_of(self.spec, str(self.folder / "pki"))
+
+    async def store(self) -> Store:
+        """A client of the store's members."""
+        if self._store is None:
+            from store.engines import engine
+
+            self._store = engine(self.spec.engine, self._etcd).client(await self.rpc(), members(self.spec), None)
+        return self._store
+
+    async def _servers(self) -> list[str]:
+        status = await self.world.status()
+        hosts = status["hosts"]
+        running = [a for a in apiservers(self.spec) if hosts.get(a, {}).get("state") == "running"]
+        if not running:
+            remedy = suggest(self.folder, "restart apiserver-0")
+            raise UsageError("no apiserver runs", place=self.name, remedy=remedy, status=1)
+        if len(running) == 1 or not status["rules"]:
+            return running
+        led = await asyncio.gather(*(self._sees_leader(hosts, hosts[a]["machine"]) for a in running))
+        return [a for a, sees in zip(running, led, strict=True) if sees] + [
+            a for a, sees in zip(running, led, strict=True) if not sees
+        ]
+
+    async def _sees_leader(self, hosts: Mapping[str, Any], machine: str) -> bool:
+        """Whether the store's member on that machine knows a leader: cut off from a majority, it does not."""
+        names = members(self.spec)
+        here = next((m for m in names if m in hosts and hosts[m]["machine"] == machine), None)
+        if here is None or hosts[here]["state"] != "running":
+            return False
+        try:
+            return bool((await (await self.store()).status(here, timeout=STORE_TIMEOUT)).leader)
+        except StatusError:
+            return False
+
+    async def require_running(self, host: str) -> None:
+        """UsageError if `host` cannot answer, at once instead of after a timeout."""
+        state = (await self.world.call("hosts")).get(host, {}).get("state", "gone")
+        if state != "running":
+            raise UsageError(f"{host} does not run ({state})", remedy=f"see {suggest(self.folder, 'status')}", status=1)

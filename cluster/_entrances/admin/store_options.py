@@ -1,0 +1,52 @@
+"""`up --store-option NAME=VALUE`: options of the store's members (store/config.py), named as in scenario files."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Sequence
+
+from cluster._base.config import ClusterSpec, parse
+from cluster._base.errors import UsageError
+from cluster._base.units import parse_duration
+from cluster._experiments.scenario.sections import STORE_OPTIONS
+from cluster._experiments.scenario.upstream import check_etcd_options
+from cluster._experiments.scenario.yaml_source import suggest
+from cluster._kubernetes.topology import store_config
+from store.config import Config
+
+PLACE = "--store-option"
+_COUNTS = frozenset(field.name for field in dataclasses.fields(Config) if field.type == "int")
+
+
+def options_of(words: Sequence[str]) -> dict[str, float]:
+    """ "keepSeconds=1h", "snapshot_entries=100" as fields of `store.config.Config`. UsageError for unknown ones."""
+    found: dict[str, float] = {}
+    for word in words:
+        name, equals, text = word.partition("=")
+        plain = "".join(f"_{letter.lower()}" if letter.isupper() else letter for letter in name)
+        if plain not in STORE_OPTIONS:
+            raise UsageError(f"the store has no option {name!r}", place=PLACE, remedy=suggest(plain, STORE_OPTIONS))
+        if not equals:
+            raise UsageError(f"{name} has no value", place=PLACE, remedy=f"{name}=1000")
+        found[plain] = _number(name, text, whole=plain in _COUNTS)
+    return found
+
+
+def _number(name: str, text: str, *, whole: bool) -> float:
+    if whole and not (text.isascii() and text.isdecimal()):
+        raise UsageError(f"{name}={text!r} is not a whole number", place=PLACE, remedy=f"{name}=1000")
+    try:
+        return int(text) if whole else parse_duration(text)
+    except UsageError as error:
+        raise UsageError(f"{name}: {error}", place=PLACE) from None
+
+
+def check_options(spec: ClusterSpec) -> None:
+    """UsageError if a member would not start with these options."""
+    if spec._runs_etcd:
+        check_etcd_options(spec.store_options, spec.timing, PLACE)
+    elif spec.store_options:
+        try:
+            parse(Config, store_config(spec), place=PLACE)
+        except UsageError as error:
+            raise UsageError(str(error).removeprefix("store: "), place=PLACE) from None

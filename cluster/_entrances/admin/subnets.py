@@ -1,0 +1,50 @@
+"""Finds the addresses 127.SUBNET.x.y for a new cluster."""
+
+from __future__ import annotations
+
+import os
+import socket
+import time
+import zlib
+from collections.abc import Collection
+from contextlib import suppress
+
+from cluster._base.addresses import machine_ip
+from cluster._base.errors import UsageError
+from cluster._kubernetes.topology import PORTS
+from cluster._world.proc.supervisor.registry import is_free
+
+CLAIM_SECONDS = 60.0
+"""How long a subnet is kept for the cluster that chose it: longer than that takes to bind its ports."""
+
+_claims: dict[int, tuple[str, float, int]] = {}
+"""By subnet: the cluster for which this process has claimed it, when, and the descriptor that holds the claim."""
+
+
+def free_subnet(name: str, taken: Collection[int] = ()) -> int:
+    """Returns the second octet of addresses that are not in use; the same one for the same cluster if possible.
+
+    `taken` are the subnets of clusters that count although their processes may not run now."""
+    for subnet, (owner, since, _) in list(_claims.items()):
+        if (owner == name or time.monotonic() > since + CLAIM_SECONDS) and (claim := _claims.pop(subnet, None)):
+            os.close(claim[2])
+    first = zlib.crc32(os.fsencode(name)) % 200
+    subnets = [20 + (first + step) % 200 for step in range(200) if 20 + (first + step) % 200 not in taken]
+    found = next((subnet for subnet in subnets if _is_unused(subnet) and _claim(subnet, name)), 0)
+    found = found or next(filter(_is_unused, subnets), 0)  # where nothing can be claimed
+    if not found:
+        raise UsageError("no subnet of 127/8 is free", place="up", remedy="stop another cluster with `down`", status=1)
+    return found
+
+
+def _is_unused(subnet: int) -> bool:
+    return all(is_free(machine_ip(subnet, m), port) for m in ("master-0", "worker-0") for port in PORTS.values())
+
+
+def _claim(subnet: int, name: str) -> bool:
+    """Keeps two clusters that start at the same time from both finding the same ports unused."""
+    with suppress(OSError), socket.socket(socket.AF_UNIX) as claim:
+        claim.bind(f"\0capstan-subnet-{subnet}")
+        _claims[subnet] = name, time.monotonic(), claim.detach()
+        return True
+    return False

@@ -1,0 +1,80 @@
+"""Waits for a condition outside of a scenario, and says what it saw if the condition does not come to hold."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any
+
+from cluster._base.errors import StatusError, UsageError
+from cluster._base.units import parse_duration
+from cluster._experiments.execution.conditions import ConditionEvaluator
+from cluster._experiments.execution.injector import Injector
+from cluster._experiments.execution.observer import Observer
+from cluster._experiments.execution.targets import TargetResolver
+from cluster._experiments.scenario.model import Condition
+from cluster._kubernetes.api.core.printers import pod_status
+from cluster._kubernetes.api.meta import name_of, namespace_of
+
+POLL_SECONDS = 0.05
+MAX_NAMED = 8
+ABOUT_PODS = ("pod", "pods", "deployment", "replicaset", "daemonset", "statefulset", "job", "endpoints")
+
+
+def seconds(duration: float | str, place: str) -> float:
+    """Reads 2.5 or "2.5s". Raises UsageError for what is no duration."""
+    return parse_duration(duration, place=place)
+
+
+def limit(condition: object, within: float | str) -> float:
+    """Returns the seconds to wait. Raises UsageError if the condition is neither text nor a function."""
+    if not isinstance(condition, str) and not callable(condition):
+        raise UsageError(f"{condition!r:.100} is no condition", place="wait", remedy="text, or a function: lambda: ...")
+    return seconds(within, "within")
+
+
+def timed_out(function: Any, within: float, found: object) -> AssertionError:
+    name = getattr(function, "__name__", function)
+    return AssertionError(f"not within {within:g} s: {name}; its last result was {found!r:.200}")
+
+
+async def wait_for(injector: Injector, text: str, within: float) -> None:
+    """Returns when the condition holds. Raises AssertionError after `within` seconds."""
+    context = injector.context
+    condition: Condition = (await injector.read({"await": text}, "wait")).timeline[0].args["condition"]
+    if condition.predicate in ("changed", "changed hands"):
+        remedy = "remember `find(TARGET)` before the fault, and wait for a function that compares with it"
+        raise UsageError(f"{text!r} compares with the fault before it in a timeline", place="wait", remedy=remedy)
+    observer = Observer(context)
+    conditions = ConditionEvaluator(observer, TargetResolver(observer))
+    try:
+        await observer.start()
+        if not await conditions.wait(condition, within):
+            raise AssertionError(f"not within {within:g} s: {text}; {await _seen(conditions, condition)}")
+    finally:
+        context.log.on_operation.remove(observer.notify)
+        await observer.stop()
+        for cluster in context._clusters():
+            cluster.log.events.clear()
+
+
+async def _seen(conditions: ConditionEvaluator, condition: Condition) -> str:
+    value = None
+    if conditions._is_behind(condition):
+        return "no apiserver has shown the current objects"
+    if printed := conditions._unseen(condition) or conditions._details(condition)[0]:
+        return printed
+    with suppress(StatusError, UsageError):
+        value = await conditions._value(condition)
+    if value is None:
+        seen = "its subject does not exist, or does not answer"
+    elif isinstance(value, bool):
+        seen = "the opposite was seen"
+    else:
+        seen = f"it is {value:g}" if isinstance(value, float) else f"it is {value}"
+    if condition.subject not in ABOUT_PODS:
+        return seen
+    pods = [pod for part in conditions._parts(condition) for pod in part.observer.objects("Pod")]
+    pods.sort(key=lambda pod: (pod_status(pod) == "Running", namespace_of(pod) != "default"))
+    shown = [f"{name_of(p)} {pod_status(p)} on {p['spec'].get('nodeName') or 'no node'}" for p in pods[:MAX_NAMED]]
+    more = f" and {len(pods) - MAX_NAMED} more" if len(pods) > MAX_NAMED else ""
+    return f"{seen}; pods: {', '.join(shown) or 'none'}{more}"

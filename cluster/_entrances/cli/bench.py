@@ -1,0 +1,95 @@
+"""`bench NAME`: run one benchmark or all, and print the rows."""
+
+from __future__ import annotations
+
+import importlib
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from cluster._base.errors import UsageError
+from cluster._entrances.cli import output as out
+
+if TYPE_CHECKING:
+    from bench.rows import Row
+
+NAMES = (
+    "boot",
+    "failover",
+    "links",
+    "traffic",
+    "containers",
+    "sim",
+    "store",
+    "api",
+    "workloads",
+    "dns",
+    "ui",
+    "memory",
+    "check",
+    "federation",
+    "scale",
+    "hunt",
+    "soak",
+    "idle",
+    "day",
+)
+LONG = ("scale", "hunt", "soak", "idle", "day")
+"""Not among `all`: they take many minutes."""
+
+
+def _words(_: click.Context, __: click.Parameter, value: str) -> tuple[str, ...]:
+    return tuple(word for word in value.split(",") if word)
+
+
+def _numbers(_: click.Context, parameter: click.Parameter, value: str) -> tuple[int, ...]:
+    numbers = _words(_, parameter, value)
+    if not all(word.isdecimal() and int(word) > 0 for word in numbers):
+        raise UsageError(f"{value!r} are not numbers of clients", place="--clients", remedy="1,16,64,256")
+    return tuple(int(word) for word in numbers)
+
+
+@click.command("bench")
+@click.argument("name")
+@click.option("--rounds", type=click.IntRange(min=1), default=None, help="How often each thing is measured.")
+@click.option("--only", callback=_words, default="", help="Only these parts, for example puts,gets,watch.")
+@click.option(
+    "--clients", callback=_numbers, default="", help="store: numbers of concurrent clients, for example 1,16."
+)
+@click.option(
+    "--seconds",
+    type=click.FloatRange(min=0.05),
+    default=None,
+    help="store, api: length of one measurement. hunt: CPU for one bug.",
+)
+@click.option(
+    "--minutes",
+    type=click.FloatRange(min=0.0, min_open=True),
+    default=None,
+    help="soak, idle, day: length of the whole run.",
+)
+@out.as_json
+def bench_command(name: str, output: str, **chosen: Any) -> int:
+    """Measure NAME: boot, failover, links, traffic, containers, sim, store, api, workloads, dns, ui, memory, check,
+    federation, or all of these; or scale, hunt, soak, idle or day, which take longer.
+
+    Exit status 1 if a figure misses its target (docs/benchmarks.md)."""
+    if name != "all" and name not in NAMES:
+        raise UsageError(f"no benchmark {name!r}", place="bench", remedy=f"one of {', '.join(NAMES)}, all")
+    try:
+        from bench.rows import COLUMNS, Options
+    except ModuleNotFoundError:
+        raise UsageError(
+            "the benchmarks are part of the source tree, and are not installed with the program",
+            place="bench",
+            remedy="run `.venv/bin/capstan bench` in a checkout of the sources",
+        ) from None
+    options = Options(**{option: value for option, value in chosen.items() if value is not None})
+    rows: list[Row] = []
+    for each in [n for n in NAMES if n not in LONG] if name == "all" else (name,):
+        rows += importlib.import_module(f"bench.{each}").run(options)
+    if output == "json":
+        print(out.to_json([r.data() for r in rows]))
+    else:
+        print(out.render_table(COLUMNS, [r.cells() for r in rows]))
+    return 1 if any(r.holds is False for r in rows) else 0

@@ -1,0 +1,366 @@
+"""`cap`: the CAP experiment, on the store of a running cluster, or on small stores of its own, engine by engine.
+
+Processes of its own are stopped however it ends; those that a killed command has left are stopped by the next one.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import sys
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+import click
+
+from cluster._base.addresses import machine_ip
+from cluster._base.config import ClusterSpec, Etcd
+from cluster._base.errors import UsageError
+from cluster._base.program import program
+from cluster._base.state_folder import CAP, make_output_folder
+from cluster._entrances.admin.boot import temporary_processes
+from cluster._entrances.admin.session import CLIENT_MACHINE, STATE, Session, folder
+from cluster._entrances.admin.subnets import free_subnet
+from cluster._entrances.cli import output as out
+from cluster._experiments.checkers.numbers import counted
+from cluster._experiments.execution.cap.clients import spec_of, start_store
+from cluster._experiments.execution.cap.experiment import AVAILABLE_ENGINES, UNJUDGED_ENGINES, CapSetup, run_cap
+from cluster._experiments.execution.cap.pacelc import LatencyRun, run_latency
+from cluster._experiments.history.record import to_text
+from cluster._experiments.report.cap.latency import latencies
+from cluster._experiments.report.cap.page import CapPage, render_page
+from cluster._experiments.report.cap.report import CapReport
+from cluster._experiments.report.cap.text import (
+    consistency,
+    describe_latency_source,
+    describe_normal_behaviour,
+    describe_partition_behaviour,
+    latency_lines,
+    ledger_lines,
+    outcome_lines,
+)
+from cluster._kubernetes.topology import ENGINE_MODULES, members, store_machines
+from cluster._world.interface import World
+from cluster._world.proc.launch import down
+from cluster._world.proc.supervisor.os_process import is_alive
+from cluster._world.proc.supervisor.registry import ProcConfig
+from cluster._world.proc.world import ProcWorld
+from cluster._world.sim import SimWorld
+from store.engines import engine
+
+OURS = ("raft", "eventual", "raftos")
+"""Engines whose members can be started for a comparison."""
+SECONDS = 10.0
+"""Duration of the partition: long enough for most elections of raftos (docs/raftos.md)."""
+MARKS = 50
+"""Operations of one client during the partition: so many marks can be distinguished on a line of the report."""
+
+
+def installed() -> tuple[str, ...]:
+    """The engines of OURS that can be started here."""
+    missing = _missing_engines()
+    return tuple(name for name in OURS if name not in missing)
+
+
+def _missing_engines() -> dict[str, str]:
+    """The engines of OURS whose package is not installed, each with the way to install it."""
+    missing = {}
+    for name in OURS:
+        try:
+            engine(name)
+        except UsageError as error:
+            missing[name] = error.remedy
+    return missing
+
+
+@dataclass(frozen=True, slots=True)
+class Comparison:
+    engines: tuple[str, ...] = OURS
+    world: str = "sim"
+    seed: int = 0
+    seconds: float = SECONDS
+    distance: float = 0.01
+
+    def __post_init__(self) -> None:
+        for name in self.engines:
+            if name not in OURS:
+                why = "cannot be started for a comparison" if name == "etcd" else "is unknown"
+                remedy = f"one of {', '.join(OURS)}; for a cluster on etcd: `cap --name NAME`"
+                raise UsageError(f"engine {name!r} {why}", place="--engines", remedy=remedy)
+        if not self.engines or len(set(self.engines)) < len(self.engines):
+            raise UsageError("name at least one engine, and each once", place="--engines", remedy=",".join(OURS))
+        if not 0.5 <= self.seconds <= 60:
+            text = f"a partition of {self.seconds:g} s is not possible"
+            raise UsageError(text, place="--seconds", remedy="0.5 to 60")
+        if not 0 <= self.distance <= 0.1:
+            text = f"{1000 * self.distance:g} ms between the sides are not possible"
+            raise UsageError(text, place="--distance", remedy="0 to 100: with more, followers start elections")
+
+
+def compare(wanted: Comparison, where: Path, quiet: bool) -> int:
+    """Run the experiment on each engine, write the page and histories, print the tables. Returns the exit status."""
+    for name in wanted.engines:
+        engine(name)  # UsageError before the first run if one is not installed
+    reports = []
+    for name in wanted.engines:
+        if not quiet:
+            print(f"{name}: running ({wanted.world}) ...", file=sys.stderr, flush=True)
+        reports.append(_run_engine(wanted, name))
+    files = _write(wanted, reports, where)
+    if quiet:
+        head = {"world": wanted.world, "seed": wanted.seed, "seconds": wanted.seconds, "page": str(files[0])}
+        print(out.to_json(head | {"engines": [report.data() for report in reports]}))
+    else:
+        print_comparison(reports, wanted)
+        print(f"\npage: {files[0]}")
+    return 1 if any(report.problems() for report in reports) else 0
+
+
+def print_comparison(reports: Sequence[CapReport], wanted: Comparison) -> None:
+    names = [report.engine for report in reports]
+    print(
+        f"G1: one of three members, the leader. G2: the other two. Links between them: cut for {wanted.seconds:g} s.\n"
+    )
+    print(out.render_table(["SIDE", "WHAT", "", *names], ledger_lines(reports)))
+    print()
+    print(out.render_table(["AFTERWARDS", *names], outcome_lines(reports)))
+    print(f"\nWithout a partition, p50 / p99. {describe_latency_source(wanted.world, wanted.distance)}\n")
+    print(out.render_table(["SIDE", "WHAT", *names], latency_lines(reports)))
+    for report in reports:
+        print()
+        print(" ".join(describe_partition_behaviour(report)))
+        print(f"Else: {describe_normal_behaviour(report)}")
+    for report in reports:
+        for problem in report.problems():
+            print(f"FAILED: {report.engine}: {problem}")
+
+
+def _write(wanted: Comparison, reports: Sequence[CapReport], where: Path) -> list[Path]:
+    make_output_folder(where)
+    replay = f"{program()} cap --engines {','.join(wanted.engines)} --world {wanted.world} --seed {wanted.seed}"
+    replay += f" --seconds {wanted.seconds:g} --distance {1000 * wanted.distance:g}"
+    text = render_page(CapPage(tuple(reports), wanted.world, wanted.seed, wanted.seconds, wanted.distance, replay))
+    files = {where / "cap.html": text}
+    files[where / "cap.json"] = out.to_json([report.data() for report in reports])
+    for report in reports:
+        files[where / f"history-{report.engine}.jsonl"] = to_text(report.history)
+    for path, content in files.items():
+        path.write_text(content)
+    return list(files)
+
+
+# ── one engine ───────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _run_engine(wanted: Comparison, name: str) -> CapReport:
+    """The partition, and on a second store the latencies without one. No leader in time is a problem of the report."""
+    spec = spec_of(name)
+    try:
+        report: CapReport = _in_world(wanted, spec, _PartitionRun(wanted, spec))
+        calm: LatencyRun = _in_world(wanted, spec, _LatencyRun(wanted, spec))
+    except TimeoutError:
+        return CapReport(engine=name, problem="the store had no leader in time")
+    report.distance = wanted.distance
+    report.latency = latencies(calm.history, calm.values)
+    return report
+
+
+@dataclass(frozen=True, slots=True)
+class _PartitionRun:
+    wanted: Comparison
+    spec: ClusterSpec
+
+    async def __call__(self, world: World) -> CapReport:
+        setup = await start_store(world, self.spec, self.wanted.seconds)
+        return await run_cap(world, replace(setup, pause=self.wanted.seconds / MARKS))
+
+
+@dataclass(frozen=True, slots=True)
+class _LatencyRun:
+    wanted: Comparison
+    spec: ClusterSpec
+
+    async def __call__(self, world: World) -> LatencyRun:
+        setup = await start_store(world, self.spec, self.wanted.seconds)
+        return await run_latency(world, setup, distance=self.wanted.distance)
+
+
+def _in_world(wanted: Comparison, spec: ClusterSpec, experiment: Any) -> Any:
+    if wanted.world == "sim":
+        with SimWorld(wanted.seed, tolerate_exits=True) as world:
+            return world.run(experiment(world))
+    with own_tree(spec) as where:
+        return asyncio.run(_in_processes(where, experiment))
+
+
+async def _in_processes(where: Path, experiment: Any) -> Any:
+    world = await ProcWorld.connect(where)
+    try:
+        return await experiment(world)
+    finally:
+        await world.close()
+
+
+# ── processes ────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+@contextmanager
+def own_tree(spec: ClusterSpec) -> Iterator[Path]:
+    """Processes for the members, in a folder that is deleted at the end."""
+    root = Path.cwd() / STATE
+    _sweep(root)
+    where = root / f"cap-{spec.engine}-{os.getpid()}"
+    subnet = free_subnet(str(where))
+    machines = {m: machine_ip(subnet, m) for m in store_machines(spec).values()}
+    machines[CLIENT_MACHINE] = f"127.{subnet}.255.1"
+    preload = (engine(spec.engine).target.partition(":")[0], *ENGINE_MODULES.get(spec.engine, ()))
+    config = ProcConfig(preload=tuple(dict.fromkeys(preload)), machines=machines, subnet=subnet)
+    with temporary_processes(where, config):
+        yield where
+
+
+def _sweep(root: Path) -> None:
+    """Stop processes that commands have left which do not run any more."""
+    for left in root.glob("cap-*-*"):
+        owner = left.name.rpartition("-")[2]
+        if owner.isdecimal() and not is_alive(int(owner)):
+            down(left, wipe=True)
+
+
+DEFAULT = "dev"
+"""Default of `--name`."""
+
+
+def ledger_table(report: CapReport) -> str:
+    rows = [
+        [r.side, r.what, str(r.tried), *(r.share(c) for c in (r.answered, r.refused, r.unanswered, r.stale))]
+        for r in report.rows
+    ]
+    return out.render_table(["SIDE", "WHAT", "TRIED", "ANSWERED", "REFUSED", "NO ANSWER", "STALE"], rows)
+
+
+def print_report(report: CapReport) -> None:
+    available = report.engine in AVAILABLE_ENGINES
+    role = f"no leader; {report.leader} was cut off" if available else f"{report.leader} was the leader"
+    print(f"{','.join(report.minority)} | {','.join(report.majority)}: {role}\n")
+    print(ledger_table(report))
+    if report.engine in UNJUDGED_ENGINES:
+        print(
+            f"\n{' '.join(describe_partition_behaviour(report))} Linearizable: {consistency(report)}; {report.message}"
+        )
+        for problem in report.consistency_failures():
+            print(f"a consistent store would have failed: {problem}")
+        return
+    if report._external:
+        print(f"\nonly links to etcd were cut: its members went on together; {report.message}")
+        return
+    if not available:
+        seconds_text = "-" if report.new_leader_seconds is None else f"{report.new_leader_seconds:.2f} s"
+        print(f"\nnew leader {report.new_leader or 'none'} after {seconds_text}; {report.message}")
+        return
+    healed = "not" if report.heal_seconds is None else f"after {report.heal_seconds:.2f} s"
+    print(f"\nreplicas equal again: {healed}; acknowledged writes lost: {len(report.lost)}")
+    for row in report.conflicts:
+        stamps = (row["stamp"], row["lost_to"])
+        lost, won = (f"{replica} at {wall / 1e6:.6f}+{logical}" for wall, logical, replica in stamps)
+        print(f"  {row['key']}: {lost} and what led to it, {row['writes']} writes, lost to {won}")
+    print(f"linearizable, which this engine does not promise: {report.linearizable}; {report.message}")
+
+
+def etcd_machines(names: Sequence[str], etcd: Etcd) -> dict[str, str]:
+    """The machine that each member counts as being on. UsageError if no partition could separate them."""
+    machines = {m: word.partition("=")[0] if "=" in word else "" for m, word in zip(names, etcd.endpoints, strict=True)}
+    if not all(machines.values()) or len(set(machines.values())) < 2:
+        remedy = "`up --store etcd --etcd master-0=URL,master-1=URL,master-2=URL`"
+        raise UsageError("no partition can separate the cluster from this etcd", place="cap", remedy=remedy)
+    return machines
+
+
+@click.command("cap")
+@click.option("--engines", default=None, metavar="A,B", help="Engines to compare: raft,eventual,raftos.")
+@click.option(
+    "--world",
+    type=click.Choice(["sim", "proc"]),
+    default=None,
+    help="Compare in the simulator or with real processes.  [default: sim]",
+)
+@click.option("--seed", type=int, default=None, help="Seed of the simulator.  [default: 0]")
+@click.option(
+    "--distance", type=float, default=None, help="Milliseconds between the sides without a partition.  [default: 10]"
+)
+@click.option(
+    "--out", "where", type=click.Path(path_type=Path), default=None, help="Folder for the page and the histories."
+)
+@click.option(
+    "--seconds", type=float, default=None, help="Seconds that the partition lasts.  [default: 2.5; comparing: 10]"
+)
+@out.as_json
+@click.option("--name", "cluster", default=None, help="Use the store of this running cluster.")
+def cap_command(cluster: str | None, seconds: float | None, output: str, **comparing: Any) -> int:
+    """Partition a store, let clients go on on both sides, heal it, and check what the engine promises.
+
+    With --name, or when the cluster `dev` is up, the command cuts the store of that cluster and prints a table.
+
+    Otherwise it compares the engines on small stores of their own, and writes an HTML page. To compare them while
+    `dev` is up, give one of --engines, --world, --seed, --distance or --out."""
+    given = {k: v for k, v in comparing.items() if v is not None}
+    if cluster is not None and given:
+        options = ", ".join(f"--{'out' if k == 'where' else k}" for k in given)
+        remedy = "--name is for a running cluster, the others are for a comparison"
+        raise UsageError(f"{options} and --name exclude each other", place="cap", remedy=remedy)
+    if cluster is None and not given and ProcWorld(folder(DEFAULT)).layout.is_up():
+        cluster = DEFAULT
+        if output != "json":
+            print(
+                f"The cluster {DEFAULT!r} is up, so its store is cut. To compare the engines on a page instead: "
+                f"`{program()} cap --world sim`",
+                file=sys.stderr,
+            )
+    if cluster is not None:
+        return asyncio.run(_on_running(cluster or DEFAULT, 2.5 if seconds is None else seconds, output))
+    return _compare_engines(given, seconds, output)
+
+
+def _compare_engines(given: dict[str, Any], seconds: float | None, output: str) -> int:
+    names = given["engines"].split(",") if "engines" in given else installed()
+    wanted = Comparison(
+        tuple(name.strip() for name in names if name.strip()),
+        given.get("world", "sim"),
+        given.get("seed", 0),
+        SECONDS if seconds is None else seconds,
+        given.get("distance", 10.0) / 1000,
+    )
+    status = compare(wanted, given.get("where", Path.cwd() / STATE / CAP), quiet=output == "json")
+    if "engines" not in given:
+        sys.stdout.flush()  # the note comes last, where the tables do not scroll it away
+        for name, remedy in _missing_engines().items():
+            note = f"without {name}: it is a package that pip cannot install together with Capstan. To add it, run"
+            print(note, remedy, file=sys.stderr)
+    return status
+
+
+async def _on_running(cluster: str, seconds: float, output: str) -> int:
+    async with Session(cluster) as session:
+        names = members(session.spec)
+        if len(names) < 3:
+            text = f"a partition of {counted(len(names), 'member')} shows nothing"
+            raise UsageError(text, place="cap", remedy="a cluster with 3 masters")
+        spec = session.spec
+        if spec.etcd is not None:
+            machines = etcd_machines(names, spec.etcd)
+        else:
+            hosts = {h["name"]: h["machine"] for h in (await session.world.status())["hosts"].values()}
+            machines = {m: hosts[m] for m in names}
+        keepalive = spec.timing.watch_keepalive
+        setup = CapSetup(names, machines, seconds, keepalive=keepalive, engine=spec.engine, etcd=session._etcd)
+        report = await run_cap(session.world, setup)
+    if output == "json":
+        print(out.to_json(report.data()))
+    else:
+        print_report(report)
+        for problem in report.problems():
+            print(f"FAILED: {problem}")
+    return 1 if report.problems() else 0

@@ -1,0 +1,272 @@
+"""`check`: run checks on a history, or on the folder of a run; or write a history in another format."""
+
+from __future__ import annotations
+
+import gc
+import io
+import time
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import click
+
+from cluster._base.errors import UsageError
+from cluster._base.program import _command_line
+from cluster._entrances.cli import output as out
+from cluster._entrances.cli.progress import progress
+from cluster._experiments.checkers.checker import CheckResult, Verdict
+from cluster._experiments.checkers.linearizability.check import KINDS
+from cluster._experiments.checkers.linearizability.revisions import has_revisions
+from cluster._experiments.checkers.numbers import counted
+from cluster._experiments.checkers.registry import CHECKS, CheckRequest, ManualCheckRequest, evaluate, validate_request
+from cluster._experiments.checkers.transactions.anomalies import MODELS
+from cluster._experiments.history import formats
+from cluster._experiments.history.record import Operation
+from cluster._experiments.history.run import Meta, Run
+from cluster._experiments.report.printable import printable
+from cluster._experiments.report.verdict import _outcome_word, _reason, _runtime_text, headline, to_data
+
+ALL_MODELS = (*KINDS, *MODELS)
+PARTS = ("history.msgpack", "journal.msgpack", "events.msgpack", "run.json", "verdict.json")
+"""Files that only together are a run."""
+WORDS = {"holds": "holds", "violated": "VIOLATED", "unknown": "unknown"}
+KNOW_APPEND = ("linearizable", "list-append", "availability", "latency", "lock-exclusive", "lease-not-early")
+"""Checks that are not misled by a value that appends have made."""
+MAX_LINES = 40
+"""Lines of one explanation that are printed."""
+
+
+def default_checks(history: Sequence[Operation], model: str) -> list[ManualCheckRequest]:
+    """The checks that fit a history's operations, or those of a model."""
+    if model in MODELS:
+        return [ManualCheckRequest("list-append", {"model": model})]
+    if model:
+        return [ManualCheckRequest("linearizable", {"model": model})]
+    kinds = {o.kind for o in history}
+    found = [ManualCheckRequest("list-append")] if "txn" in kinds else []
+    if "acquire" in kinds:
+        found += [ManualCheckRequest("linearizable", {"model": "lock"}), ManualCheckRequest("lock-exclusive")]
+    if "grant" in kinds:
+        found += [ManualCheckRequest("linearizable", {"model": "lease"}), ManualCheckRequest("lease-not-early")]
+    if kinds & {"write", "cas", "delete", "append"} or not found:
+        keys = sorted({o.key for o in history if o.kind in ("write", "cas", "delete", "append")})
+        names: dict[str, Any] = {"keys": keys} if "grant" in kinds else {}
+        found.append(
+            ManualCheckRequest("linearizable", {"model": "keyspace" if has_revisions(history) else "register", **names})
+        )
+    return found
+
+
+def parse_check(text: str) -> ManualCheckRequest:
+    """NAME or NAME:option=value,option=value. UsageError for a check or option that does not exist."""
+    name, _, rest = text.partition(":")
+    options: dict[str, Any] = {}
+    for part in filter(None, rest.split(",")):
+        option, equals, value = part.partition("=")
+        if not equals:
+            raise UsageError(f"{part!r} is not an option", place=f"--check {text}", remedy="NAME:option=value")
+        options[option.strip()] = {"true": True, "false": False}.get(value.strip(), value.strip())
+    request = ManualCheckRequest(name, options, place=f"--check {text}")
+    validate_request(request)
+    return request
+
+
+def run_of(history: Sequence[Operation], path: Path) -> Run:
+    """A run of which only the clients' history is known."""
+    ends = [o.end for o in history if o.outcome == "ok"]
+    seconds = max([0.0, *ends, *(o.start for o in history)])
+    meta = Meta(path.stem, path.name, "", 0, "", seconds, "", _command_line("check", path))
+    return Run(meta, "", tuple(history))
+
+
+def list_checks() -> str:
+    """Every check with its options."""
+    lines = []
+    for name, check in CHECKS.items():
+        lines.append(f"{name}\n    {check.doc} (looks at {', '.join(check.looks_at)})")
+        for option, spec in check.options.items():
+            if option == "cluster":  # nearly every check has it, so the last line explains it once
+                continue
+            choices = f", one of {', '.join(spec.choices)}" if spec.choices else ""
+            default = "" if spec.default in (None, "", ()) else f" [{_word(spec.default)}]"
+            lines.append(f"      {option}: {spec.type}: {spec.doc}{choices}{default}")
+    lines.append("\nIn a federation, a check of one cluster takes `cluster`: the name of a member, or hub.")
+    return "\n".join(lines)
+
+
+def _word(value: Any) -> str:
+    return ",".join(map(str, value)) if isinstance(value, tuple) else str(value)
+
+
+def describe(result: CheckResult) -> list[str]:
+    """The lines to print: outcome, summary, and the explanation of a violation."""
+    finding = result.finding
+    word = {"ok": "ok", "violated": "VIOLATED", "unknown": "unknown"}[finding.outcome]
+    expected = "" if result.expected == "ok" else f" (expected: {result.expected})"
+    lines = [f"{word:<9} {finding.check}: {finding.summary}{expected}"]
+    because = [sentence for sentence in finding.because if sentence != finding.summary]
+    if finding.outcome == "violated" and because:
+        lines += [f"            {sentence}" for sentence in because[:MAX_LINES]]
+        lines += [f"            ({len(because) - MAX_LINES} more)"] if len(because) > MAX_LINES else []
+    return [printable(line) for line in lines]
+
+
+def _of_folder(path: Path) -> tuple[Run, list[str]]:
+    """A run, and the parts that it lacks. Without one of them its outcome is unknown: it did not come to its end."""
+    from cluster._experiments.execution.run_directory import load, missing_parts
+
+    run, _ = load(path)
+    missing = missing_parts(path, run)
+    if missing and run.meta.complete:
+        run = replace(run, meta=replace(run.meta, complete=False, problem=missing[0]))
+    return run, missing
+
+
+def _checks_of(run: Run, path: Path) -> Sequence[CheckRequest]:
+    """The checks of its scenario."""
+    from cluster._experiments.execution.run_directory import SCENARIO, scenario_path
+    from cluster._experiments.scenario.files import parse
+
+    if not run.scenario:
+        raise UsageError(
+            "the scenario is missing, and with it the checks", place=str(path / SCENARIO), remedy="--check NAME"
+        )
+    named = scenario_path(path)
+    return parse(run.scenario, named or str(path / SCENARIO), Path(named).parent if named else path).checks
+
+
+def _read(path: Path, place: str, format: str, salvage: bool) -> formats.LoadedHistory:
+    try:
+        with path.open("rb") as opened:
+            file = opened if opened.seekable() else io.BytesIO(opened.read())
+            size = file.seek(0, io.SEEK_END)
+            with progress(lambda: f"reading {place}: {file.tell() / 1e6:.0f} of {size / 1e6:.0f} MB"):
+                return formats.read(file, place, format, salvage)
+    except FileNotFoundError:
+        raise UsageError(
+            "no such file or folder", place=str(path), remedy="name a history, or the folder of a run"
+        ) from None
+    except OSError as error:
+        raise UsageError(f"cannot be read: {error.strerror}", place=str(path), remedy="name a history") from None
+
+
+def _convert(history: Sequence[Operation], to: str, output: str) -> int:
+    if not output:
+        raise UsageError("the file to write is missing", place="--to", remedy="-o FILE")
+    data = formats.dump(history, to)
+    try:
+        Path(output).write_bytes(data)
+    except OSError as error:
+        raise UsageError(
+            f"cannot be written: {error.strerror}", place=f"-o {output}", remedy="name a file that can be written"
+        ) from None
+    print(f"{output}: {counted(len(history), 'operation')}, {len(data)} bytes")
+    return 0
+
+
+@click.command("check")
+@click.argument("file", required=False)
+@click.option("--model", type=click.Choice(ALL_MODELS), default=None, help="Model that the history must fit.")
+@click.option(
+    "--format",
+    "format",
+    type=click.Choice(formats.FORMATS),
+    default=None,
+    help="Format of FILE, if it is not recognised.",
+)
+@click.option(
+    "--check", "names", multiple=True, metavar="NAME[:option=value,...]", help="Run this check; may be repeated."
+)
+@click.option("--salvage", is_flag=True, help="Use what is there of a file that was cut off.")
+@click.option(
+    "--to",
+    type=click.Choice(formats.WRITABLE),
+    default=None,
+    help="Write the history in this format, and run no check.",
+)
+@click.option("-o", "--output", "output", default="", help="File to write with --to; else `json` for data.")
+@click.option("--list", "listed", is_flag=True, help="List every check with its options.")
+def check_command(file: str | None, names: tuple[str, ...], listed: bool, **chosen: Any) -> int:
+    """Check a history (JSON lines, msgpack, Jepsen's EDN, JSON or log lines), or the recorded run in a folder.
+
+    Exit status: 0 it holds, 1 it is violated, 2 unknown, or FILE cannot be read."""
+    if listed:
+        print(list_checks())
+        return 0
+    if file is None:
+        raise UsageError(
+            "FILE is missing", place="check", remedy="a history or the folder of a run; --list lists the checks"
+        )
+    collecting = gc.isenabled()
+    gc.disable()  # a history has millions of objects and no cycles: looking for some would double the time
+    try:
+        return _check(file, [parse_check(name) for name in names], chosen)
+    except MemoryError:
+        pass  # the history is freed only when the exception is
+    finally:
+        if collecting:
+            gc.enable()
+    remedy = "a million operations take about 1 GB: allow more (`ulimit -v`), or split the history by its keys"
+    raise UsageError("out of memory", place=file, remedy=remedy)
+
+
+def _check(file: str, requests: Sequence[CheckRequest], chosen: dict[str, Any]) -> int:
+    path = Path(file)
+    if path.is_dir():
+        if chosen["model"] or chosen["format"]:
+            remedy = "--check NAME, such as --check linearizable:model=keyspace, or a FILE"
+            raise UsageError("--model and --format are for a single file", place=file, remedy=remedy)
+        run, missing = _of_folder(path)
+        if chosen["to"]:
+            if missing and not chosen["salvage"]:
+                raise UsageError(missing[0], place=file, remedy="--salvage writes the operations that are there")
+            return _convert(run.operations, chosen["to"], chosen["output"])
+        from cluster._experiments.report.explanation import (
+            explanation_lines,  # a slow import that a single history does without
+        )
+
+        verdict = _evaluate(run, requests or _checks_of(run, path))
+        return _print_verdict(verdict, chosen["output"], "; ".join(missing), explanation_lines(run, verdict))
+    if path.name in PARTS and (path.parent / "run.json").exists():
+        whole = _command_line("check", path.parent)
+        remedy = f"{whole}, or with --to FORMAT for its operations in another format"
+        raise UsageError("this is one part of a run's folder", place=file, remedy=remedy)
+    loaded = _read(path, file, chosen["format"] or "", chosen["salvage"])
+    if chosen["to"]:
+        return _convert(loaded.history, chosen["to"], chosen["output"])
+    checks = requests or default_checks(loaded.history, chosen["model"] or "")
+    return _print_verdict(_evaluate(run_of(loaded.history, path), checks), chosen["output"], loaded.truncation)
+
+
+def _evaluate(run: Run, checks: Sequence[CheckRequest]) -> Verdict:
+    names = [request.check for request in checks]
+    unfit = [name for name in names if name not in KNOW_APPEND]
+    if unfit and any(o.kind == "append" for o in run.operations):
+        remedy = f"one of {', '.join(KNOW_APPEND)}"
+        raise UsageError("it cannot judge appends to a text", place=f"--check {unfit[0]}", remedy=remedy)
+    with progress(lambda: f"checking {len(run.operations):,} operations: {', '.join(names)}"):
+        return evaluate(run, checks, time.monotonic)
+
+
+def _print_verdict(verdict: Verdict, output: str, torn: str, explanation: Sequence[str] = ()) -> int:
+    if output not in ("", "json"):
+        raise UsageError(f"unknown output format {output!r}", place="-o", remedy="json, or --to FORMAT -o FILE")
+    if output == "json":
+        more = {"cutOff": torn, "explanation": list(explanation)}
+        print(out.to_json(to_data(verdict) | {name: value for name, value in more.items() if value}))
+        return verdict.status
+    if torn:
+        print(f"cut off: {torn}; the part before it:")
+    for result in verdict.results:
+        print("\n".join(describe(result)))
+    if verdict.runtime == "process":
+        print(f"runtime {_runtime_text(verdict)}")
+    for sentence in verdict.caveats:
+        print(printable(f"not real: {sentence}"))
+    for line in explanation:
+        print(line)
+    word = _outcome_word(verdict)
+    print(printable(f"{WORDS.get(word, word)}: {headline(verdict) if word == 'holds' else _reason(verdict)}"))
+    return verdict.status

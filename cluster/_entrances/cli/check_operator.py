@@ -1,0 +1,82 @@
+"""`check-operator`: is an operator safe on a stale cache?"""
+
+from __future__ import annotations
+
+import shlex
+import shutil
+import tempfile
+from pathlib import Path
+
+import click
+
+from cluster._base.errors import UsageError
+from cluster._base.state_folder import RUNS
+from cluster._base.units import parse_duration
+from cluster._entrances.admin.objects.access import read_objects
+from cluster._entrances.admin.run_folders import new_folder
+from cluster._entrances.admin.session import STATE
+from cluster._entrances.cli import output as out
+from cluster._entrances.cli.check import WORDS, describe
+from cluster._entrances.testing.stale_cache.check import check_operator, validate_faults
+from cluster._entrances.testing.stale_cache.faults import NAMES
+from cluster._entrances.testing.stale_cache.steps import read_steps
+from cluster._entrances.testing.stale_cache.trial import Options
+from cluster._experiments.checkers.checker import CheckResult
+from cluster._experiments.report.printable import printable
+from cluster._experiments.report.verdict import to_data
+from cluster.testing.cluster import Cluster
+
+
+@click.command("check-operator")
+@click.argument("argv", nargs=-1, required=True, metavar="-- COMMAND...")
+@click.option("--steps", required=True, metavar="FILE", help="Objects that are applied or deleted, one by one.")
+@click.option("--setup", multiple=True, metavar="FILE", help="Manifests that it needs, such as its definitions.")
+@click.option("--fault", "faults", multiple=True, help=f"Try only this fault: {', '.join(NAMES)}.")
+@click.option("--lag", default="2s", show_default=True, help="How long a cache stays behind.")
+@click.option("--quiet", default="1s", show_default=True, help="Time without a write that ends a step.")
+@click.option("--within", default="60s", show_default=True, help="Time to finish a step.")
+@click.option("--ignore", multiple=True, metavar="PATH", help="Fields not to compare: 'status.attempts*'.")
+@click.option("--up", default="", metavar="OPTIONS", help="Options of `up` for its cluster.")
+@out.as_json
+def check_operator_command(
+    argv: tuple[str, ...],
+    steps: str,
+    setup: tuple[str, ...],
+    faults: tuple[str, ...],
+    ignore: tuple[str, ...],
+    up: str,
+    output: str,
+    **times: str,
+) -> int:
+    """Run the operator COMMAND on a cluster of its own, with stale caches and crashes, and compare what it does.
+
+    Exit status: 0 it holds, 1 it is violated, 2 unknown."""
+    lag, quiet, within = (parse_duration(times[name], place=f"--{name}") for name in ("lag", "quiet", "within"))
+    if not lag or not 0 < quiet < within:
+        raise UsageError("these times do not fit", remedy="--lag and --quiet above 0, --within above --quiet")
+    if not shutil.which(argv[0]):
+        raise UsageError(f"there is no program {argv[0]!r}", place="COMMAND", remedy="such as `-- kopf run mine.py`")
+    try:
+        up_options = ["--profile", "kubernetes", *shlex.split(up)]  # a busy machine must not get pods evicted
+    except ValueError as error:
+        raise UsageError(str(error), place="--up", remedy="options as in a shell") from None
+    validate_faults(faults)
+    read_steps(Path(steps))
+    needed = read_objects(*setup) if setup else []
+
+    def show(result: CheckResult) -> None:
+        if not output:
+            log = result.finding.because if result.finding.outcome == "unknown" else ()
+            print("\n".join([*describe(result), *(printable(f"            {line}") for line in log)]), flush=True)
+
+    with tempfile.TemporaryDirectory(prefix="capstan-") as directory, Cluster(Path(directory), up_options) as cluster:
+        for obj in needed:
+            cluster.apply(obj)
+        cluster.keep()
+        logs = new_folder(Path(STATE) / RUNS, "operator")
+        verdict = check_operator(cluster, argv, steps, logs, faults, Options(lag, quiet, within, ignore), show)
+    if output:
+        print(out.to_json({**to_data(verdict), "run": {"folder": str(logs)}}))
+    else:
+        print(printable(f"{WORDS[verdict.outcome]}: {verdict.reason}\nits logs and writes are in {logs}"))
+    return verdict.status

@@ -1,0 +1,38 @@
+"""`logs --component store-0`: the log or the journal of one of the cluster's own processes, whether it runs or not."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+import time
+from collections import deque
+from collections.abc import Mapping
+from typing import Any
+
+from cluster._entrances.admin.component_logs import ComponentLog
+from cluster._entrances.admin.session import folder
+from cluster._world.proc.layout import Layout
+
+POLL = 0.2
+"""Seconds between two looks for new lines."""
+
+
+async def print_component_log(cluster: str, flags: Mapping[str, Any]) -> int:
+    """`flags` are those of `logs`: component, journal, follow, tail (-1: all lines), since (seconds back, or None)."""
+    layout = Layout.of(folder(cluster))
+    log = ComponentLog(layout, flags["component"], journal=flags["journal"])
+    begin = 0.0 if flags["since"] is None else time.time() - flags["since"]
+    tail = None if flags["tail"] < 0 else flags["tail"]
+    shown = deque((text for at, text in log.new_lines() if at >= begin), maxlen=tail)
+    for text in shown:
+        print(text)
+    if not shown:
+        print(f"no lines in {', '.join(map(str, log.paths()))}", file=sys.stderr)
+    follow = flags["follow"]
+    while follow:
+        sys.stdout.flush()
+        follow = layout.control.exists()  # until the cluster is down, and what was written by then
+        await asyncio.sleep(POLL)
+        for _, text in log.new_lines():
+            print(text)
+    return 0

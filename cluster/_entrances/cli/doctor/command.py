@@ -1,0 +1,61 @@
+"""`doctor`: looks at a cluster's folder and processes, whether it is up or down."""
+
+from __future__ import annotations
+
+import sys
+
+import click
+
+from cluster._base.errors import UsageError
+from cluster._entrances.admin.doctor.examine import _exists, examine
+from cluster._entrances.admin.doctor.finding import Finding, _summed_up
+from cluster._entrances.admin.session import folder
+from cluster._entrances.cli import output as out
+from cluster._entrances.cli.session import command
+from cluster._world.proc.launch import is_running
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.os_errors import explain
+
+
+@click.command("doctor")
+@click.option("--fix", is_flag=True, help="Mend what can be mended without touching stored objects.")
+@out.as_json
+@command
+async def doctor_command(fix: bool, output: str, cluster: str) -> int:
+    """Say what is wrong with the cluster, up or down, what is lost, and the command that mends it.
+
+    Exit status 1 if there is an error; warnings alone give 0."""
+    layout = Layout.of(folder(cluster))
+    found, tried = await examine(layout), list[Finding]()
+    # A repair may bring more to light; each kind is tried once.
+    while fix and (todo := [f for f in found if f.fix and f.remedy not in [done.remedy for done in tried]]):
+        for finding in todo:
+            _repair(finding)
+        found, tried = await examine(layout), tried + todo
+    fixed = [f.problem for f in tried if (f.area, f.remedy) not in [(left.area, left.remedy) for left in found]]
+    state = "up" if is_running(layout) else "down" if _exists(layout) else "absent"
+    if output == "json":
+        rows = [{name: getattr(f, name) for name in ("level", "area", "problem", "lost", "remedy")} for f in found]
+        print(out.to_json({"cluster": cluster, "state": state, "findings": rows, "fixed": fixed}))
+    else:
+        for problem in fixed:
+            print(f"fixed: {problem}")
+        found = _summed_up(found)
+        for f in found:
+            print(
+                f"{f.level} ({f.area}): {f.problem}",
+                *([f"lost: {f.lost}"] if f.lost else []),
+                f"mend: {f.remedy}",
+                sep="\n  ",
+            )
+        head = f"there is no cluster {cluster!r} here" if state == "absent" else f"cluster {cluster!r} is {state}"
+        print(f"{head}; {len(found) or 'no'} {'problem' if len(found) == 1 else 'problems'} found")
+    return int(any(f.level == "error" for f in found))
+
+
+def _repair(finding: Finding) -> None:
+    assert finding.fix is not None
+    try:
+        finding.fix()
+    except (OSError, UsageError) as error:
+        print(f"warning: not fixed: {explain(error) or error}", file=sys.stderr)

@@ -1,0 +1,236 @@
+"""The commands `federation up`, `status`, `join`, `leave` and `down`, which manage several clusters under one hub."""
+
+from __future__ import annotations
+
+import shlex
+import sys
+import time
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from cluster._base.errors import UsageError
+from cluster._base.program import program
+from cluster._entrances.admin.certificates import KUBECONFIG
+from cluster._entrances.admin.federation import processes, request
+from cluster._entrances.admin.session import folder
+from cluster._entrances.cli import output as out
+from cluster._entrances.cli.lifecycle import _stop, _ui_option
+from cluster._entrances.cli.session import command
+from cluster._experiments.checkers.numbers import counted
+from cluster._world.proc.text_log import LEVELS
+
+if TYPE_CHECKING:
+    from cluster._entrances.admin.federation.handle import AsyncFederation
+    from cluster._entrances.admin.federation.status import MemberStatus
+
+
+@click.group("federation")
+def federation_command() -> None:
+    """Run several clusters under one hub, which places objects in them.
+
+    Other commands act on the hub, and with `--name east` on that member. Here --name names the hub."""
+
+
+@federation_command.command("up")
+@click.option("--members", metavar="NAMES", help="Names of the members, comma-separated, such as east,west.")
+@click.option("--pull", metavar="NAMES", help="Members whose agent fetches their work. The hub pushes to the others.")
+@click.option("--failover/--no-failover", default=None, help="Move work away from a lost member.  [default: off]")
+@click.option("--masters", type=int, help="Masters of each member.  [default: 1]")
+@click.option("--workers", type=int, help="Workers of each member.  [default: 2]")
+@click.option("--hub-masters", type=int, help="Masters of the hub.  [default: 1]")
+@click.option("--label", multiple=True, metavar="MEMBER:KEY=VALUE", help="A label of a member's Cluster.")
+@click.option("--provider", multiple=True, metavar="MEMBER:NAME", help="The provider of a member.")
+@click.option("--region", multiple=True, metavar="MEMBER:NAME", help="The region of a member.")
+@click.option("--zone", multiple=True, metavar="MEMBER:NAME", help="A zone of a member.")
+@click.option("--profile", help="Timing profile: fast or kubernetes.  [default: fast]")
+@click.option("--runtime", help="container, process or simulated.  [default: container, where possible]")
+@click.option("--strict-images/--no-strict-images", default=None, help="Fail to pull what `image ls` does not show.")
+@click.option("--pull-images/--no-pull-images", default=None, help="Let kubelets download images, as `up --pull` does.")
+@click.option("--dns/--no-dns", default=None, help="Install kube-dns in the members.  [default: on for real pods]")
+@click.option("--dns-upstream", help="For names outside of the clusters: IP[:PORT] or /etc/resolv.conf.")
+@click.option("--subnet", type=int, help="The hub's addresses are 127.SUBNET.x.y.  [default: a free subnet]")
+@click.option("--bus-curve/--no-bus-curve", default=None, help="Encrypt the message bus.  [default: on]")
+@click.option(
+    "--log-level", type=click.Choice(LEVELS), help="Least level of the processes' log lines.  [default: info]"
+)
+@_ui_option
+@out.as_json
+@command
+async def _up(cluster: str, members: str | None, output: str, ui: bool, **flags: Any) -> int:
+    """Start a hub and its members, and wait until all are Ready.
+
+    A federation that was stopped goes on with its data, and with the members and options that it had."""
+    words: dict[str, dict[str, list[str]]] = {name: {} for name in request.read_names(members or "", "--members")}
+    for option in _PLACES:
+        for word in flags.pop(option):
+            name, colon, value = word.partition(":")
+            if not colon or name not in words:
+                remedy = "MEMBER:VALUE, with a name from --members"
+                raise UsageError(f"{word!r} names no member", place=f"--{option}", remedy=remedy)
+            words[name].setdefault(option, []).append(value)
+    wanted = None if members is None else {name: _places(given) for name, given in words.items()}
+    return await start(cluster, wanted, _given(flags), output, ui)
+
+
+_PLACES = ("label", "provider", "region", "zone")
+
+
+def _given(flags: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in flags.items() if value is not None}
+
+
+def _places(words: Mapping[str, Sequence[str]]) -> dict[str, Any]:
+    """Returns a member's options from the values of --label, --provider, --region and --zone."""
+    found: dict[str, Any] = {}
+    for word in words.get("label", ()):
+        key, equals, value = word.partition("=")
+        if not equals:
+            raise UsageError(f"{word!r} is not a label", place="--label", remedy="KEY=VALUE")
+        found.setdefault("labels", {})[key] = value
+    for option in ("provider", "region"):
+        for value in words.get(option, ()):
+            if found.setdefault(option, value) != value:
+                raise UsageError(f"a member has one {option}", place=f"--{option}", remedy="give it once")
+    return {**found, "zones": list(words["zone"])} if words.get("zone") else found
+
+
+async def start(cluster: str, members: request.Members | None, given: Mapping[str, Any], output: str, ui: bool) -> int:
+    began, where = time.monotonic(), folder(cluster)
+    plan = processes.plan(where, request.read(members, given))
+    await processes.up(where, plan)
+    seconds, kubeconfig = time.monotonic() - began, str(where / KUBECONFIG)
+    modes = {name: "pull" if member.pull else "push" for name, member in plan.federation.members.items()}
+    if output == "json":
+        shown = {n: {"mode": modes[n], "workers": s.workers, "subnet": s.subnet} for n, s in plan.members.items()}
+        report = {"federation": cluster, "members": shown, "failover": plan.federation.failover}
+        print(out.to_json({**report, "kubeconfig": kubeconfig, "ready_seconds": round(seconds, 3)}))
+    else:
+        parts = [f"{name} ({modes[name]}, {counted(spec.workers, 'worker')})" for name, spec in plan.members.items()]
+        print(f"federation {cluster!r} is up in {seconds:.2f} s: {', '.join(['the hub', *parts])}")
+        print(f"failover is {'on' if plan.federation.failover else 'off (--failover turns it on)'}")
+        print(f"kubectl: export KUBECONFIG={shlex.quote(kubeconfig)}    # contexts: {', '.join(['hub', *modes])}")
+        _print_next(cluster, next(iter(modes), ""))
+    if ui:
+        from cluster._entrances.cli.ui import serve_page
+
+        return await serve_page(cluster)
+    return 0
+
+
+def _print_next(cluster: str, member: str) -> None:
+    hub = "" if cluster == "dev" else f" --name {cluster}"
+    steps = [f"federation status{hub}"]
+    if member:
+        steps += [f"get nodes --name {member}", f'partition "cluster:hub | cluster:{member}"{hub}']
+    print("next:", *(f"  {program()} {step}" for step in (*steps, f"federation down --wipe{hub}")), sep="\n")
+
+
+async def _connect(cluster: str) -> AsyncFederation:
+    from cluster._entrances.admin.federation.handle import AsyncFederation  # a slow import that `up` does without
+
+    return await AsyncFederation.connect(cluster)
+
+
+@federation_command.command("status")
+@out.as_json
+@command
+async def _status(cluster: str, output: str) -> None:
+    """Show what the hub believes of each member, and what is true.
+
+    MODE, READY and TAINTS come from the member's Cluster in the hub. HOSTS counts its processes that run, LINK names
+    the faults between it and the hub, and NODES counts the nodes that are Ready in the member itself."""
+    async with await _connect(cluster) as federation:
+        members, settings = await federation.status(), federation.hub.spec.federation
+    failover = settings is not None and settings.failover
+    if output == "json":
+        print(out.to_json({"failover": failover, "members": {name: asdict(each) for name, each in members.items()}}))
+        return
+    header = ["MEMBER", "MODE", "READY", "TAINTS", "HOSTS", "LINK", "NODES"]
+    print(out.render_table(header, [_row(name, each) for name, each in members.items()]))
+    print(f"\nfailover is {'on' if failover else 'off'}")
+    if any(each.registration == "unknown" for each in members.values()):
+        print("the hub does not answer; see `status`")
+
+
+def _row(name: str, each: MemberStatus) -> list[str]:
+    believed = [each.mode, each.ready or "-", ",".join(each.taints) or "-"]
+    if each.registration != "joined":
+        others = {"unknown": ["?", "?", "?"], "left": ["(left)", "-", "-"], "leaving": ["(leaving)", *believed[1:]]}
+        believed = others[each.registration]
+    nodes = "no answer" if each.nodes is None else f"{each.nodes_ready}/{each.nodes}"
+    true = [f"{each.hosts_running}/{each.hosts}", each.link, nodes] if each.hosts else ["none", "-", "-"]
+    return [name, *believed, *true]
+
+
+@federation_command.command("join")
+@click.argument("member")
+@click.option("--pull/--push", default=None, help="Whether an agent in the member fetches its work.  [default: push]")
+@click.option("--masters", type=int, help="Masters of a new member.  [default: 1]")
+@click.option("--workers", type=int, help="Workers of a new member.  [default: 2]")
+@click.option("--label", multiple=True, metavar="KEY=VALUE", help="A label of its Cluster.")
+@click.option("--provider", multiple=True, metavar="NAME", help="Its provider.")
+@click.option("--region", multiple=True, metavar="NAME", help="Its region.")
+@click.option("--zone", multiple=True, metavar="NAME", help="One of its zones.")
+@command
+async def _join(cluster: str, member: str, pull: bool | None, **flags: Any) -> None:
+    """Add a member, and wait until it is Ready.
+
+    MEMBER is started as a new cluster, unless one of that name exists. A member that has left is registered again, and
+    an ordinary cluster that is down is taken in with its data."""
+    places = _places({option: flags.pop(option) for option in _PLACES})
+    mode = None if pull is None else "pull" if pull else "push"
+    async with await _connect(cluster) as federation:
+        taken_in = member not in federation.members and (folder(cluster).parent / member).exists()
+        await federation.join(member, **places, **_given({**flags, "mode": mode}))
+    print(f"{member} joined, and is Ready; the kubeconfig has its context")
+    if taken_in:
+        print(f"`federation down --wipe` now deletes its data too, unless `federation leave {member} --stop` is first")
+
+
+@federation_command.command("leave")
+@click.argument("member")
+@click.option("--force", is_flag=True, help="Do not wait for a member that is out of reach. It keeps its objects.")
+@click.option("--stop", is_flag=True, help="Then stop it. It is an ordinary cluster that `up --name MEMBER` starts.")
+@click.option("--wipe", is_flag=True, help="Then stop it, and delete its files.")
+@click.option("--timeout", "within", default="60s", show_default=True, help="How long to wait for the hub.")
+@command
+async def _leave(cluster: str, member: str, **flags: Any) -> None:
+    """Delete a member's Cluster. The hub removes what it has placed there, and the cluster goes on running."""
+    async with await _connect(cluster) as federation:
+        ran = member in federation.members
+        if not flags["force"]:
+            await _announce_wait(federation, member, flags["within"])
+        await federation.leave(member, **flags)
+    after = f"it goes on running, and `federation join {member}` registers it again"
+    if flags["wipe"] or flags["stop"]:
+        after = "its files are removed" if flags["wipe"] else f"it is down, and `up --name {member}` starts it alone"
+    print(f"{member} left; {after}" if ran else f"{member} left")
+
+
+async def _announce_wait(federation: AsyncFederation, member: str, within: str) -> None:
+    """Says what `leave` is about to wait for, if the member is not Ready."""
+    from cluster._entrances.admin import waiting
+    from cluster._entrances.admin.federation import registration
+    from cluster._kubernetes.api.federation import names
+
+    limit = waiting.seconds(within, "within")
+    found = (await registration.clusters(await federation.hub._live.client())).get(member)
+    if found is not None and names.readiness(found) != "True":
+        print(
+            f"{member} is not Ready. Waiting up to {limit:g} s until the hub can remove its objects there; "
+            "with --force it leaves at once, and keeps them.",
+            file=sys.stderr,
+            flush=True,
+        )
+
+
+@federation_command.command("down")
+@click.option("--wipe", is_flag=True, help="Delete the files of the hub and of all members too.")
+@command
+async def _down(cluster: str, wipe: bool) -> None:
+    """Stop every process of the hub and its members. `federation up` starts them again with their data."""
+    processes.require_hub(folder(cluster))
+    _stop(cluster, wipe)

@@ -1,0 +1,123 @@
+"""The command `hunt`, which searches the seeds of a scenario's nemesis for runs that break a promise."""
+
+from __future__ import annotations
+
+import difflib
+import math
+import re
+from pathlib import Path
+from typing import Any
+
+import click
+
+from cluster._base.documents.reader import read_text
+from cluster._base.errors import UsageError
+from cluster._base.state_folder import RUNS
+from cluster._base.units import parse_duration
+from cluster._entrances.admin.run_folders import new_folder
+from cluster._entrances.admin.session import STATE
+from cluster._entrances.cli import output as out
+from cluster._entrances.cli.run import _load
+from cluster._experiments.campaign import hunt_command as _hunt_command
+from cluster._experiments.campaign import seeds
+from cluster._experiments.campaign.command import CampaignOptions, processes
+from cluster._experiments.hunt.drawing import catalogue_of, possible_faults
+from cluster._experiments.scenario.model import Scenario
+from cluster._world.sim.schedule import parse_schedule
+
+_SHIPPED = ("store", "cluster", "federation")
+_DEFAULT_SECONDS = 60.0
+
+
+@click.command("hunt")
+@click.argument("file", metavar="[SCENARIO|store|cluster|federation]", default="")
+@click.option("-f", "--filename", "manifests", multiple=True, help="Your manifests, as a file or folder; repeatable.")
+@click.option("--url", default="", help="Let clients ask this Service, and not those that seem to speak HTTP.")
+@click.option("--stand-in", "stand_ins", multiple=True, help="Accept the simulator's guess for this image; repeatable.")
+@click.option("--lab", "labs", multiple=True, help="Run the solution in this folder of a lab; repeatable.")
+@click.option("--for", "seconds", default="", help="How long to search.  [default: 1m, or no limit with --seeds]")
+@click.option("--seeds", "count", default="", help="Try at most this many seeds, or those from A to B-1: A:B.")
+@click.option("--seed", type=click.IntRange(0, 10**14), default=None, help="Begin with this seed.")
+@click.option("--jobs", default="auto", show_default=True, help="Processes that share the seeds.")
+@click.option("--on", default="", help="Use this Dask cluster: dask://HOST:PORT.")
+@click.option("--schedule", default="", help="Order messages by random priorities, as in pct:3.")
+@click.option(
+    "--shrink-for", "shrink", default="1m", show_default=True, help="Time to shrink each finding; 0 skips that."
+)
+@click.option("--out", "directory", default="", help="New folder for the findings.  [default: one in .capstan/runs]")
+@click.option("--list", "listing", is_flag=True, help="Print the themes and faults that fit, and search nothing.")
+@out.as_json
+def hunt_command(file: str, output: str, **flags: Any) -> int:
+    """Search for runs that break a promise, with faults and settings that each seed draws anew.
+
+    SCENARIO is a file with the field `nemesis`. The words store, cluster and federation name the shipped hunts in
+    Capstan itself. With -f alone, it hunts in a cluster that runs your manifests. Each kind of finding is printed with
+    the command that replays it, and shrunk to an ordinary scenario (docs/campaigns.md).
+
+    Exit status: 0 nothing was found, 1 something was, 2 unknown, 130 Ctrl-C."""
+    if not file and not flags["manifests"]:
+        raise UsageError(
+            "nothing to hunt in", place="hunt", remedy=f"a scenario, -f MANIFESTS, or {', '.join(_SHIPPED)}"
+        )
+    if not file or (file in _SHIPPED and not Path(file).is_file()):
+        file = f"hunt/{file or 'cluster'}"
+    elif not flags["manifests"] and (Path(file).is_dir() or _is_manifest(Path(file))):
+        raise UsageError("manifests, and no scenario", place=file, remedy=f"give them with -f {file}")
+    elif not Path(file).exists() and (near := difflib.get_close_matches(file, _SHIPPED, n=1, cutoff=0.8)):
+        raise UsageError("there is no such scenario", place=file, remedy=f"did you mean {near[0]!r}?")
+    if flags["on"] and not flags["on"].startswith("dask:"):
+        raise UsageError("a hunt runs in the simulator, and not on a cluster", place="--on", remedy="dask://HOST:PORT")
+    scenario, more = _load(file, flags)
+    if scenario._nemesis is None:
+        remedy = "add `nemesis: all` to it, or repeat its fixed timeline with `run --seeds N`"
+        raise UsageError("it has no `nemesis` that could draw faults", place=file, remedy=remedy)
+    if flags["listing"]:
+        return _list(scenario, output)
+    seconds = parse_duration(flags["seconds"], place="--for") if flags["seconds"] else _DEFAULT_SECONDS
+    if seconds <= 0:
+        raise UsageError("no time to search", place="--for", remedy="such as 10m")
+    if flags["seed"] is not None and ":" in flags["count"]:
+        raise UsageError("--seeds A:B names the first seed too", place="--seed", remedy="leave out one of the two")
+    shrink = parse_duration(flags["shrink"], place="--shrink-for")
+    if flags["directory"] and not shrink:
+        raise UsageError("nothing is written without shrinking", place="--out", remedy="leave out --shrink-for 0")
+    parse_schedule(flags["schedule"], 0)
+    order = CampaignOptions(
+        file,
+        seeds.parse(flags["count"] or str(seeds.MOST), scenario.seed if flags["seed"] is None else flags["seed"]),
+        processes(flags["jobs"]),
+        flags["schedule"],
+        flags["on"],
+        out=flags["directory"],
+        shrink=shrink > 0,
+        as_json=output == "json",
+        more=more,
+    )
+    limit = math.inf if flags["count"] and not flags["seconds"] else seconds
+    runs = Path(STATE) / RUNS
+    options = _hunt_command.HuntOptions(order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)))
+    return _hunt_command.run(scenario, options)
+
+
+def _is_manifest(file: Path) -> bool:
+    text = read_text(file) if file.is_file() else ""
+    return bool(re.search(r"^apiVersion:", text, re.MULTILINE)) and "chaos" not in text
+
+
+def _folder_name(scenario: Scenario) -> str:
+    return f"{scenario.name.replace('/', '-')}-hunt"
+
+
+def _list(scenario: Scenario, output: str) -> int:
+    catalogue = catalogue_of(scenario)
+    themes = possible_faults(scenario)
+    docs = {name: each.doc for name, each in catalogue.faults.items()} | dict(catalogue.opening_faults)
+    faults = {name: doc for name, doc in docs.items() if any(name in names for names in themes.values())}
+    if output == "json":
+        described = {name: {"doc": catalogue.themes[name].doc, "faults": names} for name, names in themes.items()}
+        print(out.to_json({"themes": described, "faults": faults}))
+        return 0
+    for name, names in themes.items():
+        print(f"{name}: {catalogue.themes[name].doc}\n    {', '.join(names)}")
+    print("\n" + out.render_table(["FAULT", "WHAT HAPPENS"], [list(row) for row in faults.items()]))
+    return 0

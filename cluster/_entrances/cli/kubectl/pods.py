@@ -1,0 +1,194 @@
+"""logs and exec, by requests to the pod's kubelet."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from collections.abc import Sequence
+from typing import Any
+
+import click
+
+from cluster._base.errors import StatusError, UsageError
+from cluster._base.units import parse_duration
+from cluster._entrances.admin.objects.kinds import api_kind, resolve
+from cluster._entrances.admin.objects.pods import container_of, kubelet_of
+from cluster._entrances.admin.session import Session, suggest
+from cluster._entrances.cli.component_logs import print_component_log
+from cluster._entrances.cli.kubectl.objects import namespace_options
+from cluster._entrances.cli.session import command
+from cluster._kubernetes.api.meta import name_of
+from cluster._kubernetes.client.client import Client
+
+Object = dict[str, Any]
+
+
+async def find_pods(client: Client, word: str, namespace: str) -> list[Object]:
+    """The pod of that name, or the pods of deployment/NAME, replicaset/NAME, daemonset/NAME or service/NAME, running
+    ones first."""
+    if "/" not in word:
+        return [await client.get("Pod", word, namespace)]
+    target = (await resolve(client, (word,)))[0]
+    if target.kind.key == "Pod":
+        return [await client.get("Pod", target.name, namespace)]
+    owner = await client.get(api_kind(target.kind), target.name, namespace)
+    selector = owner.get("spec", {}).get("selector") or {}
+    labels = selector if target.kind.key == "Service" else selector.get("matchLabels", {})
+    text = ",".join(f"{k}={v}" for k, v in sorted(labels.items()))
+    pods: list[Object] = (await client.list("Pod", namespace, labels=text))["items"] if text else []
+    if not pods:
+        raise UsageError("it has no pod", place=word, remedy="see `get pods`", status=1)
+    return sorted(pods, key=lambda p: p.get("status", {}).get("phase") != "Running")
+
+
+async def find_pod(client: Client, word: str, namespace: str, *, silent: bool = False) -> Object:
+    """The first of `find_pods`; prints which one if there are several."""
+    pods = await find_pods(client, word, namespace)
+    if len(pods) > 1 and not silent:
+        print(f"Found {len(pods)} pods, using pod/{name_of(pods[0])}", file=sys.stderr)
+    return pods[0]
+
+
+async def _kubelet(session: Session, pod: Object) -> str:
+    """The pod's kubelet. UsageError if it does not run."""
+    kubelet = kubelet_of(pod)
+    await session.require_running(kubelet)
+    return kubelet
+
+
+@click.command("logs")
+@click.argument("pod", required=False, metavar="POD")
+@click.option("-c", "--container", default="", help="Name of the container.  [default: the first]")
+@click.option("-f", "--follow", is_flag=True, help="Go on printing until the container ends.")
+@click.option("-p", "--previous", is_flag=True, help="Print the log from before the last restart.")
+@click.option("--tail", type=click.IntRange(min=-1), default=-1, help="Number of last lines to print; -1 for all.")
+@click.option("-l", "--selector", "labels", default="", help="Print the logs of all pods with these labels.")
+@click.option("--prefix", is_flag=True, help="Begin each line with the name of its pod.")
+@click.option("--since", default="", metavar="DURATION", help="Only what was written in the last 5s, 2m or 3h.")
+@click.option("--component", default="", help="A process of the cluster instead of a pod: store-0, kubelet-1, ...")
+@click.option("--journal", is_flag=True, help="With --component: its journal, every message included.")
+@namespace_options
+@command
+async def logs_command(pod: str | None, namespace: str, cluster: str, **flags: Any) -> int:
+    """Print the log of a container, or of a process of the cluster.
+
+    \b
+    logs web-0 -f
+    logs deployment/web --tail=10
+    logs -l app=web --prefix
+    logs --component store-0 --since 1m"""
+    if bool(pod) + bool(flags["labels"]) + bool(flags["component"]) != 1 or flags["journal"] > bool(flags["component"]):
+        remedy = "logs POD, logs deployment/NAME, logs -l SELECTOR or logs --component NAME [--journal]"
+        raise UsageError("name a pod, labels or a component", place="logs", remedy=remedy)
+    flags["since"] = parse_duration(flags["since"], place="--since") if flags["since"] else None
+    if flags["component"]:
+        return await print_component_log(cluster, flags)
+    async with Session(cluster) as session:
+        client = await session.client()
+        if pod:
+            found = [await find_pod(client, pod, namespace)]
+        else:
+            found = (await client.list("Pod", namespace, labels=flags["labels"]))["items"]
+            if not found:
+                print(f"No resources found in {namespace} namespace.", file=sys.stderr)
+        if flags["follow"]:
+            await asyncio.gather(*(_log(session, p, flags) for p in found))
+        else:
+            for one in found:
+                await _log(session, one, flags)
+    return 0
+
+
+async def _log(session: Session, pod: Object, flags: dict[str, Any]) -> None:
+    body = {
+        "namespace": pod["metadata"]["namespace"],
+        "pod": name_of(pod),
+        "container": container_of(pod, flags["container"]),
+        "tail": flags["tail"] if flags["tail"] >= 0 else None,
+        "previous": flags["previous"],
+        "follow": flags["follow"],
+        "within": flags["since"],
+    }
+    prefix = f"[pod/{body['pod']}/{body['container']}] ".encode() if flags["prefix"] else b""
+    kubelet, rpc = await _kubelet(session, pod), await session.rpc()
+    rest = b""
+    try:
+        async with rpc.stream(kubelet, "kubelet.logs", body) as chunks:
+            async for chunk in chunks:
+                rest = _print_lines(rest + chunk, prefix) if prefix else _write(chunk)
+    except StatusError as error:
+        if error.reason != "StreamBroken":
+            raise
+        text = f"{kubelet} does not answer (any more): {error.message}"
+        raise UsageError(text, remedy=f"see {suggest(session.folder, 'status')} and `faults`", status=1) from None
+    if rest:
+        _write(prefix + rest + b"\n")
+
+
+def _print_lines(data: bytes, prefix: bytes) -> bytes:
+    """Print the complete lines. Returns the rest."""
+    *lines, rest = data.split(b"\n")
+    _write(b"".join(prefix + line + b"\n" for line in lines))
+    return rest
+
+
+def _write(data: bytes, *, error: bool = False) -> bytes:
+    stream = sys.stderr if error else sys.stdout
+    stream.flush()
+    stream.buffer.write(data)
+    stream.buffer.flush()
+    return b""
+
+
+def _bytes(data: bytes | str) -> bytes:
+    return data.encode() if isinstance(data, str) else data
+
+
+@click.command("exec")
+@click.option("-c", "--container", default="", help="Name of the container.  [default: the first]")
+@click.option("-i", "--stdin", is_flag=True, hidden=True)
+@click.option("-t", "--tty", is_flag=True, hidden=True)
+@click.option(
+    "--timeout", default="60s", show_default=True, metavar="DURATION", help="Kill the command after this time."
+)
+@namespace_options
+@click.argument("pod", metavar="POD")
+@click.argument("argv", nargs=-1, type=click.UNPROCESSED, metavar="-- COMMAND [ARG...]")
+@command
+async def exec_command(
+    pod: str, argv: tuple[str, ...], container: str, namespace: str, cluster: str, **flags: Any
+) -> int:
+    """Run a command in a container, and end with its exit status.
+
+    \b
+    exec web-0 -- ls /etc"""
+    if not argv:
+        raise UsageError("the command is missing", place="exec", remedy="exec POD -- COMMAND")
+    if flags["stdin"] or flags["tty"]:
+        print(
+            "-i and -t are ignored: exec has no standard input or terminal here; kubectl exec -it has", file=sys.stderr
+        )
+    timeout = parse_duration(flags["timeout"], place="--timeout")
+    async with Session(cluster) as session:
+        found = await find_pod(await session.client(), pod, namespace, silent=True)
+        answer = await _execute(session, found, container_of(found, container), argv, timeout)
+    _write(_bytes(answer["stdout"]))
+    _write(_bytes(answer["stderr"]), error=True)
+    code = int(answer["code"])
+    if code:
+        print(f"command terminated with exit code {code}", file=sys.stderr)
+    return code
+
+
+async def _execute(session: Session, pod: Object, container: str, argv: Sequence[str], timeout: float) -> Object:
+    body = {
+        "namespace": pod["metadata"]["namespace"],
+        "pod": name_of(pod),
+        "container": container,
+        "argv": list(argv),
+        "timeout": timeout,
+    }
+    kubelet = await _kubelet(session, pod)
+    rpc = await session.rpc()
+    answer: Object = await rpc.call(kubelet, "kubelet.exec", body, timeout=timeout + 1.0)
+    return answer

@@ -1,0 +1,282 @@
+"""`lab`: the course, for students (list, start, check) and teachers (grade, new, verify, gradescope)."""
+
+from __future__ import annotations
+
+import getpass
+import math
+import os
+import re
+import webbrowser
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path
+
+import click
+
+from cluster._base.durable import replace_file
+from cluster._base.errors import UsageError
+from cluster._base.program import _command_line, program
+from cluster._course.labs import explain, grading, handout, results
+from cluster._course.labs.autograder import _zip, autograder_zip
+from cluster._course.labs.definition import Lab, load_lab, shipped_folders
+from cluster._course.labs.handins import exports
+from cluster._course.labs.process.client import SolutionProcess
+from cluster._course.labs.search import explore
+from cluster._course.labs.simulation import Solution
+from cluster._course.labs.submission import IDENTITY, Submission, _submission_of, grade_submission, read_submission
+from cluster._entrances.cli import lab_options as _lab_options
+from cluster._entrances.cli.lab_grade import grade_command
+from cluster._entrances.cli.lab_options import (
+    COUNT,
+    HAND_IN,
+    OUTPUT,
+    build_option,
+    challenge_option,
+    checked_lab,
+    junit_option,
+    key_option,
+    lab_option,
+    require_folders,
+    run_option,
+    student_option,
+)
+from cluster._entrances.cli.lab_run import _split, run_command
+from cluster._entrances.cli.lab_up import up_command
+from cluster._entrances.cli.lab_verify import verify_command
+from cluster._entrances.cli.output import render_table
+
+KEY_BYTES, INPUT = _lab_options.KEY_BYTES, _lab_options.INPUT
+EXPLAINED = 2
+TRACE_LINES = 12
+PATH = click.Path(path_type=Path)
+FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
+_FACTOR = click.FloatRange(0, 10)
+
+
+@click.group("lab")
+def lab_command() -> None:
+    """A course that grades itself: write a part of the cluster, and see it judged under seeded faults."""
+
+
+@lab_command.command("list")
+def list_command() -> None:
+    """List the labs."""
+    labs = map(load_lab, shipped_folders())
+    rows = [(*lab.name.lstrip("0").split("-", 1), lab.hours, lab.title) for lab in labs]
+    click.echo(render_table(("LAB", "NAME", "HOURS", "TITLE"), rows))
+
+
+@lab_command.command("start")
+@click.argument("name", metavar="LAB")
+@click.argument("folder", type=PATH, required=False)
+@student_option
+@click.option("--from", "earlier", type=FOLDER, help="Carry your Python files over from the folder of an earlier lab.")
+@click.option("--ours", metavar="FILE", multiple=True, help="Go on with our solution of an earlier lab for this file.")
+def start_command(
+    name: str, folder: Path | None, student: str, earlier: Path | None = None, ours: Sequence[str] = ()
+) -> None:
+    """Make a folder with the text, the skeleton and the questions of a lab."""
+    lab, own = checked_lab(name), _earlier_work(earlier) if earlier else None
+    folder = folder or Path(f"lab-{lab.name}")
+    student = student or (own.student if own and not own._anonymous else getpass.getuser())
+    carried, ours_before = (own.files, own._ours) if own else ({}, ())
+    files = handout.start(lab, student, folder, earlier=carried, ours=ours, _ours_before=ours_before)
+    if own and not own._anonymous and own.student != student:
+        click.echo(f"{earlier} was started for {own.student}. Change its constants to the values in the new README.md.")
+    taken = {*ours, *carried}
+    for file in sorted(lab.builds_on.keys() - taken):
+        click.echo(f"It needs your {file} of lab {lab.builds_on[file]}: copy it, or start with --from or --ours.")
+    files = [file for file in files if file not in lab.builds_on or (lab.folder / "skeleton" / file).is_file()]
+    click.echo(f"{lab.title}, for {student}. Read {folder / 'README.md'}, write {' and '.join(files)}, and run")
+    click.echo(f"    {_command_line('lab', 'check', folder)}")
+
+
+def _earlier_work(folder: Path) -> Submission:
+    submission = read_submission(folder)
+    python = [problem for file, problem in submission._unreadable.items() if file.endswith(".py")]
+    if problem := submission.error or next(iter(python), ""):
+        raise UsageError(problem, place="--from")
+    if not any(file.endswith(".py") for file in submission.files):
+        raise UsageError("has no Python files", place=str(folder), remedy="name the folder of an earlier lab")
+    return submission
+
+
+@lab_command.command("check")
+@click.argument("folder", type=HAND_IN, default=".")
+@lab_option
+@student_option
+@click.option(
+    "--parameter",
+    "chosen",
+    metavar="NAME=VALUE",
+    multiple=True,
+    help="Set a parameter of the lab, instead of drawing it.",
+)
+@click.option("--seeds", type=COUNT, help="Play this many seeds instead of the public ones.")
+@click.option("--seed", type=click.IntRange(0), help="Play this seed alone, and write its trace and its page.")
+@click.option("--rule", default="", help="With --seed: show where this rule is broken, not the first one.")
+@click.option("--open", "show", is_flag=True, help="With --seed or --order: open the page at that moment.")
+@click.option(
+    "--search", type=_FACTOR, metavar="FACTOR", help="Search so many times as far as usual; 0 skips the search."
+)
+@click.option("--order", metavar="STEPS", help="Play this order of the search alone, and write its trace and its page.")
+@junit_option
+@click.option("--classroom50", type=OUTPUT, help="Write the result.json of Classroom 50.")
+def check_command(
+    folder: Path,
+    name: str,
+    student: str,
+    seeds: int | None,
+    seed: int | None,
+    rule: str,
+    show: bool,
+    junit: Path | None,
+    classroom50: Path | None,
+    search: float | None = None,
+    order: str | None = None,
+    chosen: Sequence[str] = (),
+) -> int:
+    """Judge a solution under the public seeds. Exit status: 0 full points, 1 fewer, 2 it could not be judged."""
+    alone = seed is not None or order is not None
+    if (seeds or junit or classroom50 or search is not None) if alone else (rule or show):
+        problem = "--rule and --open go with --seed or --order"
+        raise UsageError(f"{problem}; --seeds, --search, --junit and --classroom50 go without them")
+    if seed is not None and order is not None:
+        raise UsageError("give --seed or --order, not both")
+    if search is not None and math.isnan(search):
+        raise UsageError("not a number", place="--search")
+    require_folders(junit, classroom50)
+    identity = results.classroom_identity(os.environ) if classroom50 else {}
+    hand_in = exports.one_hand_in(folder)
+    submission = _submission_of(hand_in, checked_lab(name) if name else None)
+    problem = submission.error or submission._unreadable.get(IDENTITY, "")
+    if problem and (alone or not name):
+        raise UsageError(problem)
+    if not (name or submission.lab):
+        remedy = f"name a folder that `{program()} lab start` made, or give --lab"
+        raise UsageError(f"no {IDENTITY} names a lab", place=str(folder), remedy=remedy)
+    lab, student = (
+        checked_lab(name or submission._lab_address()),
+        student or identity.get("owner") or submission.student,
+    )
+    submission = replace(submission if name else _submission_of(hand_in, lab), _chosen=_parameters(lab, chosen))
+    if alone:
+        return _replay(lab, submission, student, seed or 0, rule, show, order)
+    if search and not lab.search:
+        raise UsageError(f"lab {lab.name} has no search", place="--search")
+    grade = grade_submission(lab, submission, student, range(seeds or lab.public), hidden=False, search=search)
+    click.echo(explain.grade_text(grade, str(folder), EXPLAINED))
+    if junit:
+        replace_file(junit, results.junit([grade]).encode())
+    if classroom50:
+        replace_file(classroom50, results.classroom50(grade, identity, datetime.now(UTC)).encode())
+    return grade.status
+
+
+def _parameters(lab: Lab, pairs: Sequence[str]) -> dict[str, object]:
+    choices = {f"{name}={value}": (name, value) for name, values in lab.parameters.items() for value in values}
+    if (unknown := next((pair for pair in pairs if pair not in choices), None)) is not None:
+        remedy = f"one of {', '.join(choices)}" if choices else "it has no parameters"
+        raise UsageError(f"lab {lab.name} has no {unknown!r}", place="--parameter", remedy=remedy)
+    return dict(choices[pair] for pair in pairs)
+
+
+def _replay(lab: Lab, submission: Submission, student: str, seed: int, rule: str, show: bool, order: str | None) -> int:
+    from cluster._course.labs.page import render_trial
+
+    folder, options = submission.folder, submission.options(lab, student)
+    parameters = submission._parameters(lab, student)
+    if problem := submission._problem(lab, parameters):
+        raise UsageError(problem)
+    steps: list[str] = []
+    with SolutionProcess(grading.cpu_seconds(lab.effort)) as process:
+        solution = Solution(lab, submission.files, parameters, process)
+        if order is None:
+            sims, clean = list(grading.play(solution, seed, traced=True)), f"no rule is broken under seed {seed}"
+        else:
+            played, steps = explore.replay(solution, order)
+            sims, clean = [played], "no rule is broken in this order"
+    found = [(sim, failure) for sim in sims for failure in grading.failures_of(sim)]
+    sim, failure = min(found, key=lambda pair: pair[1].rule != rule, default=(sims[-1], None))
+    assert sim.trace is not None
+    if failure or sim.error:
+        end = sim.trace.failed_at[failure.rule] if failure else None
+        click.echo("".join(f"{line[:300]}\n" for line in sim.trace.lines[:end][-TRACE_LINES:]))
+    if failure:
+        click.echo(explain.five_lines(failure, str(folder), options))
+    if sims[-1].error or not failure:
+        click.echo("\n".join([*steps, sims[-1].error or clean]))
+    trace, page = (folder / n if folder.is_dir() else Path(f"{folder}.{n}") for n in ("trace.txt", "report.html"))
+    lines = [line for each in sims if each.trace for line in (f"== {each.trial}", *each.trace.lines, "")]
+    replace_file(trace, "\n".join(lines).encode(), sync=False)
+    again = explain.replay_command(str(folder), options, seed, rule, order or "")
+    replace_file(page, render_trial(sim, again).encode(), sync=False)
+    address = f"{page.resolve().as_uri()}#t={failure.time if failure else sim.now:.6f}"
+    click.echo(f"\nevery call: {trace}\nthe page:   {address}")
+    if show:
+        webbrowser.open(address)
+    return 2 if sims[-1].error else int(bool(failure))
+
+
+@lab_command.command("gradescope")
+@click.argument("name", metavar="[LAB]", default="")
+@click.argument("file", type=OUTPUT, required=False)
+@key_option
+@challenge_option
+@run_option
+@build_option
+@click.option("--install", "packages", metavar="PACKAGE", multiple=True, help="With --challenge: install it with apt.")
+def gradescope_command(
+    name: str,
+    file: Path | None,
+    key: bytes,
+    challenge: str | None = None,
+    start: str = "",
+    build: str = "",
+    packages: Sequence[str] = (),
+) -> None:
+    """Write the zip that Gradescope builds its autograder from, by default autograder.zip.
+
+    It grades a lab, or with --challenge programs in any language."""
+    if challenge and name.lower().endswith(".zip") and not file:
+        name, file = "", OUTPUT.convert(name, None, None)
+    if bool(name) == bool(challenge):
+        raise UsageError("give a lab or --challenge", remedy="with --challenge, the only argument is a name.zip")
+    if not challenge and (start or build or packages):
+        raise UsageError("--run, --build and --install go with --challenge")
+    file = file or Path("autograder.zip")
+    require_folders(file)
+    data = (
+        _challenge_zip(challenge, key, start, build, packages) if challenge else autograder_zip(checked_lab(name), key)
+    )
+    replace_file(file, data, 0o600)
+    click.echo(f"{file} holds your key{' and the references' * (not challenge)}: upload it, and give it to no student")
+
+
+def _challenge_zip(challenge: str, key: bytes, start: str, build: str, packages: Sequence[str]) -> bytes:
+    """Returns the autograder of a challenge. Raises UsageError for an option that would only fail at Gradescope."""
+    for package in packages:
+        if not re.fullmatch(r"[a-z0-9][a-z0-9+.-]+", package):
+            remedy = "give the option once for each, as in --install gcc --install make"
+            raise UsageError(f"{package!r} is not the name of a package", place="--install", remedy=remedy)
+    options = ["--challenge", challenge]
+    for option, command in (("--build", build), ("--run", start)):
+        options += [option, command] if _split(command, option) else []
+    return _zip(options, key, {}, packages)
+
+
+@lab_command.command("new")
+@click.argument("folder", type=PATH)
+@click.option("--from", "name", default="2", show_default=True, help="The lab to begin with.")
+def new_command(folder: Path, name: str) -> None:
+    """Begin a lab of your own as a copy of another."""
+    handout.copy_lab(checked_lab(name), folder)
+    click.echo(f"Change {folder / 'lab.yaml'} and the files beside it, and run")
+    click.echo(f"    {_command_line('lab', 'verify', folder)}")
+
+
+lab_command.add_command(grade_command)
+lab_command.add_command(verify_command)
+lab_command.add_command(run_command, "run")
+lab_command.add_command(up_command)

@@ -1,0 +1,65 @@
+"""The options and checks that several `lab` commands share."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import click
+
+from cluster._base.errors import UsageError
+from cluster._course.labs.definition import Lab, find_lab
+from cluster._course.labs.process.client import one_line
+from cluster._course.labs.submission import IDENTITY
+from cluster._course.labs.trials.registry import validate
+from cluster._course.maelstrom.challenges import CHALLENGES
+
+KEY_BYTES = 16
+HAND_IN = click.Path(exists=True, path_type=Path)
+INPUT = click.Path(exists=True, dir_okay=False, path_type=Path)
+OUTPUT = click.Path(dir_okay=False, writable=True, path_type=Path)
+COUNT = click.IntRange(1, 1_000_000)
+
+
+def _name(context: click.Context, option: click.Parameter, value: str) -> str:
+    if value != one_line(value, 200):
+        raise UsageError("not a name", place="--student", remedy="one line of at most 200 characters")
+    return value
+
+
+def _key(context: click.Context, option: click.Parameter, file: Path) -> bytes:
+    with file.open("rb") as stream:
+        key = stream.read(4096).strip()
+    if len(key) < KEY_BYTES:
+        problem = f"a key of fewer than {KEY_BYTES} bytes can be guessed"
+        raise UsageError(problem, place=str(file), remedy="make one with `openssl rand -hex 16`")
+    return key
+
+
+student_option = click.option(
+    "--student", default="", callback=_name, help="The student's name, from which the lab's parameters are drawn."
+)
+lab_option = click.option("--lab", "name", default="", help=f"Number or folder; by default the one in {IDENTITY}.")
+key_option = click.option("--key", type=INPUT, required=True, callback=_key, help="A file with the teacher's secret.")
+junit_option = click.option("--junit", type=OUTPUT, help="Write JUnit XML.")
+challenge_option = click.option(
+    "--challenge", type=click.Choice(list(CHALLENGES)), help="Grade programs in any language on this challenge."
+)
+run_option = click.option(
+    "--run", "start", default="", metavar="CMD", help="With --challenge: start a node in a hand-in with it."
+)
+build_option = click.option(
+    "--build", default="", metavar="CMD", help="With --challenge: run it once in each hand-in first."
+)
+
+
+def checked_lab(name: str) -> Lab:
+    lab = find_lab(name)
+    validate(lab)
+    return lab
+
+
+def require_folders(*files: Path | None) -> None:
+    """Raises UsageError if a result could not be written, so that the work for it is not even begun."""
+    for file in filter(None, files):
+        if not file.parent.is_dir():
+            raise UsageError("its folder does not exist", place=str(file))

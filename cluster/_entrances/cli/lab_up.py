@@ -1,0 +1,34 @@
+"""The command `lab up` starts a cluster in which a student's solutions take the place of our components."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import click
+
+from cluster._base.errors import UsageError
+from cluster._entrances.admin.options import given_in, up_options
+from cluster._entrances.admin.replacements import with_labs
+from cluster._entrances.admin.session import folder, suggest
+from cluster._entrances.cli import output as out
+from cluster._entrances.cli.lifecycle import _start, _ui_option
+from cluster._entrances.cli.session import command
+from cluster._world.proc.launch import is_running
+from cluster._world.proc.layout import Layout
+
+
+@click.command("up")
+@click.argument("folders", metavar="FOLDER...", nargs=-1, required=True)
+@up_options
+@_ui_option
+@out.as_json
+@command
+async def up_command(folders: tuple[str, ...], cluster: str, output: str, ui: bool, **options: Any) -> int:
+    """Start a cluster that runs your solutions of labs 3 to 5, 7 to 10, 13 and 14 (docs/lab-cluster.md).
+
+    It takes the options of `up`. With your Raft the cluster has four masters."""
+    given, where = with_labs(given_in(click.get_current_context()), folders), folder(cluster)
+    if is_running(Layout.of(where)):
+        remedy = f"{suggest(where, 'down')} first, or another --name"
+        raise UsageError(f"cluster {cluster!r} is up already", remedy=remedy)
+    return await _start(cluster, given, output, ui)

@@ -1,0 +1,119 @@
+"""The command `lab verify` tests that a reference has full points, and that wrong solutions and mutants lose some."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+import click
+
+from cluster._base.durable import replace_file
+from cluster._base.errors import UsageError
+from cluster._course.labs import harmless as _harmless
+from cluster._course.labs.definition import find_lab, shipped_folders
+from cluster._course.labs.mutants import Mutant
+from cluster._course.labs.mutation import CPU_SECONDS, SEEDS, Finding, Loss, Mutation, UnfairReference
+from cluster._course.labs.process.client import SolutionProcess
+from cluster._course.labs.trials.registry import validate
+from cluster._course.labs.verify import verify
+from cluster._entrances.cli.lab_options import COUNT
+
+
+@click.command("verify")
+@click.argument("names", metavar="[LAB]...", nargs=-1)
+@click.option("--seeds", type=COUNT, default=1000, show_default=True, help="Seeds to play with the reference.")
+@click.option(
+    "--sets", type=COUNT, default=100, show_default=True, help="Sets of hidden seeds for each wrong solution."
+)
+@click.option(
+    "--mutant-seeds", type=COUNT, default=SEEDS, show_default=True, help="Seeds that a mutant must pass to survive."
+)
+@click.option("--mutants-only", is_flag=True, help="Leave out the reference, the skeleton and wrong.yaml.")
+@click.option("--no-mutants", is_flag=True, help="Leave out the mutants.")
+@click.option("--only", multiple=True, metavar="TEXT", help="Play the mutants whose file or function has this text.")
+@click.option(
+    "--survivors",
+    type=click.Path(dir_okay=False, writable=True, path_type=Path),
+    help="Write the survivors to this file. If it exists, play only the mutants in it.",
+)
+def verify_command(
+    names: Sequence[str],
+    seeds: int,
+    sets: int,
+    mutant_seeds: int = SEEDS,
+    mutants_only: bool = False,
+    no_mutants: bool = False,
+    only: Sequence[str] = (),
+    survivors: Path | None = None,
+) -> int:
+    """Test labs, by default all: the reference has full points, each wrong solution fails at its own check, and
+    mechanical changes of the reference (mutants) lose points."""
+    if no_mutants and (mutants_only or only or survivors):
+        raise UsageError("--mutants-only, --only and --survivors do not go with --no-mutants")
+    if (only or survivors) and len(names) != 1:
+        raise UsageError("--only and --survivors are for one lab", remedy="name it")
+    if survivors and not survivors.parent.is_dir():
+        raise UsageError("its folder does not exist", place=str(survivors))
+    if survivors and survivors.name == _harmless.FILE:
+        raise UsageError("--survivors would overwrite the reasons in it", place=str(survivors), remedy="name another")
+    labs = [find_lab(name) for name in names or map(str, shipped_folders())]
+    for lab in labs:
+        validate(lab)
+    status = 0
+    for lab, mutation in [(lab, None if no_mutants else Mutation(lab)) for lab in labs]:
+        click.echo(f"lab {lab.name}")
+        for good, text in () if mutants_only else verify(lab, seeds, sets):
+            status |= _print(("ok" if good else "FAIL", text))
+        if mutation:
+            try:
+                for finding in _play(mutation, mutant_seeds, only, survivors):
+                    status |= _print(finding)
+            except UnfairReference as error:
+                status |= _print(("FAIL" if mutation.has_bar or mutants_only else "note", f"no mutants: {error}"))
+    return status
+
+
+def _print(finding: Finding) -> bool:
+    click.echo("  {:<4} {}".format(*finding))
+    return finding[0] == "FAIL"
+
+
+def _play(mutation: Mutation, seeds: int, only: Sequence[str], file: Path | None) -> Iterator[Finding]:
+    for text in only:
+        if not any(text in mutant.place for mutant in mutation.mutants):
+            places = ", ".join(dict.fromkeys(mutant.place for mutant in mutation.mutants))
+            raise UsageError(f"no mutants in {text!r}", place="--only", remedy=f"there are some in: {places or 'none'}")
+    earlier = _earlier_survivors(mutation, file) if file and file.exists() else None
+    for text in mutation.stale():
+        yield "FAIL", text
+    losses: dict[Mutant, Loss | None] = {}
+    with SolutionProcess(CPU_SECONDS) as process:
+        for mutant in mutation.mutants if earlier is None else earlier:
+            if only and not any(text in mutant.place for text in only):
+                continue
+            try:
+                losses[mutant] = mutation.play(mutant, process, seeds)
+            except (UnfairReference, UsageError):
+                raise
+            except Exception as error:  # a student with this mistake would get a traceback and no grade
+                yield "FAIL" if mutation.has_bar else "note", f"a trial raises {error!r} with {mutant}"
+            else:
+                if not losses[mutant] and mutant not in mutation.harmless:
+                    yield "note", f"survived: {mutant}"
+    found = mutation.survivors(losses)
+    if file:
+        kept = [mutant for mutant in earlier or () if mutant not in losses]
+        replace_file(file, _harmless.as_entries([*kept, *found]).encode(), sync=False)
+    if found:
+        entries = f"their entries are in {file}" if file else f"these are their entries:\n{_harmless.as_entries(found)}"
+        yield "note", f"give each survivor a case, or a reason in {_harmless.FILE}; {entries.rstrip()}"
+    yield from mutation.report(losses)
+
+
+def _earlier_survivors(mutation: Mutation, file: Path) -> list[Mutant]:
+    entries = _harmless.read_entries(file, reasons=False)
+    if any(entry.why and not mutation.harmless.issuperset(entry.mutants) for entry in entries):
+        remedy = f"move the entries that have one to {_harmless.FILE}"
+        raise UsageError("--survivors would overwrite the reasons in it", place=str(file), remedy=remedy)
+    listed = {mutant for entry in entries for mutant in entry.mutants} - mutation.harmless
+    return [mutant for mutant in mutation.mutants if mutant in listed]

@@ -1,0 +1,170 @@
+"""up, down, status, node: start and stop a cluster of processes, and change its workers."""
+
+from __future__ import annotations
+
+import asyncio
+import shlex
+import time
+from contextlib import suppress
+from typing import Any
+
+import click
+
+from cluster._base.config import _LAB
+from cluster._base.errors import UsageError
+from cluster._base.name_ranges import FEW
+from cluster._entrances.admin import boot
+from cluster._entrances.admin.boot import STATUS_TIMEOUT
+from cluster._entrances.admin.certificates import KUBECONFIG
+from cluster._entrances.admin.doctor import running
+from cluster._entrances.admin.doctor.finding import _summed_up
+from cluster._entrances.admin.options import given_in, up_options
+from cluster._entrances.admin.replacements import check_labs
+from cluster._entrances.admin.session import Session, folder, hides_faults, load_spec
+from cluster._entrances.cli import output as out
+from cluster._entrances.cli.host_table import host_table
+from cluster._entrances.cli.session import command
+from cluster._experiments.checkers.numbers import counted
+from cluster._world.proc.layout import Layout
+
+_ui_option = click.option("--ui", is_flag=True, help="Then serve the live page, as `ui` does.")
+
+
+@click.command("up")
+@up_options
+@_ui_option
+@out.as_json
+@command
+async def up_command(cluster: str, output: str, ui: bool, **options: Any) -> int:
+    """Start a cluster and wait until its nodes are Ready.
+
+    A cluster that was stopped with `down` goes on with its data, and with the options that it had."""
+    given = given_in(click.get_current_context())
+    if boot.is_hub(folder(cluster)) and not given:
+        from cluster._entrances.cli.federation import start
+
+        return await start(cluster, None, {}, output, ui)
+    return await _start(cluster, given, output, ui)
+
+
+async def _start(cluster: str, given: dict[str, Any], output: str, ui: bool) -> int:
+    began, where = time.monotonic(), folder(cluster)
+    plan = boot.plan(where, given)
+    labs = check_labs(plan.spec.replace)
+    booted, spec = await boot.up(where, plan), plan.spec
+    started, ready = booted.started - began, booted.ready - began
+    report = {
+        "cluster": cluster,
+        "processes": booted.processes,
+        "started_seconds": round(started, 3),
+        "ready_seconds": round(ready, 3),
+        "subnet": spec.subnet,
+    }
+    if output == "json":
+        print(out.to_json(report))
+    else:
+        print(
+            f"cluster {cluster!r} is up: {counted(spec.masters, 'master')}, {counted(spec.workers, 'worker')}, "
+            f"{booted.processes} processes in {started:.2f} s"
+            + (f", all nodes Ready in {ready:.2f} s" if plan.wait else "")
+        )
+        print(f"kubectl: export KUBECONFIG={shlex.quote(str(where / KUBECONFIG))}")
+        for name, target in spec.replace.items():
+            if not target.startswith(_LAB):
+                print(f"{name} is {target}")
+        for line in labs:
+            print(line)
+        if spec.without:
+            print(f"without {', '.join(spec.without)}")
+    if ui:
+        from cluster._entrances.cli.ui import serve_page
+
+        return await serve_page(cluster)
+    return 0
+
+
+@click.command("down")
+@click.option("--wipe", is_flag=True, help="Delete its files too, with all stored objects.")
+@command
+async def down_command(cluster: str, wipe: bool) -> int:
+    """Stop every process of the cluster. `up` starts it again with its data.
+
+    The hub of a federation stops together with its members."""
+    _stop(cluster, wipe)
+    return 0
+
+
+def _stop(cluster: str, wipe: bool) -> None:
+    where = folder(cluster)
+    outside, members = False, ", ".join(Layout.of(where)._members())
+    with suppress(UsageError):  # a damaged folder can be wiped too
+        outside = wipe and load_spec(where).etcd is not None
+    boot.stop(where, wipe=wipe)
+    what = f"federation {cluster!r} ({members})" if members else f"cluster {cluster!r}"
+    print(f"{what} is down{', its files are removed' if wipe else ''}")
+    if outside:
+        print(
+            "etcd still has its objects: `etcdctl del --prefix /registry/` deletes them, for another cluster to use it"
+        )
+
+
+@click.command("status")
+@click.option("--all", "every_row", is_flag=True, help=f"Print a row for each host, also beyond {FEW} workers.")
+@out.as_json
+@command
+async def status_command(cluster: str, output: str, every_row: bool = False) -> int:
+    """Show machines and processes, the number of network faults in force, and the store's leader.
+
+    Beyond 50 workers it shows the masters, a row for each pack or kind of host, and the hosts that do not run."""
+    async with Session(cluster) as session:
+        status = dict(await session.world.status())
+        await session.rpc()
+        status["leader"], unreadable = await asyncio.gather(
+            running.store_leader(session, status, STATUS_TIMEOUT),
+            running.check_unreadable(session, status, STATUS_TIMEOUT),
+        )
+        problems = [*running.check_failures(session.folder, status), *unreadable]
+        status["problems"] = [str(found) for found in problems]
+        status["hosts"] = list(status["hosts"].values())
+    if hidden := hides_faults(session.folder):
+        status["rules"] = []
+    if output == "json":
+        print(out.to_json(status))
+        return 0
+    print(host_table(status["hosts"], status.get("daemons", {}), every_row=every_row))
+    print(f"\nstore leader: {status['leader'] or 'none'}; faults in force: {'?' if hidden else len(status['rules'])}")
+    if session.spec.federation is not None:
+        print("the store is the hub's; `federation status` shows what the hub believes of its members")
+    for problem in problems if every_row else _summed_up(problems):
+        print(problem)
+    for host in status["hosts"]:
+        for row, times in host.get("unheard", {}).items():
+            print(f"{host['name']} refused a peer: {row} ({times} {'time' if times == 1 else 'times'})")
+    if session.spec.etcd is not None:
+        where = ", ".join(f"etcd-{i} {word}" for i, word in enumerate(session.spec.etcd.endpoints))
+        print(f"the store is a real etcd, outside of the cluster: {where}")
+    return 0
+
+
+@click.command("node")
+@click.argument("action", type=click.Choice(["add", "remove"]))
+@click.argument("machine", required=False)
+@click.option("--wait/--no-wait", default=True, show_default=True, help="Wait until the new node is Ready.")
+@command
+async def node_command(action: str, machine: str | None, wait: bool, cluster: str) -> int:
+    """Add a worker to the running cluster, or remove one. The change outlasts `down`.
+
+    \b
+    node add [worker-3]          start a new machine; it joins as a Node
+    node remove worker-3         stop it, and delete its Node"""
+    from cluster._entrances.admin.handle import opened  # a slow import that `up` does without
+
+    if action == "remove" and machine is None:
+        raise UsageError("which worker?", place="node remove", remedy="such as `node remove worker-3`")
+    async with opened(cluster) as running_cluster:
+        if action == "add":
+            print(f"{await running_cluster.add_worker(machine or '', wait=wait)} joined")
+        else:
+            await running_cluster.remove_worker(machine or "")
+            print(f"{machine} left")
+    return 0

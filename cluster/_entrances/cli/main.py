@@ -1,0 +1,283 @@
+"""The table of commands, and the one place where errors become messages and exit statuses.
+
+A command's module is imported only when it is called, to keep the start short. Exit status: 0 done, or it holds; 1 it
+failed, or is violated; 2 wrong arguments, or unknown; 130 interrupted.
+"""
+
+from __future__ import annotations
+
+import importlib
+import io
+import os
+import signal
+import sys
+import threading
+import traceback
+from collections.abc import Iterator, Sequence
+from contextlib import chdir, contextmanager, nullcontext
+from itertools import pairwise, takewhile
+from pathlib import Path
+
+import click
+
+from cluster._base import compiled
+from cluster._base.errors import StatusError, UsageError
+from cluster._base.program import _cluster_command, _split_folder, program
+from cluster._world.proc.os_errors import explain
+from cluster._world.proc.platform import require_linux
+from cluster._world.wire import WireError
+
+SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
+    "Cluster": {
+        "up": ("lifecycle", "Start a cluster and wait until its nodes are Ready."),
+        "down": ("lifecycle", "Stop every process of a cluster; --wipe deletes its files too."),
+        "status": ("lifecycle", "Show machines, processes, network faults and the store's leader."),
+        "ui": ("ui", "See the cluster in a browser, and break it with a click."),
+        "doctor": ("doctor.command", "Say what is wrong with a cluster, what is lost, and what mends it."),
+        "node": ("lifecycle", "Add a worker to the running cluster, or remove one."),
+        "federation": ("federation", "Run several clusters under one hub: up, status, join, leave, down."),
+        "tour": ("tour", "See it all at work: start, deploy, partition, failover, stop."),
+    },
+    "Objects, as with kubectl": {
+        "get": ("kubectl.get", "Print objects."),
+        "describe": ("kubectl.get", "Print objects in detail, with their events."),
+        "apply": ("kubectl.objects", "Create or change objects from files."),
+        "create": ("kubectl.objects", "Create objects from files, or a deployment, namespace, configmap or secret."),
+        "delete": ("kubectl.objects", "Delete objects by file, name or label."),
+        "scale": ("kubectl.workloads", "Set the number of replicas."),
+        "label": ("kubectl.objects", "Set or remove labels."),
+        "placement": ("kubectl.placement", "Show why a pod is on its node, or on none."),
+        "top": ("kubectl.top", "Show the CPU and memory that nodes or pods use."),
+        "logs": ("kubectl.pods", "Print the log of a container."),
+        "exec": ("kubectl.pods", "Run a command in a container."),
+        "rollout": ("kubectl.workloads", "Manage rollouts: status, history, undo, pause, resume, restart."),
+    },
+    "Images and containers, as with docker": {
+        "image": ("image", "Load, pull, build and list images."),
+        "container": ("container", "run, ps, logs, exec, port, stats, rm: each container is a pod."),
+    },
+    "Faults": {
+        "kill": ("faults", "Kill processes or containers, until `restart`."),
+        "pause": ("faults", "Stop processes or containers, until `resume`."),
+        "resume": ("faults", "Let paused processes or containers go on."),
+        "restart": ("faults", "Start processes or containers again, with their disks."),
+        "poweroff": ("faults", "Cut the power of machines, until `poweron`."),
+        "poweron": ("faults", "Start machines that are off."),
+        "partition": ("faults", 'Cut the links between groups: "master-0 | rest".'),
+        "isolate": ("faults", "Cut machines or hosts off from all others."),
+        "delay": ("faults", "Deliver messages later."),
+        "loss": ("faults", "Lose messages."),
+        "faults": ("faults", "List the faults in force, with what each has hit."),
+        "heal": ("faults", "End faults; hosts need `restart`, `resume` or `poweron`."),
+        "strike": ("strike", "Carry out any action of scenarios, and undo it when it is over."),
+    },
+    "Traffic": {
+        "run-on": ("run_on", "Run a command of yours on a machine, so that its network faults hold for it."),
+        "trace": ("traffic", "Show the way of a connection: rule, endpoint, policies, faults."),
+        "policy": ("traffic", "Show what NetworkPolicies allow."),
+    },
+    "Experiments": {
+        "run": ("run", "Run a scenario, simulated or with real processes, and check what happened."),
+        "hunt": ("hunt", "Search for runs that break a promise, under faults that each seed draws."),
+        "replay": ("run", "Repeat a simulated run, and compare the two byte by byte."),
+        "scenario": ("scenario", "List, show, check and convert scenario files."),
+        "report": ("report", "Write the HTML page of a run, or of two runs side by side."),
+        "check": ("check", "Check a history or a recorded run; convert histories."),
+        "check-operator": ("check_operator", "See whether an operator of yours is safe on a stale cache."),
+        "cap": ("cap", "Partition a store, and see what each engine gives up: consistency or availability."),
+        "gym": ("gym", "Find and mend an incident whose cause is hidden."),
+        "failures": ("failures", "Compute what stops after each single and double loss, and what comes back."),
+        "zoo": ("zoo", "Test the checks themselves: do they find planted bugs?"),
+        "bench": ("bench", "Run benchmarks: boot, failover, links, sim, ..."),
+        "lab": ("lab", "A course that grades itself: start, check and grade labs."),
+    },
+    "Administration": {
+        "store": ("store.commands", "Manage the store: members, leader, backups, compaction, quota."),
+        "certs": ("certs", "Show and renew certificates."),
+        "secrets": ("secrets", "Manage the keys that encrypt Secrets in the store."),
+    },
+}
+"""By section of the help: command to its module and its line."""
+COMMANDS = {name: entry for section in SECTIONS.values() for name, entry in section.items()}
+_PORTABLE = frozenset(
+    {*SECTIONS["Experiments"], "ui", "image", "container", "create", "apply", "store", "certs", "secrets"}
+)
+"""Commands that can do something without real processes, and so on a system other than Linux."""
+
+
+class LazyGroup(click.Group):
+    def list_commands(self, ctx: click.Context) -> list[str]:
+        return list(COMMANDS)
+
+    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
+        entry = COMMANDS.get(cmd_name)
+        if entry is None:
+            return None
+        module = importlib.import_module(f"cluster._entrances.cli.{entry[0]}")
+        command: click.Command = getattr(module, f"{cmd_name.replace('-', '_')}_command")
+        return command
+
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        width = max(map(len, COMMANDS))
+        for title, commands in SECTIONS.items():
+            with formatter.section(title):
+                formatter.write_dl([(name.ljust(width), text) for name, (_, text) in commands.items()])
+
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[str | None, click.Command | None, list[str]]:
+        if args and args[0] not in COMMANDS:
+            import difflib
+
+            near = difflib.get_close_matches(args[0], COMMANDS, n=1)
+            remedy = f"did you mean {near[0]!r}?" if near else f"see `{program()} --help`"
+            raise UsageError(f"unknown command {args[0]!r}", remedy=remedy)
+        if args and args[0] not in _PORTABLE and not {"-h", "--help"} & set(args):
+            require_linux()
+        return super().resolve_command(ctx, args)
+
+
+def _print_version(context: click.Context, option: click.Parameter, wanted: bool) -> None:
+    if wanted:
+        from importlib import metadata
+
+        try:
+            version = metadata.version("capstan")
+        except metadata.PackageNotFoundError:
+            version = "(not installed, so its version is unknown)"
+        cores = compiled.COMPILED if compiled.in_use() else compiled.PLAIN
+        click.echo(f"capstan {version}, Python {sys.version.split()[0]}, {cores} cores")
+        context.exit()
+
+
+@click.group(cls=LazyGroup, context_settings={"help_option_names": ["-h", "--help"]})
+@click.option(  # for the help only: `main` takes it off the arguments, so that it holds while errors are reported too
+    "-C", metavar="DIR", expose_value=False, help="Work as if started in DIR, with the clusters and runs there."
+)
+@click.option(
+    "--version", is_flag=True, is_eager=True, expose_value=False, callback=_print_version, help="Show the version."
+)
+def cli() -> None:
+    """Capstan: a Kubernetes cluster of real processes that you can break on purpose.
+
+    Begin with `up`, then `get nodes`, `isolate leader:store --for 5s` and `status`; `down --wipe` removes it all.
+    Most commands take --name for a cluster other than `dev`."""
+
+
+JUDGING = frozenset({"run", "hunt", "replay", "check", "cap", "check-operator", "gym", "lab"})
+"""Commands whose exit status 1 is a verdict (violated, or a run that differs): for them an error is 2."""
+
+
+def main(args: Sequence[str]) -> int:
+    """Run one command. Returns the exit status."""
+    if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout.encoding.lower() != "utf-8":
+        sys.stdout.reconfigure(encoding="utf-8")  # as kubectl does: what is printed is often saved and read again
+    folder, args = _split_folder(args)
+    if folder is not None and not (os.path.isdir(folder) and os.access(folder, os.X_OK)):
+        return _print_error(f"-C: {str(folder)!r} is not a folder that you can enter", 2)
+    with nullcontext() if folder is None else chdir(folder), _sigterm_as_interrupt():
+        return _run(args)
+
+
+@contextmanager
+def _sigterm_as_interrupt() -> Iterator[None]:
+    """SIGTERM, as `timeout` sends it, ends a command as Ctrl-C does: it cleans up, and leaves no cluster of its own."""
+    if threading.current_thread() is not threading.main_thread():
+        yield  # only the main thread may handle signals
+        return
+
+    before = signal.signal(signal.SIGTERM, _on_sigterm)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGTERM, before)
+
+
+def _on_sigterm(number: int, frame: object) -> None:
+    """An exception in the middle of an event loop's own work can lose a task, for which the clean-up waits for ever."""
+    if callable(signal.getsignal(signal.SIGINT)):
+        signal.raise_signal(signal.SIGINT)  # asyncio's handler cancels the main task
+        return
+    asyncio = sys.modules.get("asyncio")  # a shell has commands in the background ignore SIGINT
+    if asyncio and isinstance(loop := asyncio._get_running_loop(), asyncio.BaseEventLoop):
+        loop.call_soon_threadsafe(signal.default_int_handler, number, None)
+    else:
+        raise KeyboardInterrupt
+
+
+def _run(args: Sequence[str]) -> int:
+    broken = 2 if args and args[0] in JUDGING else 1
+    try:
+        result = cli.main(args=list(args), prog_name="capstan", standalone_mode=False)
+        return result if isinstance(result, int) else 0
+    except click.exceptions.Exit as stop:
+        return stop.exit_code
+    except click.ClickException as error:
+        return _print_usage_error(error)
+    except UsageError as error:
+        return _print_error(str(error), max(error.status, broken))
+    except StatusError as error:
+        return _print_error(_describe(error, "", args), broken)
+    except (KeyboardInterrupt, click.Abort):
+        return 130
+    except BrokenPipeError:
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # so that the last flush does not fail
+        return 141
+    except (OSError, TimeoutError, WireError) as error:
+        if known := explain(error):
+            return _print_error(str(known), broken)
+        what = f"{type(error).__name__}: {str(error) or 'no answer in time'}"
+        return _print_error(f"{what}; see `{_status_command(args)}`", broken)
+    except MemoryError as error:
+        traceback.clear_frames(error.__traceback__)
+        return _print_error("out of memory; allow more (`ulimit -v`), or take a shorter run or a smaller file", broken)
+    except Exception as error:
+        if os.environ.get("CAPSTAN_TRACE"):
+            raise
+        at = traceback.extract_tb(error.__traceback__)[-1]
+        where = f"{os.path.basename(at.filename)}:{at.lineno}"
+        return _print_error(f"a bug at {where}: {type(error).__name__}: {error}; CAPSTAN_TRACE=1 shows more", broken)
+
+
+def describe_error(error: StatusError, doing: str = "") -> str:
+    """An apiserver's error as kubectl prints it. `doing`: such as 'error when applying "web.yaml:1"'."""
+    context = click.get_current_context(silent=True)
+    name = context.params.get("cluster") if context else None
+    return _describe(error, doing, ["--name", name] if name else [])
+
+
+def _describe(error: StatusError, doing: str, args: Sequence[str]) -> str:
+    doing = f"{doing}: " if doing else ""
+    if error.reason == "Timeout":
+        doubt = "" if error.definite else "; a change may or may not have been carried out"
+        what = error.message if error.message.startswith("no answer") else f"no answer: {error.message}"
+        return f"error: {doing}{what}{doubt} (see `{_status_command(args)}`)"
+    return f"Error from server ({error.reason}): {doing}{error.message}"
+
+
+def _status_command(args: Sequence[str]) -> str:
+    """Returns the command `status` for the cluster that the arguments name."""
+    words = [part for word in takewhile(lambda word: word != "--", args) for part in word.split("=", 1)]
+    option = "--cluster" if words[:1] == ["container"] else "--name"
+    name = dict(pairwise(words)).get(option, "dev")
+    try:
+        return _cluster_command(Path(".capstan", name), "status")
+    except OSError:  # the current folder was deleted
+        return f"{program()} status"
+
+
+def _print_usage_error(error: click.ClickException) -> int:
+    text = error.format_message()
+    if isinstance(error, getattr(click.exceptions, "NoArgsIsHelpError", ())):  # click 8.1 prints the help itself
+        click.echo(text)
+        return 2
+    text = text.replace("\n\t", " ")  # click lists choices one a line
+    if (context := getattr(error, "ctx", None)) is not None:
+        text = f"{text.rstrip('.')} (see `{program()}{context.command_path.removeprefix('capstan')} --help`)"
+    return _print_error(text, 2)
+
+
+def _print_error(text: str, status: int) -> int:
+    prefix = "" if text.startswith(("Error from server", "error: ")) else "error: "
+    print(f"{prefix}{text.rstrip()}", file=sys.stderr)
+    return status

@@ -1,0 +1,63 @@
+"""`report`: the HTML page of a recorded run, or of two runs side by side."""
+
+from __future__ import annotations
+
+import webbrowser
+from pathlib import Path
+
+import click
+
+from cluster._base.errors import UsageError
+from cluster._base.units import parse_duration
+from cluster._entrances.admin.runs import COMPARISON, PAGE, load_run
+
+
+@click.command("report")
+@click.argument("folders", nargs=-1, required=True, metavar="DIR [DIR2]", type=click.Path(path_type=Path))
+@click.option(
+    "-o",
+    "--output",
+    "target",
+    type=click.Path(path_type=Path),
+    help="File to write.  [default: a file in the (last) folder]",
+)
+@click.option("--around", default="", metavar="TIME", help="Draw the messages of a long run around this time: 420s.")
+@click.option("--open", "show", is_flag=True, help="Open the page in a browser.")
+def report_command(folders: tuple[Path, ...], target: Path | None, around: str, show: bool) -> int:
+    """Write an HTML page of the run that `run` has recorded in DIR, or a comparison with the run in DIR2.
+
+    The page is a single file and needs no network. Exit status 2 if a part of a run is missing."""
+    if len(folders) > 2:
+        raise UsageError(f"{len(folders)} folders are too many", remedy="one for a report, two for a comparison")
+    if around and len(folders) == 2:
+        raise UsageError("a comparison draws no messages", place="--around", remedy="name one folder")
+    time = parse_duration(around, place="--around") if around else None
+    runs = [load_run(folder) for folder in folders]
+    if len(runs) == 1:
+        from cluster._experiments.report.page import render_report
+
+        if time is not None and time > (seconds := runs[0][0].meta.seconds):
+            raise UsageError(f"the run has ended before {around}", place="--around", remedy=f"at most {int(seconds)}s")
+        text = render_report(*runs[0][:2], around=time)
+    else:
+        from cluster._experiments.report.compare import compare
+
+        text = compare(*runs[0][:2], *runs[1][:2])
+    target = target or folders[-1] / (PAGE if len(runs) == 1 else COMPARISON)
+    _write(target, text)
+    click.echo(str(target))
+    if show and not webbrowser.open(target.resolve().as_uri()):
+        click.echo("no browser was found", err=True)
+    missing = [f"{folder}: {what}" for folder, run in zip(folders, runs, strict=True) for what in run[2]]
+    for line in missing:
+        click.echo(f"incomplete: {line}", err=True)
+    return 2 if missing else 0
+
+
+def _write(target: Path, text: str) -> None:
+    try:
+        target.write_text(text, encoding="utf-8")
+    except OSError as error:
+        raise UsageError(
+            f"cannot be written: {error.strerror}", place=str(target), remedy="another file with -o FILE"
+        ) from None

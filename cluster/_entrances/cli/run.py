@@ -1,0 +1,292 @@
+"""run and replay: run a scenario in the simulator or with real processes, check it, and record it in a folder.
+
+Real processes are the run's own, or those of a running cluster (--on). However the run ends, even by SIGKILL, nothing
+of it is left there.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import signal
+import sys
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Any
+
+import click
+
+from cluster._base import compiled
+from cluster._base.config import _labs_in
+from cluster._base.errors import UsageError
+from cluster._base.state_folder import RUNS
+from cluster._base.units import parse_share
+from cluster._entrances.admin import runs
+from cluster._entrances.admin.replacements import add_labs, check_labs
+from cluster._entrances.admin.requirements import check_requirements, with_own_images
+from cluster._entrances.admin.run_folders import new_folder
+from cluster._entrances.admin.runs import replaying
+from cluster._entrances.admin.session import STATE
+from cluster._entrances.admin.session import folder as cluster_folder
+from cluster._entrances.cli import output as out
+from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.execution import run_directory
+from cluster._experiments.execution.cluster_setup import check_supported
+from cluster._experiments.execution.context import RunEnvironment, cluster_spec
+from cluster._experiments.execution.runner import Runner, simulate
+from cluster._experiments.history.run import Run
+from cluster._experiments.report.explanation import explanation_lines
+from cluster._experiments.report.printable import printable
+from cluster._experiments.report.summary import summary
+from cluster._experiments.report.verdict import to_data
+from cluster._experiments.scenario import files
+from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.upstream import component_options, programs_of, with_components
+from cluster._world.journal import Record
+from cluster._world.proc.platform import require_linux
+
+INTERRUPTED = 130
+_WHY_DIFFERENT = {
+    "earlier": "it was recorded by an earlier release of Capstan, and a seed repeats a run only within one version",
+    "another": "it was recorded by another version of Capstan, and a seed repeats a run only within one version",
+    "this": "this version of Capstan recorded it: its scenario or manifests have changed, or the run is not repeatable",
+}
+
+
+@click.command("run")
+@click.argument("file", metavar="SCENARIO")
+@click.option(
+    "-f",
+    "--filename",
+    "manifests",
+    multiple=True,
+    help="Manifests of the application, as a file or folder; repeatable.",
+)
+@click.option("--url", default="", help="Let clients ask this Service or Ingress host: http://web:8080/health.")
+@click.option(
+    "--at-least", "at_least", default="", help="With --url: share of requests that must be answered.  [default: 99%]"
+)
+@click.option(
+    "--stand-in", "stand_ins", multiple=True, help="Accept a placeholder or guess for this image; repeatable."
+)
+@click.option(
+    "--world", "world", default="", help="sim (simulated) or proc (real processes); else the scenario's first."
+)
+@click.option("--store", "store", default="", help="Use this store engine, such as etcd, and not the scenario's.")
+@click.option(
+    "--replace", "replace", multiple=True, help="Run Kubernetes' own program, as in scheduler=upstream; repeatable."
+)
+@click.option("--lab", "labs", multiple=True, help="Run the solution in this folder of a lab; repeatable.")
+@click.option("--seed", type=int, default=None, help="Seed of all random choices, if not the scenario's own.")
+@click.option(
+    "--out", "directory", default="", help="Folder to record the run in.  [default: a new one in .capstan/runs]"
+)
+@click.option("--on", "on", default="", help="Use this running cluster; for a campaign: dask://HOST:PORT.")
+@click.option(
+    "--schedule",
+    "schedule",
+    default="",
+    help="Order simulated messages by random priorities, as in pct:3 (docs/campaigns.md).",
+)
+@click.option("--seeds", "seeds", default="", help="Simulate this many seeds, or those from A to B-1: A:B.")
+@click.option("--jobs", default="auto", show_default=True, help="Processes that share the seeds.")
+@click.option("--shrink", is_flag=True, help="Reduce a scenario that fails to the smallest one that does.")
+@click.option("--keep", "keep", default="", help="With --seeds: record failing runs in this folder.")
+@click.option("--report/--no-report", "report", default=True, show_default=True, help="Write the HTML report.")
+@out.as_json
+def run_command(file: str, world: str, output: str, **flags: Any) -> int:
+    """Run SCENARIO, a file or the name of a shipped one (`scenario list`), check it, and record it in a folder.
+
+    SCENARIO may be a file of Chaos Mesh or Litmus; -f and --url bring its application and clients along.
+
+    With --seeds it is a campaign: many simulated runs, of which only failures are recorded (docs/campaigns.md).
+
+    Exit status: 0 all checks hold, 1 one is violated, 2 unknown."""
+    scenario, flags["more"] = _load(file, flags)
+    if flags["seeds"] or flags["shrink"] or flags["on"].startswith("dask:"):
+        import importlib
+
+        campaign: Callable[..., int] = importlib.import_module("cluster._experiments.campaign.command").command
+        return campaign(scenario, file=file, world=world, output=output, **flags)
+    chosen = runs.world_for(scenario, world or ("proc" if flags["on"] else ""), "--world")
+    seed = scenario.seed if flags["seed"] is None else flags["seed"]
+    if flags["on"] and chosen == "sim":
+        raise UsageError("a simulated run cannot use a running cluster", place="--on", remedy="--world proc")
+    scenario = runs.drawn(scenario, seed, chosen, running=bool(flags["on"]))
+    if flags["on"]:
+        runs.spec_to_run_on(cluster_folder(flags["on"]))  # UsageError before anything is written
+    for name in ("keep", "jobs"):
+        if flags[name] not in ("", "auto"):
+            raise UsageError("is for a campaign, and this is one run", place=f"--{name}", remedy="add --seeds N")
+    if flags["schedule"] and chosen != "sim":
+        raise UsageError("is for the simulator only", place="--schedule", remedy="--world sim")
+    if programs_of(scenario.shape):  # before anything is written
+        check_supported(scenario, chosen)
+    if chosen == "proc":
+        require_linux()
+        check_requirements(scenario, cluster_folder(flags["on"]) if flags["on"] else None)
+    printer = RunPrinter(quiet=output == "json")
+    place = Path(flags["directory"]) if flags["directory"] else _new_folder(scenario, chosen, seed)
+    replay = replaying(file, chosen, seed, schedule=flags["schedule"], on=flags["on"], more=flags["more"])
+    venue = RunEnvironment(chosen, replay=replay, started_at=runs.now(), schedule=flags["schedule"])
+    runs.begin_record(place, scenario, str(files.find(file).absolute()), venue, seed)
+    printer.begin(scenario, venue, seed)
+    if chosen == "sim":
+        run = simulate(scenario, seed, environment=venue, on_progress=printer.line)
+    else:
+        run = asyncio.run(_proc(scenario, seed, venue, place, flags["on"], printer))
+    verdict = runs.judge(run, scenario, place, report=flags["report"])
+    printer.end(run, verdict, place, report=flags["report"])
+    if output == "json":
+        data = {"folder": str(place), "seed": seed, "world": chosen, **to_data(verdict)}
+        print(out.to_json(data | ({"explanation": lines} if (lines := explanation_lines(run, verdict)) else {})))
+    return INTERRUPTED if run.meta.problem == "it was interrupted" else verdict.status
+
+
+def _load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path, ...]]:
+    """Returns the scenario as options such as -f and --store change it, and these for a command that repeats it."""
+    manifests, url, share = flags.get("manifests", ()), flags.get("url", ""), flags.get("at_least", "")
+    if share and not url:
+        raise UsageError("is for the clients of --url", place="--at-least", remedy="add --url http://SERVICE/")
+    at_least = parse_share(share, place="--at-least") if share else None
+    own, stand_ins = not flags["on"] or flags["on"].startswith("dask:"), flags.get("stand_ins", ())
+    scenario = files._load_with_application(
+        file, CHECKS, manifests, url, at_least, own_cluster=own, stand_ins=stand_ins
+    )
+    for note in files._conversion_notes(scenario):
+        print(printable(f"note: {note}"), file=sys.stderr)
+    given = [*(("-f", Path(each)) for each in manifests), ("--url", url), ("--at-least", share)]
+    given += (("--stand-in", each) for each in stand_ins)
+    store, replaced = flags.get("store", ""), dict(word.partition("=")[::2] for word in flags.get("replace", ()))
+    words = (*(word for option in given if option[1] for word in option), *component_options(store, replaced))
+    labs = flags.get("labs", ())
+    changed = with_components(scenario, store, add_labs(replaced, labs))
+    _plain_for_labs(changed)
+    notes = check_labs(changed.shape.replace)
+    if notes:
+        cluster_spec(changed, RunEnvironment())  # UsageError before anything is written
+    if changed.shape.masters != scenario.shape.masters:
+        is_stated = scenario.shape.stated is None or "masters" in scenario.shape.stated
+        instead = f"and not the scenario's {scenario.shape.masters}" if is_stated else "as a lab's solution needs"
+        notes.append(f"this run has {changed.shape.masters} masters, {instead}")
+    for note in notes:
+        print(printable(f"note: {note.strip()}"), file=sys.stderr)
+    return with_own_images(changed), (*words, *(word for lab in labs for word in ("--lab", Path(lab))))
+
+
+def _plain_for_labs(scenario: Scenario) -> None:
+    """Starts the command again on plain cores if it runs a solution, which the grader gives plain ones too."""
+    if _labs_in(scenario.shape.replace):
+        compiled.require_plain()
+
+
+def _new_folder(scenario: Scenario, world: str, seed: int) -> Path:
+    return new_folder(Path.cwd() / STATE / RUNS, f"{scenario.name}-{world}-{seed}")
+
+
+class RunPrinter:
+    """Prints the course of a run."""
+
+    def __init__(self, *, quiet: bool) -> None:
+        self.quiet = quiet
+
+    def begin(self, scenario: Scenario, environment: RunEnvironment, seed: int) -> None:
+        self._say(printable(f"{scenario.title or scenario.name} ({environment.name}, seed {seed})"))
+
+    def line(self, when: float, text: str) -> None:
+        self._say(f"{when:9.3f} s  {printable(text)}")
+
+    def end(self, run: Run, verdict: Verdict, place: Path, *, report: bool) -> None:
+        self._say(summary(run, verdict, colour=sys.stdout.isatty()))
+        self._say(f"report: {place / run_directory.REPORT if report else place}")
+
+    def _say(self, text: str) -> None:
+        if not self.quiet:
+            print(text, flush=True)
+
+
+# ── real processes ───────────────────────────────────────────────────────────────────────────────────────────
+
+
+async def _proc(
+    scenario: Scenario, seed: int, environment: RunEnvironment, place: Path, on: str, printer: RunPrinter
+) -> Run:
+    if on:
+        return await runs.on_cluster(cluster_folder(on), scenario, seed, environment, printer.line, _guarded)
+    return await runs.on_own_processes(place, scenario, seed, environment, printer.line, _guarded)
+
+
+async def _guarded(runner: Runner) -> None:
+    """Carries out the run. When it is interrupted (SIGINT, SIGTERM), its faults are undone and it is incomplete."""
+    task = asyncio.ensure_future(runner.run())
+    loop = asyncio.get_running_loop()
+    before = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM)}
+    for number in before:
+        loop.add_signal_handler(number, task.cancel)
+    try:
+        await asyncio.wait((task,))
+    finally:
+        for number, handler in before.items():
+            loop.remove_signal_handler(number)
+            signal.signal(number, handler)  # while it is stopped, signals are handled as before
+    if not task.cancelled() and (error := task.exception()) is not None:
+        raise error
+
+
+# ── replay ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+@click.command("replay")
+@click.argument("directory", metavar="DIR")
+@out.as_json
+def replay_command(directory: str, output: str) -> int:
+    """Repeat the simulated run that is recorded in DIR, with its seed, and compare the two byte by byte.
+
+    Exit status: 0 they are the same, 1 they differ."""
+    place = Path(directory)
+    before, _ = run_directory.load(place)
+    if before.meta.world != "sim":
+        text = f"a run with real processes ({before.meta.world}) cannot be repeated exactly"
+        raise UsageError(text, place=str(place), remedy=before.meta.replay or "run it again")
+    if not before.meta.digest:
+        raise UsageError("this run did not come to its end, so there is nothing to compare with", place=str(place))
+    named = run_directory.scenario_path(place)
+    beside = Path(named).parent if named else place
+    scenario = files.parse(before.scenario, named or str(place / run_directory.SCENARIO), beside)
+    _plain_for_labs(scenario)
+    again = simulate(scenario, before.meta.seed, environment=RunEnvironment(schedule=before.meta.schedule))
+    same = again.meta.digest == before.meta.digest
+    found = None if same else first_difference(before.records, again.records)
+    version = run_directory._recorded_by(place)
+    if output == "json":
+        digests = {"digest": again.meta.digest, "before": before.meta.digest}
+        print(out.to_json({"same": same, **digests, "record": found, "recordedBy": version}))
+        return 0 if same else 1
+    if same:
+        print(f"the same to the byte: {len(again.records)} records, digest {again.meta.digest}")
+        return 0
+    print(f"the runs differ: digest {again.meta.digest}, before {before.meta.digest}")
+    print(_WHY_DIFFERENT[version])
+    print(_difference(before.records, again.records, found))
+    return 1
+
+
+def first_difference(one: Sequence[Record], other: Sequence[Record]) -> int | None:
+    """The index of the first record that differs; if one is the beginning of the other, its length."""
+    for number, (left, right) in enumerate(zip(one, other, strict=False)):
+        if _plain(left) != _plain(right):
+            return number
+    return None if len(one) == len(other) else min(len(one), len(other))
+
+
+def _plain(record: Record) -> Any:
+    return [list(part) if isinstance(part, tuple) else part for part in record]
+
+
+def _difference(one: Sequence[Record], other: Sequence[Record], number: int | None) -> str:
+    if number is None:
+        return "all records are the same; only the digests differ"
+    left = one[number] if number < len(one) else "nothing"
+    right = other[number] if number < len(other) else "nothing"
+    return f"the first record that differs is {number}:{os.linesep}  before: {left}{os.linesep}  now:    {right}"

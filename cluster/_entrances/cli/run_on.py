@@ -1,0 +1,108 @@
+"""run-on: a program of the user's as a process of one of the cluster's machines, with that machine's network."""
+
+from __future__ import annotations
+
+import os
+import selectors
+import signal
+import socket
+import subprocess
+from contextlib import suppress
+
+import click
+
+from cluster._base.addresses import _SEARCH_LIKE_A_POD, dns_ip
+from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from
+from cluster._base.errors import UsageError
+from cluster._entrances.admin.session import folder, load_spec, suggest
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.network import seccomp
+from cluster._world.proc.network.intercepted import start_intercepted
+from cluster._world.proc.network.interceptor import Interceptor, Origin
+from cluster._world.proc.supervisor.control_protocol import Message, SelectorConnection, call_blocking
+from cluster._world.proc.supervisor.os_process import adopt_orphans, descendants, is_stopped
+from cluster._world.proc.syscalls import pidfd_open
+
+POWER_CHECK_SECONDS = 0.25
+"""This constant is no longer used, since the supervisor reports when a machine goes off."""
+RESOLVER = _SEARCH_LIKE_A_POD
+
+
+@click.command("run-on", context_settings={"ignore_unknown_options": True})
+@click.argument("machine")
+@click.argument("argv", nargs=-1, required=True, type=click.UNPROCESSED, metavar="-- COMMAND...")
+@click.option("--name", "cluster", default="dev", show_default=True, help="Name of the cluster.")
+@click.option("--cluster-dns", is_flag=True, help="Ask kube-dns for names, like a pod of the namespace default.")
+def run_on_command(machine: str, argv: tuple[str, ...], cluster: str, cluster_dns: bool = False) -> int:
+    """Run COMMAND on a MACHINE of the cluster: its network faults hold for the command's connections to the API, to
+    Services and to pods. The command pauses with the machine, and is killed when the machine goes off.
+
+    \b
+    run-on worker-1 -- kubectl get pods --watch
+    run-on worker-0 -- kopf run operator.py
+
+    KUBECONFIG is the cluster's, and the exit status the command's. In a federation MACHINE may be a member's, such as
+    east.worker-0; then KUBECONFIG and kube-dns are that member's."""
+    spec, layout = load_spec(folder(cluster)), Layout.of(folder(cluster))
+    viewer, hub = layout._member or HUB, layout._world
+    given, machine = machine, in_world(viewer, machine)
+    if cluster_of(machine) != viewer:
+        layout = hub._members().get(cluster_of(machine), hub)
+        spec = load_spec(layout.root)
+    if cluster_dns and spec.federation is not None and cluster_of(machine) == HUB:
+        raise UsageError("a hub has no kube-dns", place="--cluster-dns", remedy="name a machine of a member")
+    if cluster_dns and not spec.dns:
+        up = "federation up --dns" if spec.federation or layout._member else "up --dns"
+        remedy = f"{suggest(hub.root, 'down')}, then {suggest(hub.root, up)}"
+        raise UsageError("this cluster has no kube-dns", place="--cluster-dns", remedy=remedy, status=1)
+    nameserver, resolver = (dns_ip(spec.subnet), RESOLVER) if cluster_dns else ("", {})
+    addresses = _machines_that_are_on(layout)
+    if machine not in addresses:
+        remedy = f"one of {', '.join(seen_from(viewer, each) for each in addresses)}"
+        raise UsageError(f"no machine {given!r} is on", place="MACHINE", remedy=remedy)
+    if why := seccomp.unavailable():
+        raise UsageError(f"faults cannot reach a command here: {why}", remedy="see docs/faults.md", status=1)
+    adopt_orphans()
+    child, listener = start_intercepted(argv, {**os.environ, **resolver, "KUBECONFIG": str(layout.root / "kubeconfig")})
+    try:
+        _serve(layout, Origin(addresses[machine], machine, nameserver=nameserver), child, listener)
+    finally:
+        for pid in descendants(os.getpid()):  # without this process they could not connect any more
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+    code = child.wait()
+    return code if code >= 0 else 128 - code
+
+
+def _machines_that_are_on(layout: Layout) -> dict[str, str]:
+    hosts = call_blocking(layout.control, "hosts").values()
+    return dict(sorted((host["machine"], host["ip"]) for host in hosts if host["state"] not in ("dead", "exited")))
+
+
+def _serve(layout: Layout, origin: Origin, child: subprocess.Popen[bytes], listener: int) -> None:
+    """Answers the command's calls until it ends. Raises UsageError if the machine or the cluster has ended it."""
+
+    def on_signal(number: int, frame: object) -> None:
+        if is_stopped(child.pid):  # its machine is paused, so it would not react
+            child.kill()
+        elif number == signal.SIGTERM:  # the terminal sends SIGINT to the command too
+            child.terminate()
+
+    def on_message(supervisor: SelectorConnection | None = None, message: Message | None = None) -> None:
+        if message is None or message.get("event") == "off":
+            raise UsageError(f"{origin.machine} has gone off, and the command with it", status=137)
+
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, on_signal)
+    with selectors.DefaultSelector() as selector, socket.socket(socket.AF_UNIX) as sock:
+        if sock.connect_ex(str(layout.control)):
+            on_message()
+        supervisor = SelectorConnection(selector, sock, on_message, on_message)
+        supervisor.send({"op": "guest", "req": 1, "machine": origin.machine, "pid": os.getpid()})
+        Interceptor(selector, layout.network).add(origin, listener)
+        selector.register(pidfd_open(child.pid), selectors.EVENT_READ, lambda events: None)
+        ended = False
+        while not ended:
+            ended = child.poll() is not None  # and then one more look, at what the supervisor has said before
+            for key, events in selector.select(0 if ended else None):
+                key.data(events)

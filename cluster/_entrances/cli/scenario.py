@@ -1,0 +1,181 @@
+"""scenario list, show, check, schema, convert: scenario files, without running one (`run.py` does that)."""
+
+from __future__ import annotations
+
+import json
+import sys
+from pathlib import Path
+from typing import Any
+
+import click
+
+from cluster._base.documents.reader import read_text
+from cluster._base.errors import UsageError
+from cluster._entrances.cli import output as out
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.report.printable import printable
+from cluster._experiments.scenario import files
+from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.notes import notes
+from cluster._experiments.scenario.yaml_source import FileError
+
+
+@click.group("scenario")
+def scenario_command() -> None:
+    """List, show, check and convert scenario files."""
+
+
+@scenario_command.command("list")
+@out.as_json
+def list_command(output: str) -> int:
+    """List the scenarios that come with the program; `run NAME` runs one."""
+    rows = []
+    for name, file in files._listed().items():
+        try:
+            rows.append({"name": name, **_row(files.load(file))})
+        except UsageError as error:
+            rows.append({"name": name, "title": f"cannot be read: {error}", "worlds": [], "teaches": ""})
+    if output == "json":
+        print(out.to_json(rows))
+    else:
+        print(
+            out.render_table(
+                ["NAME", "WORLDS", "TITLE"], [[r["name"], ",".join(r["worlds"]), r["title"]] for r in rows]
+            )
+        )
+    return 0
+
+
+def _row(scenario: Scenario) -> dict[str, Any]:
+    return {"title": scenario.title, "worlds": list(scenario.worlds), "teaches": scenario.teaches}
+
+
+@scenario_command.command("show")
+@click.argument("name")
+@click.option(
+    "-o",
+    "--output",
+    "output",
+    default="yaml",
+    type=click.Choice(["yaml", "json"]),
+    show_default=True,
+    help="The file as it is, or as data.",
+)
+@click.option(
+    "--seed", type=int, default=None, help="Print the ordinary scenario that its nemesis draws for this seed."
+)
+@click.option("--world", default="", help="With --seed: draw for sim or for proc.")
+@click.option("-f", "--filename", "manifests", multiple=True, help="Add these manifests, as `run` does; repeatable.")
+@click.option("--url", default="", help="Add clients that ask this Service, as `run` does.")
+def show_command(
+    name: str, output: str, seed: int | None, world: str, manifests: tuple[str, ...] = (), url: str = ""
+) -> int:
+    """Print the file of a scenario: a shipped one by its name, or any other."""
+    if world and seed is None:
+        raise UsageError("is for the plan of a seed", place="--world", remedy="add --seed N")
+    if output == "yaml" and seed is None and not manifests and not url:
+        print(read_text(files.find(name)), end="")
+        return 0
+    if manifests or url:
+        scenario = files._load_with_application(name, CHECKS, manifests, url, None, own_cluster=True)
+    else:
+        scenario = files.load(name, CHECKS)
+    if seed is not None:
+        from cluster._entrances.admin import runs
+
+        if scenario._nemesis is None:
+            raise UsageError(f"{name} has no `nemesis`, so it draws nothing", place="--seed", remedy="leave it out")
+        scenario = runs.drawn(scenario, seed, runs.world_for(scenario, world, "--world"))
+    if output == "json":
+        from cluster._experiments.scenario import writer as scenario_writer
+
+        print(json.dumps(scenario_writer.scenario_to_dict(scenario), indent=2, ensure_ascii=False))
+    else:
+        print(scenario.text, end="")
+    return 0
+
+
+@scenario_command.command("check")
+@click.argument("paths", nargs=-1, required=True, metavar="FILE...")
+def check_command(paths: tuple[str, ...]) -> int:
+    """Check files for mistakes, and print one a line. Exit status 2 if there is any."""
+    from cluster._entrances.admin.requirements import with_own_images
+
+    wrong = 0
+    for path in paths:
+        try:
+            scenario = with_own_images(files.load(path, CHECKS))
+            if scenario._nemesis is not None:
+                from cluster._experiments.hunt.realizing import validate
+
+                validate(scenario, "sim" if "sim" in scenario.worlds else "proc")
+        except FileError as error:
+            wrong += 1
+            for problem in error.problems:
+                print(problem, file=sys.stderr)
+        except UsageError as error:
+            wrong += 1
+            print(error, file=sys.stderr)
+        else:
+            entries, checks = _count(len(scenario.timeline), "entry", "entries"), _count(len(scenario.checks), "check")
+            print(f"{path}: {scenario.title}: {entries}, {checks}{' and a nemesis' if scenario._nemesis else ''}")
+            for place, note in (*((path, note) for note in files._conversion_notes(scenario)), *notes(scenario)):
+                print(printable(f"{place}: note: {note}"))
+    return 2 if wrong else 0
+
+
+def _count(number: int, one: str, more: str = "") -> str:
+    return f"{number} {one if number == 1 else more or one + 's'}"
+
+
+@scenario_command.command("schema")
+@click.option("-o", "--output", "path", default="-", help="File to write; - for standard output.")
+def schema_command(path: str) -> int:
+    """Print the JSON schema of scenario files, which gives editors completion and checks."""
+    _write(path, schema_text())
+    return 0
+
+
+def schema_text() -> str:
+    """The text of docs/scenario.schema.json."""
+    from cluster._experiments.scenario.generated.json_schema import schema
+
+    return json.dumps(schema(CHECKS), indent=1, ensure_ascii=False) + "\n"
+
+
+@scenario_command.command("convert")
+@click.argument("path", metavar="FILE")
+@click.option("--to", "form", required=True, type=click.Choice(["capstan", "chaostoolkit"]), help="Format to write.")
+@click.option("-o", "--output", "target", default="-", help="File to write; - for standard output.")
+@click.option("--launcher", default="capstan", show_default=True, help="chaostoolkit: program that injects the faults.")
+@click.option("--name", "cluster", default="dev", show_default=True, help="chaostoolkit: cluster to inject them into.")
+@click.option("--partly", is_flag=True, help="chaostoolkit: leave out what it cannot express, and name it.")
+def convert_command(path: str, form: str, target: str, launcher: str, cluster: str, partly: bool) -> int:
+    """Convert FILE, a scenario or an experiment of Chaos Mesh, Litmus or Chaos Toolkit, to one of two formats."""
+    scenario = files.load(path, CHECKS)
+    if form == "capstan":
+        from cluster._experiments.scenario import writer as scenario_writer
+
+        _write(target, scenario_writer.dump(scenario))
+        return 0
+    from cluster._experiments.scenario.chaostoolkit import writer as chaostoolkit_writer
+
+    without: list[str] = []
+    _write(target, chaostoolkit_writer.dump(scenario, launcher, cluster, without if partly else None))
+    for reason in without:
+        print(f"left out: {reason}", file=sys.stderr)
+    carried = ["the workload"] if scenario.workloads else []
+    carried += ["the checks"] if scenario.checks else []
+    if carried:
+        print(f"{' and '.join(carried)}: written into the file, but ignored by `chaos run`", file=sys.stderr)
+    return 0
+
+
+def _write(path: str, text: str) -> None:
+    if path == "-":
+        print(text, end="")
+        return
+    try:
+        Path(path).write_text(text, encoding="utf-8")
+    except OSError as error:
+        raise UsageError(str(error.strerror or error), place=path, remedy="name a file that can be written") from None

@@ -1,0 +1,28 @@
+"""`store recover`: found the store anew from one member's disk, after a majority of the disks is lost."""
+
+from __future__ import annotations
+
+import click
+
+from cluster._entrances.admin.backup import recover
+from cluster._entrances.admin.session import folder, suggest
+from cluster._entrances.cli import output as out
+from cluster._entrances.cli.session import command
+
+
+@click.command("recover")
+@click.option("--member", default="", help="Member whose disk to use.  [default: the one with the newest data]")
+@click.option("--accept-data-loss", "accepted", is_flag=True, help="Recover; without this, only show what is at risk.")
+@out.as_json
+@command
+async def recover_command(member: str, accepted: bool, output: str, cluster: str) -> int:
+    """Rebuild the store from one member, when a majority of the disks is lost. The old disks are kept."""
+    where = folder(cluster)
+    data = await recover(where, member, accepted=accepted)
+    names = ", ".join(data["members"])
+    text = (
+        f"the store ({names}) begins with the {data['keys']} keys of {data['member']}; {data['risk']}\n"
+        f"the old disks and a backup are in {data['kept']}; {suggest(where, 'up')} starts the cluster"
+    )
+    print(out.to_json(data) if output == "json" else text)
+    return 0

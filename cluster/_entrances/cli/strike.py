@@ -1,0 +1,91 @@
+"""strike: one entry of a timeline on a running cluster, undone when it ends, however it ends.
+
+Exit status: 0 done (an `await` held), 1 it could not be done or did not hold, 2 unknown, or it hit nothing.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+
+import click
+
+from cluster._base.name_ranges import listed
+from cluster._entrances.admin.handle import opened
+from cluster._entrances.cli.session import command
+from cluster._entrances.cli.traffic import warn_of_unreached
+from cluster._experiments.execution.run_log import RunLog
+from cluster._experiments.scenario import semantics
+from cluster._experiments.scenario.actions import ACTIONS, FieldSpec
+from cluster._experiments.scenario.notes import _fields_without_effect
+
+
+class _Strike(click.Command):
+    """A command whose help also shows the fields of the action that ENTRY names."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        words = (word for arg in args if not arg.startswith("-") for word in re.findall(r"\w+", arg))
+        ctx.meta["action"] = next((word for word in words if word in ACTIONS), "")
+        return super().parse_args(ctx, args)
+
+    def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        if name := ctx.meta.get("action"):
+            with formatter.section(f"The action {name}"):
+                formatter.write_text(ACTIONS[name].doc)
+                formatter.write_paragraph()
+                formatter.write_dl(
+                    [(field, _describe(spec)) for field, spec in ACTIONS[name].fields.items()] or [("", "")]
+                )
+
+
+def _describe(field: FieldSpec) -> str:
+    choices = f": {', '.join(field.choices)}" if field.choices else ""
+    default = f"; default: {field.default}" if field.default else ""
+    return f"{field.doc}{choices}{'; required' if field.required else default}"
+
+
+@click.command("strike", cls=_Strike)
+@click.argument("text", metavar="ENTRY")
+@click.option("--for", "lasting", default="", metavar="DURATION", help="How long it lasts, if ENTRY does not say it.")
+@click.option("--seed", default=0, show_default=True, help="Seed of all random choices.")
+@command
+async def strike_command(text: str, lasting: str, seed: int, cluster: str) -> int:
+    """Carry out one ENTRY of a scenario's timeline, and undo it when it is over.
+
+    \b
+    strike "kill: leader:store" --for 5s
+    strike '{"disk": "store-1", "way": "slow", "by": "20ms"}' --for 10s
+    strike '{"await": "all nodes are Ready", "within": "30s"}'
+
+    With an ENTRY, --help shows the fields of its action; docs/scenarios.md lists all actions. An `await` waits until a
+    condition holds; the exit status is 0 if it did, 1 if it did not, 2 if that is unknown."""
+    async with opened(cluster) as running:
+        scenario = await running._read(text, lasting, "--for")
+        for _, note in _fields_without_effect(scenario):
+            print(f"warning: {note}", file=sys.stderr)
+        if any(ACTIONS[step.action].group == "network" for step in semantics.walk_steps(scenario.timeline)):
+            await warn_of_unreached(running._session)
+        return _print_result(await running._strike(scenario, seed))
+
+
+def _print_result(log: RunLog) -> int:
+    """Print the outcome of each entry. Returns the exit status."""
+    status = 0
+    for fault in log.faults:
+        if fault.error:
+            status = max(status, 1)
+            print(f"error: {fault.name}: {fault.error}", file=sys.stderr)
+        else:
+            targets = listed(fault.targets)
+            print(f"{fault.name}{f' ({targets})' if any(name not in fault.name for name in fault.targets) else ''}")
+            if fault.effect and fault.proof != "confirmed":
+                status = 2
+                print(f"{fault.proof}: {fault.effect}", file=sys.stderr)
+    if log.problem:
+        status = max(status, 1)
+        print(f"error: {log.problem}", file=sys.stderr)
+    for event in log.timeline_events:
+        if not any(fault.error and event.text.endswith(fault.error) for fault in log.faults):
+            print(f"{event.text}{': ' + event.outcome if event.outcome else ''}")
+        status = max(status, {"violated": 1, "unknown": 2}.get(event.outcome, 0))
+    return status

@@ -1,0 +1,278 @@
+"""trace: the way of one connection over the data path; policy table: what NetworkPolicies allow between pods."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from collections.abc import AsyncIterator, Collection, Mapping
+from contextlib import asynccontextmanager, suppress
+from typing import Any
+
+import click
+
+from cluster._base.addresses import PORT_SHIFT
+from cluster._base.cluster_names import HUB, split
+from cluster._base.errors import StatusError, UsageError
+from cluster._base.program import program
+from cluster._base.units import format_duration, format_share, format_size
+from cluster._entrances.admin.doctor.running import _check_data_path
+from cluster._entrances.admin.policies import why_not_enforced
+from cluster._entrances.admin.session import Session, suggest
+from cluster._entrances.cli import output as out
+from cluster._entrances.cli.session import command
+from cluster._kubernetes.api import addon_hints, meta, network_policy, views
+from cluster._kubernetes.api.federation.names import IMPORTED_SERVICE, imported_service
+from cluster._kubernetes.api.network_policy import Peer, PolicySet
+from cluster._world.faults import OUTSIDE
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.network import client as data_path
+from cluster._world.proc.network import seccomp
+from cluster._world.proc.network.ports import local_port, unprivileged_start
+
+Object = Mapping[str, Any]
+KINDS = {"pod": "Pod", "pods": "Pod", "po": "Pod", "svc": "Service", "service": "Service", "services": "Service"}
+MAX_MATRIX = 60
+"""Pods in a table of all pairs."""
+
+namespace_option = click.option(
+    "-n", "--namespace", default="default", show_default=True, help="Namespace of the objects."
+)
+udp_option = click.option("--udp", is_flag=True, help="UDP instead of TCP.")
+
+
+async def warn_of_unreached(session: Session) -> None:
+    for why in await why_not_enforced(session.folder):
+        print(f"note: faults and policies miss connections that pods open: {why}", file=sys.stderr)
+
+
+def explain_low_ports(session: Session) -> None:
+    """At a terminal, for a user without the right to bind them."""
+    if local_port(80) != 80 and session.spec.runtime != "simulated" and sys.stdout.isatty():
+        where = "on this machine" if seccomp.unavailable() else f"outside of pods and `{program()} run-on`"
+        shift = f"ports below {unprivileged_start()} are {PORT_SHIFT} higher (80 is {local_port(80)})"
+        print(f"note: {where}, {shift}", file=sys.stderr)
+
+
+async def explain_missing_addons(session: Session, kinds: Collection[str], namespace: str) -> None:
+    """After a table of these kinds."""
+    client, notes = await session.client(), set[str]()
+    with suppress(StatusError):
+        if "Service" in kinds and not session.spec.cloud:
+            notes.update(map(addon_hints.without_cloud, (await client.list("Service", namespace))["items"]))
+        if "Ingress" in kinds:
+            classes, ingresses = await client.list("IngressClass"), await client.list("Ingress", namespace)
+            notes.update(addon_hints.without_class(each, classes["items"]) for each in ingresses["items"])
+    for note in sorted(notes - {""}):
+        print(f"note: {note}", file=sys.stderr)
+
+
+@click.command("trace")
+@click.argument("source", metavar="FROM")
+@click.argument("target", metavar="TO[:PORT]")
+@namespace_option
+@udp_option
+@out.as_json
+@command
+async def trace_command(source: str, target: str, namespace: str, udp: bool, output: str, cluster: str) -> int:
+    """Show the way that a connection would take now, there and back: rule, endpoint, policies, faults, and the time
+    that delays add. Exit status 1 if it would not arrive.
+
+    \b
+    trace pod/client svc/web
+    trace worker-0 pod/shop/db-0:5432
+    trace outside worker-1:30080
+
+    An end is pod/[NAMESPACE/]NAME or a machine; FROM may be `outside`, TO may be svc/[NAMESPACE/]NAME, which
+    from outside is its load balancer if it has one.
+
+    In a federation an end may be another cluster's: east.worker-0, pod/east.NAMESPACE/NAME or svc/east.NAMESPACE/NAME.
+    TO may also be NAME[.NAMESPACE].svc.clusterset.local."""
+    source, target = (f"pod/{end[4:]}" if end.startswith("pod:") else end for end in (source, target))  # as in faults
+    name, colon, given = target.partition(":")
+    protocol = "UDP" if udp else "TCP"
+    if KINDS.get(source.partition("/")[0]) == "Service":
+        raise UsageError("a Service opens no connections", place="FROM", remedy="pod/NAME, a machine, or outside")
+    async with Session(cluster) as session:
+        from_ip = "127.0.0.1" if source == OUTSIDE else (await _resolve(session, source, namespace, protocol))[0]
+        to = name
+        if imported := imported_service(name.removeprefix("svc/"), namespace):
+            to = await _derived_service(session, _cluster_of_end(session, source), *imported)
+        ip, ports = await _resolve(session, to, namespace, protocol, outside=source == OUTSIDE)
+        port = int(given) if given.isdecimal() else ports.get(given, 0) if colon else next(iter(ports.values()), 0)
+        if not 0 < port < 65536:
+            raise UsageError(f"which {protocol} port?", place=target, remedy=f"such as {name}:80")
+        if source == OUTSIDE and KINDS.get(name.partition("/")[0]) == "Pod":
+            remedy = f"trace from a machine, and connect with `{program()} run-on`"
+            raise UsageError("from outside a pod is reached directly, past faults and policies", remedy=remedy)
+        request = {"protocol": protocol, "from": from_ip, "to": [ip, port]}
+        way = await data_path.ask(Layout.of(session.folder).network, "trace", request)
+        if not way:
+            for found in _check_data_path(session.folder, await session.world.status()):
+                raise UsageError(found.problem, remedy=found.remedy, status=1)
+            remedy = f"{suggest(session.folder, 'up --runtime container')}, with a worker"
+            raise UsageError("this cluster has no data path", remedy=remedy, status=1)
+        await warn_of_unreached(session)
+    if way["outcome"] == "open" and not udp and not await _listens(*way["server"]):
+        server = next(hop for hop in way["hops"] if hop["step"] == "server")
+        server["detail"] += "; nothing listens there"
+        way["outcome"] = server["stops"] = "refused"
+    if output == "json":
+        print(out.to_json(way))
+    else:
+        print(f"{source} ({from_ip}) -> {name} ({ip}:{local_port(port) if source == OUTSIDE else port}/{protocol})")
+        print(out.render_table(["TIME", "STEP", "WHERE", "WHAT"], [_row(hop) for hop in way["hops"]]))
+        print(way["outcome"])
+    return int(way["outcome"] != "open")
+
+
+async def _resolve(
+    session: Session, word: str, namespace: str, protocol: str, outside: bool = False
+) -> tuple[str, dict[str, int]]:
+    """The address of an end, and its ports by name."""
+    kind, _, rest = word.partition("/")
+    if kind not in KINDS or not rest.rpartition("/")[2]:
+        machines = {host["machine"]: host["ip"] for host in (await session.world.call("hosts")).values()}
+        if word not in machines:
+            raise UsageError(
+                f"{word!r} is no pod, Service or machine",
+                remedy=f"use pod/NAME, svc/NAME, or one of {', '.join(sorted(machines))}",
+            )
+        return machines[word], {}
+    own, _, name = rest.rpartition("/")
+    async with _session_of(session, _cluster_of_end(session, word), word) as home:
+        obj = await (await home.client()).get(KINDS[kind], name, own.rpartition(".")[2] or namespace)
+    if KINDS[kind] == "Pod":
+        ip, ports, remedy = views.pod_ip(obj), _pod_ports(obj, protocol), "wait until it runs"
+    else:
+        ip, remedy = obj["spec"].get("clusterIP"), "it is only a name: trace to a pod"
+        if outside and (points := ((obj.get("status") or {}).get("loadBalancer") or {}).get("ingress")):
+            ip = points[0].get("ip") or ip
+        ports = {port.name: port.port for port in views.service_ports(obj) if port.protocol == protocol}
+    if not ip or ip == "None":
+        raise UsageError("it has no address", place=word, remedy=remedy, status=1)
+    return ip, ports
+
+
+def _cluster_of_end(session: Session, word: str) -> str:
+    """Returns the cluster of a machine or an object. A dot names a cluster only before a namespace, since the name of a
+    pod may have dots too."""
+    kind, _, rest = word.partition("/")
+    name = rest.rpartition("/")[0] if kind in KINDS else word
+    return split(name)[0] or Layout.of(session.folder)._member or HUB
+
+
+@asynccontextmanager
+async def _session_of(session: Session, cluster: str, place: str) -> AsyncIterator[Session]:
+    """Yields a session of the cluster that has the objects. Raises UsageError unless it is one that can have pods."""
+    layout = Layout.of(session.folder)
+    members = layout._world._members()
+    if cluster == (layout._member or HUB) and session.spec.federation is None:
+        yield session
+    elif cluster in members:
+        async with Session(cluster) as other:
+            yield other
+    else:
+        text = "the hub runs no pods" if cluster == HUB else f"there is no member {cluster!r}"
+        first = next(iter(members), "")
+        remedy = f"name a member ({', '.join(members)}), as in --name {first} or pod/{first}.NAMESPACE/NAME"
+        raise UsageError(text, place=place, remedy=remedy if members else "pod/NAMESPACE/NAME or svc/NAMESPACE/NAME")
+
+
+async def _derived_service(session: Session, cluster: str, namespace: str, name: str) -> str:
+    """Returns the end that stands for an imported Service in the client's cluster."""
+    async with _session_of(session, cluster, "TO") as home:
+        for service in (await (await home.client()).list("Service", namespace))["items"]:
+            if meta.labels_of(service).get(IMPORTED_SERVICE) == name:
+                return f"svc/{cluster}.{meta.key_of(service)}"
+    remedy = "create a ServiceExport in a member that has the Service, and the namespace in this one"
+    raise UsageError(f"the client's cluster has not imported {namespace}/{name}", place="TO", remedy=remedy, status=1)
+
+
+def _pod_ports(pod: Object, protocol: str) -> dict[str, int]:
+    ports = [p for c in views.containers(pod) for p in c.get("ports") or () if (p.get("protocol") or "TCP") == protocol]
+    return {p.get("name") or str(p["containerPort"]): p["containerPort"] for p in ports}
+
+
+async def _listens(ip: str, port: int) -> bool:
+    try:
+        (await asyncio.wait_for(data_path.connect(ip, port), 2.0)).close()
+    except OSError as error:
+        return isinstance(error, TimeoutError)
+    return True
+
+
+def _row(hop: Object) -> list[str]:
+    what = hop["detail"] or ", ".join(map(_fault, hop["faults"])) or "no fault"
+    return [f"{hop['seconds'] * 1000:g} ms", hop["step"], hop["place"], what]
+
+
+def _fault(rule: Object) -> str:
+    words = [f"{rule['id']}:", rule["type"]]
+    if "seconds" in rule:
+        words.append(format_duration(rule["seconds"]))
+    if "probability" in rule:
+        words.append(format_share(rule["probability"]))
+    if "bytes_per_second" in rule:
+        words.append(f"{format_size(rule['bytes_per_second'])}/s")
+    return " ".join(words)
+
+
+@click.group("policy")
+def policy_command() -> None:
+    """Show what NetworkPolicies allow."""
+
+
+@policy_command.command("table")
+@click.argument("pod", required=False)
+@click.option("--port", type=click.IntRange(1, 65535), help="The server's port; default: its first, or 80.")
+@click.option("-A", "--all-namespaces", is_flag=True, help="All pairs of the whole cluster.")
+@namespace_option
+@udp_option
+@out.as_json
+@command
+async def table_command(
+    pod: str | None, port: int | None, all_namespaces: bool, namespace: str, udp: bool, output: str, cluster: str
+) -> None:
+    """List which pods may connect to POD, and why; without POD, all pairs of a namespace.
+
+    This is what the policies say. `trace` shows what the nodes do, which may not have received them."""
+    protocol = "UDP" if udp else "TCP"
+    async with Session(cluster) as session:
+        if session.spec.federation is not None:
+            members = ", ".join(session.spec.federation.members)
+            raise UsageError("the hub runs no pods", remedy=f"--name with one of its members: {members}")
+        client = await session.client()
+        objects = {kind: (await client.list(kind))["items"] for kind in network_policy.KINDS}
+        sources = [p for p in objects["Pod"] if not views.pod_terminal(p)]
+        if pod:
+            targets = [await client.get("Pod", pod.removeprefix("pod/"), namespace)]
+        else:
+            targets = sources = [p for p in sources if all_namespaces or meta.namespace_of(p) == namespace]
+        await warn_of_unreached(session)
+    if len(targets) > MAX_MATRIX:
+        raise UsageError(f"{len(targets)} pods, and all pairs are shown for up to {MAX_MATRIX}", remedy="name a POD")
+    policies = PolicySet()
+    for kind, items in objects.items():
+        for obj in items:
+            policies.set(kind, meta.key_of(obj), network_policy.essentials(kind, obj))
+    table = [[_pair(policies, source, target, port, protocol) for target in targets] for source in sources]
+    if output == "json":
+        print(out.to_json([pair for row in table for pair in row]))
+    elif not table:
+        print("No pods.")
+    elif pod:
+        rows = [[p["from"], f"{p['port']}/{protocol}", "yes" if p["allowed"] else "no", p["why"]] for (p,) in table]
+        print(out.render_table(["FROM", "PORT", "ALLOWED", "WHY"], rows))
+    else:
+        rows = [[row[0]["from"], *("yes" if p["allowed"] else "no" for p in row)] for row in table]
+        print(out.render_table(["FROM \\ TO", *(f"{p['to']}:{p['port']}" for p in table[0])], rows))
+
+
+def _pair(policies: PolicySet, source: Object, target: Object, port: int | None, protocol: str) -> dict[str, Any]:
+    port = port or next(iter(_pod_ports(target, protocol).values()), 80)
+    a, b = (Peer(views.pod_ip(pod), meta.key_of(pod)) for pod in (source, target))
+    ways: tuple[network_policy.Direction, ...] = ("Egress", "Ingress") if a != b else ()
+    decisions = {way: policies.decide(way, a, b, port, protocol) for way in ways}
+    why = "; ".join(f"{way.lower()} {found.reason}" for way, found in decisions.items() if found.reason)
+    allowed = all(found.allowed for found in decisions.values())
+    return {"from": a.pod, "to": b.pod, "port": port, "allowed": allowed, "why": why or "no policy applies"}

@@ -1,0 +1,52 @@
+"""`ui`: serve the live page until the command is interrupted."""
+
+from __future__ import annotations
+
+import asyncio
+import signal
+import sys
+import threading
+import webbrowser
+from contextlib import suppress
+
+import click
+
+from cluster._entrances.admin.session import folder
+from cluster._entrances.cli.session import command
+
+
+@click.command("ui")
+@click.option("--port", type=click.IntRange(0, 65535), default=0, help="Port on 127.0.0.1.  [default: a free one]")
+@click.option("--read-only", is_flag=True, help="Show everything and change nothing, as for a projector.")
+@click.option("--open/--no-open", "show", default=True, show_default=True, help="Open the page in a browser.")
+@command
+async def ui_command(cluster: str, port: int, read_only: bool, show: bool) -> int:
+    """See the cluster in a browser, break it with a click, and keep what you did as a scenario.
+
+    Faults that were clicked heal when the page is closed, or when Ctrl-C ends this command."""
+    return await serve_page(cluster, port, read_only=read_only, show=show)
+
+
+async def serve_page(cluster: str, port: int = 0, *, read_only: bool = False, show: bool = True) -> int:
+    from cluster._entrances.ui.server import serving
+
+    folder(cluster)  # UsageError for what is no name
+    ended = asyncio.Event()
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        asyncio.get_running_loop().add_signal_handler(number, ended.set)
+    async with serving(cluster, port, _print_next, read_only=read_only) as address:
+        print(f"the live page (Ctrl-C ends it): {address}", flush=True)
+        if show:  # some browsers return only when they are closed
+            threading.Thread(target=_open, args=(address,), daemon=True).start()
+        await ended.wait()
+    return 0
+
+
+def _open(address: str) -> None:
+    if not webbrowser.open(address):
+        print("no browser was found: open the address yourself", file=sys.stderr)
+
+
+def _print_next(address: str) -> None:
+    with suppress(BrokenPipeError):
+        print(f"to open it once more: {address}", flush=True)

@@ -1,0 +1,180 @@
+"""Compares what an operator did under a fault with two runs without one.
+
+After Sun and others (2022), "Automatic Reliability Testing for Cluster Management Controllers": names and fields in
+which the two runs differ are chance, and are left out.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from fnmatch import fnmatchcase
+from typing import Any, Literal
+
+from cluster._experiments.checkers.numbers import counted
+from cluster._kubernetes.api.kinds import KINDS, kind_key
+from cluster._kubernetes.api.meta import key_of, namespace_of, uid_of
+
+Object = dict[str, Any]
+Fields = Mapping[str, str]
+"""By path: the value as JSON."""
+State = dict[tuple[str, str], list[str]]
+"""By name of objects and path: the sorted values of all that have this name."""
+
+TIME = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)?")
+ASSIGNED = (
+    "*.observedGeneration",
+    "*.uid",
+    "spec.nodeName",
+    "spec.clusterIP*",
+    "*.nodePort",
+    "*.kubernetes.io/revision",
+)
+METADATA = ("labels", "annotations", "finalizers", "ownerReferences", "deletionTimestamp")
+
+
+@dataclass(frozen=True, slots=True)
+class Write:
+    """One that had an effect. `changes`: the fields to which it gave a value."""
+
+    time: float
+    step: int
+    verb: Literal["created", "changed", "deleted"]
+    object: Object
+    changes: Fields = field(default_factory=dict)
+
+    def __str__(self) -> str:
+        fields = ", ".join(f"{path}={value:.60}" for path, value in list(self.changes.items())[:3])
+        what = f"{self.verb} {_full_name(self.object)}" + (f": {fields}" if fields and self.verb == "changed" else "")
+        return f"{self.time:.2f} s, step {self.step}: {what}"
+
+
+@dataclass(slots=True)
+class Trace:
+    """`states`: after each step, the objects that steps or operator have written. `eventful`: in each, the resources
+    of which the operator had events."""
+
+    writes: list[Write] = field(default_factory=list)
+    states: list[list[Object]] = field(default_factory=list)
+    eventful: list[set[str]] = field(default_factory=list)
+
+
+def fields_of(obj: Object, ignored: Sequence[str] = ()) -> Fields:
+    """Without what the cluster decides."""
+    own = {**obj, "apiVersion": None, "metadata": {name: obj["metadata"].get(name) for name in METADATA}}
+    if kind_key(obj) in KINDS:
+        own["status"] = None
+    patterns = (*ASSIGNED, *ignored)
+    return {path: value for path, value in _leaves(own, "") if not any(fnmatchcase(path, p) for p in patterns)}
+
+
+def _leaves(value: Any, path: str) -> Iterator[tuple[str, str]]:
+    if isinstance(value, list):
+        by_type = path.endswith("conditions") and all(isinstance(item, dict) and "type" in item for item in value)
+        value = {item["type"]: item for item in value} if by_type else dict(enumerate(value))
+    if isinstance(value, dict):
+        for name, item in value.items():
+            yield from _leaves(item, f"{path}.{name}" if path else name)
+    elif value is not None:
+        yield path, TIME.sub("TIME", json.dumps(value))
+
+
+def _full_name(obj: Object) -> str:
+    return f"{obj['kind']} {key_of(obj)}"
+
+
+class Reference:
+    """Each violation is a sentence, followed by those that prove it."""
+
+    def __init__(self, first: Trace, second: Trace, ignored: Sequence[str] = ()) -> None:
+        self._runs, self._ignored = (first, second), ignored
+        one, other = ({_full_name(obj) for obj in _objects(run)} for run in self._runs)
+        self._fixed_names = one & other
+        self._expected = [self._state(objects) for objects in first.states]
+        self._chance: set[tuple[str, str]] = set()
+        self.disagreement = ""
+        """Why the two runs are no measure."""
+        for step, objects in enumerate(second.states, 1):
+            a, b = self._expected[step - 1], self._state(objects)
+            self._chance |= {key for key in a.keys() | b.keys() if a.get(key) != b.get(key)}
+            for name in sorted(name for name, path in self._chance if path == "kind"):
+                self.disagreement = self.disagreement or f"the number of {name} after step {step}"
+
+    def writes_in(self, step: int) -> int:
+        return max(sum(write.step == step for write in run.writes) for run in self._runs)
+
+    def eventful_in(self, step: int) -> set[str]:
+        return self._runs[0].eventful[step - 1] & self._runs[1].eventful[step - 1]
+
+    def _name(self, obj: Object) -> str:
+        if _full_name(obj) in self._fixed_names:
+            return _full_name(obj)
+        return f"{obj['kind']} " + f"{namespace_of(obj)}/{obj['metadata'].get('generateName', '')}*".lstrip("/")
+
+    def _state(self, objects: Iterable[Object]) -> State:
+        state = defaultdict(list)
+        for obj in objects:
+            for path, value in fields_of(obj, self._ignored).items():
+                state[self._name(obj), path].append(value)
+        return {key: sorted(values) for key, values in state.items()}
+
+    def differences(self, step: int, objects: Iterable[Object]) -> list[str]:
+        wanted, found = self._expected[step - 1], self._state(objects)
+        keys = sorted(key for key in (wanted.keys() | found.keys()) - self._chance if wanted.get(key) != found.get(key))
+        miscounted = {name for name, path in keys if path == "kind"}
+        sentences = []
+        for name, path in keys:
+            there, due = found.get((name, path), []), wanted.get((name, path), [])
+            if path == "kind":
+                sentences.append(f"{name}: there are {len(there)}, and {len(due)} without the fault")
+            elif name not in miscounted:
+                now, then = (", ".join(values)[:100] or "not set" for values in (there, due))
+                sentences.append(f"{name}: {path} is {now}, and {then} without the fault")
+        return sentences
+
+    def violation(self, writes: Sequence[Write], step: int) -> list[str]:
+        """The first in the writes up to this step; empty if there is none."""
+        return self._repeated(writes, step) or self._reverted(writes)
+
+    def _repeated(self, writes: Sequence[Write], step: int) -> list[str]:
+        usual = [self._counts(write for write in run.writes if write.step <= step) for run in self._runs]
+        for (name, verb), uids in self._counts(writes).items():
+            if len(uids) > (most := max(len(counts.get((name, verb), ())) for counts in usual)):
+                proof = [w for w in writes if w.verb != "changed" and self._name(w.object) == name]
+                undone = verb == "deleted" and any(w.verb == "created" for w in proof)
+                how = f"it {verb} {name} {counted(len(uids), 'time')}, and {counted(most, 'time')} without the fault"
+                return [f"{'reverted its own write' if undone else 'acted twice'}: {how}", *map(str, proof)]
+        return []
+
+    def _counts(self, writes: Iterable[Write]) -> dict[tuple[str, str], set[str]]:
+        uids = defaultdict(set)
+        for write in writes:
+            if write.verb != "changed":
+                uids[self._name(write.object), str(write.verb)].add(uid_of(write.object))
+        return uids
+
+    def _reverted(self, writes: Sequence[Write]) -> list[str]:
+        """A field goes from a value back to one that, without the fault, it has in earlier steps only."""
+        steps = defaultdict(list)
+        for write in (write for run in self._runs for write in run.writes):
+            for path, value in write.changes.items():
+                steps[self._name(write.object), path, value].append(write.step)
+        latest: dict[tuple[str, str], Write] = {}
+        for write in writes:
+            name = self._name(write.object)
+            for path, value in write.changes.items():
+                before = latest.get((uid_of(write.object), path))
+                latest[uid_of(write.object), path] = write
+                if before and (name, path) not in self._chance:
+                    old, new = steps[name, path, value], steps[name, path, before.changes[path]]
+                    if old and new and max(old) < min(new):
+                        how = f"it set {path} of {name} from {before.changes[path]:.100} back to {value:.100}"
+                        return [f"reverted its own write: {how}", str(before), str(write)]
+        return []
+
+
+def _objects(run: Trace) -> list[Object]:
+    return [*(write.object for write in run.writes), *(obj for state in run.states for obj in state)]

@@ -1,0 +1,102 @@
+"""The ways in which a cache goes stale. Each carries out one step under its fault."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from cluster._entrances.testing.stale_cache.proxy import BOOKKEEPING
+from cluster._entrances.testing.stale_cache.steps import Step
+from cluster._entrances.testing.stale_cache.trial import StepFault, Trial
+from cluster._kubernetes.api.meta import revision_of
+
+EVENT_SECONDS = 10.0
+
+
+async def _release(trial: Trial, resource: str = "") -> None:
+    """The lag counts from the first event that is held back, if one is to come."""
+    due = trial.reference.eventful_in(trial.step) if trial.reference else set()
+    if due := due & {resource} if resource else due:
+        watches = trial.proxy.watches
+        await trial.until(lambda: any(w.pending and not w.cut and w.resource in due for w in watches), EVENT_SECONDS)
+    await trial.wait_quiet(trial.options.lag)
+    trial.proxy.holds = lambda resource: False
+
+
+async def lagging(trial: Trial, step: Step) -> None:
+    """Every event is late."""
+    trial.proxy.lag = trial.options.lag
+    await trial.act(step)
+
+
+async def frozen(trial: Trial, step: Step) -> None:
+    """The operator learns of the step, and from its first write on of nothing."""
+    count = len(trial.trace.writes)
+    if not trial.reference or not trial.reference.writes_in(trial.step):
+        return await trial.act(step)
+    trial.proxy.holds = lambda resource: trial.proxy.writing.locked() or len(trial.trace.writes) > count
+    await trial.act(step)
+    await trial.until(lambda: len(trial.trace.writes) > count)
+    await _release(trial)
+
+
+async def half_open(trial: Trial, step: Step) -> None:
+    """Open watches are silent. Those that have missed something then break, and cannot be resumed."""
+    watches = [watch for watch in trial.proxy.watches if watch.resource not in BOOKKEEPING]
+    for watch in watches:
+        watch.silent = True
+    await trial.act(step)
+    await _release(trial)
+    for watch in watches:
+        watch.silent = watch.cut = bool(watch.pending)
+        if watch.cut:
+            trial.proxy.expired.add(watch.selection)
+
+
+def reordered(late: str) -> StepFault:
+    """The events of one resource are overtaken by those of all others."""
+
+    async def fault(trial: Trial, step: Step) -> None:
+        trial.proxy.holds = lambda resource: resource == late
+        await trial.act(step)
+        await _release(trial, late)
+
+    return fault
+
+
+async def takeover(trial: Trial, step: Step) -> None:
+    """When the step is done, another process goes on, with caches from before it."""
+    proxy, revision = trial.proxy, revision_of(await trial.client.list("Namespace"))
+    await trial.act(step)
+    await trial.settle(step)
+    selections = {watch.selection for watch in proxy.watches if watch.resource not in BOOKKEEPING}
+    trial.kill()
+    proxy.rewound, proxy.holds = dict.fromkeys(selections, revision), lambda resource: True
+    await trial.wait_watching()
+    # Caches that are filled on first use may not be asked for at all.
+    await trial.until(lambda: not proxy.rewound, 5 * trial.options.lag)
+    await _release(trial)
+    proxy.rewound = {}
+
+
+async def crash(trial: Trial, step: Step) -> None:
+    """The operator is killed after each of as many writes as the step takes, before it has the answer."""
+    last = trial.crashes + (trial.reference.writes_in(trial.step) if trial.reference else 0)
+
+    def kill() -> None:
+        if trial.crashes < last:
+            trial.crashes += 1
+            trial.kill()
+
+    trial.after_write = kill
+    await trial.act(step)
+
+
+FAULTS: Mapping[str, StepFault] = {
+    "lagging": lagging,
+    "frozen": frozen,
+    "half-open": half_open,
+    "takeover": takeover,
+    "crash": crash,
+}
+REORDERED = "reordered"
+NAMES = (REORDERED, *FAULTS)

@@ -1,0 +1,292 @@
+"""The page's connection to a running cluster: feeds a picture from its supervisor, journals, members and API."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Callable, Coroutine, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from cluster._base.addresses import machine_ip, split_machine
+from cluster._base.cluster_names import HUB
+from cluster._base.errors import StatusError, UsageError
+from cluster._entrances.admin.component_logs import ComponentLog
+from cluster._entrances.admin.context import LiveContext
+from cluster._entrances.admin.session import Session, hides_faults
+from cluster._entrances.gym import moves as _moves
+from cluster._entrances.ui.clients import Clients
+from cluster._entrances.ui.network import Fault
+from cluster._entrances.ui.picture import _HIDDEN, Picture
+from cluster._entrances.ui.requests import Requests
+from cluster._entrances.ui.strikes import Strikes
+from cluster._entrances.ui.watches import Watches
+from cluster._entrances.ui.world_picture import WorldPicture
+from cluster._experiments.execution.context import RunContext
+from cluster._experiments.report.beliefs import HUB_KINDS
+from cluster._experiments.scenario.model import ClusterShape, _MemberShape
+from cluster._experiments.scenario.semantics import POD_ADDONS
+from cluster._kubernetes.api.federation import names
+from cluster._world.journal_text import describe
+from cluster._world.proc.journal_tail import JournalTail
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.world import STATES
+from cluster._world.rpc import Rpc
+
+TICK = 0.1
+"""Seconds between two looks at the journals."""
+STATUS_TIMEOUT = 1.0
+_POLICIES = (
+    *(names.PROPAGATION_POLICY, names.CLUSTER_PROPAGATION_POLICY),
+    *(names.OVERRIDE_POLICY, names.CLUSTER_OVERRIDE_POLICY),
+)
+"""A scenario from a hub's page begins with the objects of these kinds too."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Observed:
+    """The watches and the requests of one cluster. Those of a member run in a `task` of their own."""
+
+    watches: Watches
+    requests: Requests
+    task: asyncio.Task[None] | None = None
+
+
+class Connection:
+    """Keeps a picture of one running cluster up to date, for as long as a page shows it.
+
+    `publish` is called with the time whenever the picture may have changed, and `on_end` when a click's fault ends."""
+
+    def __init__(
+        self, session: Session, rpc: Rpc, picture: Picture, publish: Callable[[float], None], on_end: Callable[[], None]
+    ) -> None:
+        assert isinstance(picture, WorldPicture)
+        self.session = session
+        self.rpc = rpc
+        self.world = session.world
+        self.context = LiveContext(session)
+        self.strikes = Strikes(self.context, self.world, on_end)
+        self.clients = Clients(self.context, picture)
+        more = (*HUB_KINDS, *_POLICIES) if session.spec.federation else ()
+        self.watches = Watches(self.context.api_client(rpc), picture, session.spec.timing, self.world.time, more)
+        sources = partial(self._sources, picture, self.context)
+        self._requests = Requests(self.watches.cache, picture, self.world.layout.network, sources)
+        self._picture: WorldPicture = picture
+        self._members: dict[str, _Observed] = {}
+        self._publish = publish
+        self._tail = JournalTail()
+        self._journals: list[Path] = []
+        self._counting = False
+        self._leash = ""
+        self._leader_found: dict[Picture, asyncio.Event] = defaultdict(asyncio.Event)
+
+    @property
+    def in_gym(self) -> bool:
+        return hides_faults(self.session.folder)
+
+    def shape(self) -> ClusterShape:
+        """Returns a new cluster like this one, in which the simulator can repeat the clicks."""
+        spec, numbers = self.context.spec, [split_machine(name)[1] for name in self.context.workers_ever]
+        masters, engine = max(spec.masters, len(self.context.members)), spec.engine.replace("etcd", "raft")
+        addons = tuple(name for name in spec.addons if name not in POD_ADDONS)
+        shape = ClusterShape(
+            "cluster", masters, max(numbers, default=-1) + 1, spec.zones, spec.profile, engine, addons=addons
+        )
+        if spec.federation is None:
+            return shape
+        members = {}
+        for name, member in spec.federation.members.items():
+            if name in self._picture.beliefs.clusters:
+                own = self.context._in(name).spec
+                members[name] = _MemberShape(replace(member, masters=own.masters, workers=own.workers))
+        return replace(shape, members=members, failover=spec.federation.failover)
+
+    def _in(self, cluster: str) -> _Observed:
+        """Returns the watches and requests of a member, or without a name those of the cluster itself."""
+        if cluster in ("", HUB):
+            return _Observed(self.watches, self._requests)
+        if cluster not in self._members:
+            raise UsageError(f"there is no member {cluster!r}", remedy=f"one of {', '.join((HUB, *self._members))}")
+        return self._members[cluster]
+
+    async def _follow_members(self, group: asyncio.TaskGroup) -> None:
+        """Starts and stops the watches of members that have come or gone. They run on a machine that no fault names."""
+        layout = self.world.layout
+        for name in self._members.keys() - self._picture.parts:
+            if task := self._members.pop(name).task:
+                task.cancel()
+        for name, picture in list(self._picture.parts.items()):
+            if name not in self._members:
+                context, take = self.context._in(name), partial(self._picture.member_object, name)
+                client = context.api_client((await context.client()).rpc)
+                watches = Watches(client, picture, context.spec.timing, self.world.time, (), take)
+                requests = Requests(watches.cache, picture, layout.network, partial(self._sources, picture, context))
+                dating = partial(self._date_election, picture, layout._members().get(name, layout))
+                task = group.create_task(_run_all(watches.run, requests.run, dating))
+                self._members[name] = _Observed(watches, requests, task)
+
+    def _sources(self, picture: Picture, context: RunContext) -> dict[str, str]:
+        """Returns the address of each worker that is not known to be off."""
+        on = {
+            machine for host, machine in picture.machine_of.items() if picture.values[f"host/{host}"]["state"] != "down"
+        }
+        return {name: machine_ip(context.spec.subnet, name) for name in context.workers if name in on}
+
+    async def run(self) -> None:
+        """Until it is cancelled, or the cluster ends. Either way the faults of clicks are undone."""
+        try:
+            seen = await self._catch_up()
+            self._picture.put("problem", None)
+            async with asyncio.TaskGroup() as group:
+                await self._follow_members(group)
+                group.create_task(self._follow_supervisor(seen, group))
+                for work in (self._follow_journals, self._each_second, self._expire, self.watches.run):
+                    group.create_task(work())
+                for work in (self.clients.run, self._requests.run):
+                    group.create_task(work())
+                group.create_task(self._date_election(self._picture, self.world.layout))
+        finally:
+            self._tail.close()
+            with suppress(StatusError, UsageError, OSError):
+                await self.world.call("leash", end="")
+                if not self.in_gym:
+                    await self.strikes.heal_each(list(self.strikes.active))
+                await self.clients.clean_up()
+
+    async def _catch_up(self) -> int:
+        """Learns the state in which the cluster is. Returns the number of the supervisor's last event."""
+        events, seen = await self.world.events()
+        self.strikes._note(events)
+        self._picture._catching_up = True
+        try:
+            await self.refresh()
+        finally:
+            self._picture._catching_up = False
+        values = self._picture.world_states()
+        self._note_power([each for each in events if values.get(each["data"].get("machine")) == {"down"}])
+        await self._ask_members()
+        self._show_round()
+        return seen
+
+    def _note_power(self, events: Sequence[Mapping[str, Any]]) -> None:
+        """Passes on which machines have lost power, since no kubelet records the end of their containers."""
+        for event in events:
+            if event["event"] == "poweroff":
+                self._picture.beliefs.record(event["data"]["machine"], "poweroff", {})
+
+    async def _date_election(self, picture: Picture, layout: Layout) -> None:
+        """Looks up in its log when the leader that a new connection has found was elected."""
+
+        def elected_at(name: str, term: int) -> float:
+            words = describe("role", {"role": "leader", "term": term})
+            lines = ComponentLog(layout, name, journal=False).new_lines()
+            return max((time for time, text in lines if text.endswith(words)), default=0.0)
+
+        await self._leader_found[picture].wait()
+        for name, member in picture.members().items():
+            with suppress(UsageError, OSError):  # an etcd outside of the cluster has no log here
+                if member["role"] == "leader" and (time := await asyncio.to_thread(elected_at, name, member["term"])):
+                    picture._date_election(name, member["term"], time)
+
+    def _show_round(self) -> None:
+        self._picture.put("round", _moves.standing(self.session.folder))
+
+    async def refresh(self) -> list[Fault]:
+        """Ask the supervisor for processes and faults. Returns those in force."""
+        picture = self._picture
+        async with self.strikes.lock:
+            status = await self.world.status()
+            faults, now, hosts = self.strikes.in_force(status), self.world.time(), status["hosts"]
+        picture.concealed = self.in_gym
+        picture.engine = self.context.spec.engine
+        picture.put("cluster", {"name": self.session.name, "engine": picture.engine, "gym": picture.concealed})
+        picture.set_members(self.context._member_names if self.context.spec.federation else None)
+        picture.faults(now, faults)
+        for name in picture.world_machines().keys() - hosts:
+            picture.remove_host(name)
+        for name, host in hosts.items():
+            lab = host.get("lab", {})
+            picture._votes[name] = lab.get("votes", 1)
+            program = host.get("program") or lab.get("code", "")
+            picture.host(now, name, host["machine"], STATES.get(host["state"], "down"), program)
+        labs = {name: host["lab"]["code"] for name, host in hosts.items() if "lab" in host}
+        picture.put("labs", labs or None)
+        picture.clients = {name: seat["machine"] for name, seat in status["seats"].items()}
+        self._journals = [self.world.layout.journal(name, host["boot"]) for name, host in hosts.items()]
+        self._tail.follow(self._journals)
+        self._counting = bool(status["rules"] or self.strikes.active)
+        self._publish(now)
+        leash = "heal" if self.strikes.active and not picture.concealed else ""
+        if leash != self._leash:  # for the case that this process is killed
+            self._leash = leash
+            await self.world.call("leash", end=leash)
+        return faults
+
+    async def _follow_supervisor(self, seen: int, group: asyncio.TaskGroup) -> None:
+        """`refresh` wakes every process, so it is not called while nothing happens."""
+        while True:
+            events, seen = await self.world.events(seen, 1.0)
+            if events:
+                self.strikes._note(events)
+                self._note_power(events)
+                self.context.reload()
+            if events or self._counting or self.in_gym != self._picture.concealed:
+                await self.refresh()
+            await self._follow_members(group)
+
+    async def _follow_journals(self) -> None:
+        while True:
+            now = self.world.time()
+            self._picture.records(now, self._tail.read())
+            self._picture.put("clients", bool(self.clients.wanted))
+            self._publish(now)
+            await asyncio.sleep(TICK)
+
+    async def _each_second(self) -> None:
+        while True:
+            began = self.world.time()
+            await asyncio.sleep(1.0)
+            await self._ask_members()
+            self._tail.follow(self._journals)
+            self._picture.records(self.world.time(), self._tail.read())
+            self._picture.count_traffic(self.world.time() - began)
+            self._show_round()
+
+    async def _expire(self) -> None:
+        while True:
+            await asyncio.sleep(TICK if self.strikes.active else 1.0)
+            await self.strikes.expire()
+
+    async def _ask_members(self) -> None:
+        known = [context for context in self.context._clusters() if context._cluster in (HUB, *self._picture.parts)]
+        await asyncio.gather(*(self._ask_store(context, self._picture.of(context._cluster)) for context in known))
+
+    async def _ask_store(self, context: RunContext, picture: Picture) -> None:
+        store, found = await context.store(), self._leader_found[picture]
+
+        async def ask(name: str) -> None:
+            fields = {"role": "silent"}
+            if picture.values.get(f"host/{name}", {}).get("state", "running") in ("running", _HIDDEN):
+                with suppress(StatusError):
+                    fields = (await store.status(name, timeout=STATUS_TIMEOUT))._asdict()
+                    del fields["name"]
+            self._picture.records(self.world.time(), self._tail.read())  # what is older than the answer comes first
+            picture._catching_up = not found.is_set()  # on a busy machine it may not answer at first
+            picture.member(self.world.time(), name, **fields)
+            picture._catching_up = False
+            if fields["role"] == "leader":
+                found.set()
+
+        own = [name for name in picture.machine_of if name.startswith("store-")]
+        for name in own or context.members:
+            picture.member(self.world.time(), name)
+        await asyncio.gather(*map(ask, own or context.members))
+
+
+async def _run_all(*works: Callable[[], Coroutine[None, None, None]]) -> None:
+    async with asyncio.TaskGroup() as group:
+        for work in works:
+            group.create_task(work())

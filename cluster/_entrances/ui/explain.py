@@ -1,0 +1,115 @@
+"""The state of the cluster in sentences: a headline, and a few about the store for each side of a cut."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from cluster._entrances.ui.network import Side
+
+Members = Mapping[str, Mapping[str, Any]]
+"""The members of the store by name. Each has `role` and `term`, and `lags` or `cut` if it is behind or has no link to
+the leader. The role of a member that cannot say it is in ABSENT."""
+ABSENT = ("down", "paused", "silent")
+
+
+def leader_among(members: Members, names: Sequence[str]) -> str:
+    """The one of the newest term, if several take themselves for the leader."""
+    return max((n for n in names if members[n]["role"] == "leader"), key=lambda n: members[n]["term"], default="")
+
+
+def _why_apart(name: str, member: Mapping[str, Any], leader: str) -> str:
+    """Returns a sentence if a member does not keep up with the leader, and otherwise ""."""
+    role = member["role"]
+    if role in ABSENT:
+        return f"{name} does not answer." if role == "silent" else f"{name} is {role}."
+    if leader in ("", name):
+        return ""
+    if member.get("cut"):
+        return f"The link between {name} and the leader is cut."
+    if role == "leader" or "candidate" in role:
+        return f"{name} does not follow the leader."
+    return f"{name} lags behind." if member.get("lags") else ""
+
+
+def _is_majority(names: Sequence[str], members: Members) -> bool:
+    votes = {name: int(member.get("votes", 1)) for name, member in members.items()}
+    return 2 * sum(votes[name] for name in names) > sum(votes.values())
+
+
+def describe_side(side: Side, members: Members, engine: str) -> dict[str, Any]:
+    """`tone`: ok if it takes writes, fail if it cannot, unknown if it soon may."""
+    running = [name for name in side.members if members[name]["role"] not in ABSENT]
+    count, leader = f"{len(running)} of {len(members)} members", leader_among(members, running)
+    apart = [why for name in side.members if (why := _why_apart(name, members[name], leader))]
+    following = [name for name in side.members if not _why_apart(name, members[name], leader)]
+    in_step = len(following)
+    if not side.members:
+        tone, title = "fail", "Cut off from the store"
+        text = "Its containers run on, but its kubelets cannot report: nodes turn NotReady, and pods are replaced."
+    elif engine == "eventual" and running:
+        tone, title = "ok", f"No leader needed: {count}"
+        text = "Each member answers by itself. Reads may be stale, and of two conflicting writes one is lost."
+    elif not _is_majority(running, members):
+        tone, title = "fail", f"Minority: {count}"
+        text = f"{leader} still takes itself for the leader. " if leader else ""
+        text += "Without a majority it can neither commit a write nor know that its data is current."
+    elif leader and not _is_majority(following, members):
+        tone, title = "unknown", f"No majority follows {leader}: {in_step} of {len(members)} members"
+        text = "Writes wait until a majority has caught up, or has elected another leader."
+    elif leader:
+        tone, title = "ok", f"Majority: {in_step} of {len(members)} members"
+        text = f"They elected {leader} for term {members[leader]['term']}. A write counts once a majority has it."
+    else:
+        tone, title = "unknown", f"Majority: {count}"
+        text = "They are enough to elect a leader. Requests wait until they have one."
+    text += "".join(f" {name} has two votes." for name in running if members[name].get("votes") == 2)
+    names = {"members": side.members, "machines": side.machines, "apart": apart}
+    return {"tone": tone, "title": title, "text": text, "leader": leader if tone == "ok" else "", **names}
+
+
+def headline(
+    sides: Sequence[Mapping[str, Any]],
+    faults: int,
+    not_ready: Sequence[str],
+    troubles: Sequence[str] = (),
+    zones: Mapping[str, str] | None = None,
+) -> dict[str, str]:
+    """Sums the cluster up. Its tone is ok only if nothing at all is known to be wrong.
+
+    `sides` are from `describe_side`, `troubles` are sentences about objects, and `zones` has the zone of each node."""
+    working = [side for side in sides if side["tone"] == "ok"]
+    leader = working[0]["leader"] if working else ""
+    if leader:
+        store = f"{leader} leads the {'majority, which goes on' if len(sides) > 1 else 'store'}."
+    elif working:
+        store = "Every member of the store takes writes."
+    elif any(side["tone"] == "unknown" for side in sides):
+        store = "The store is electing a leader."
+    else:
+        store = "The store has no majority: nothing can be changed."
+    first = ""
+    if len(sides) > 1:
+        cut = [name for side in sides[:-1] for name in side["machines"] or side["members"]]
+        zone = _whole_zone(cut, zones or {})
+        first = f"Zone {zone} is cut off. " if zone else f"{_subject(cut)} cut off. "
+    elif faults:
+        first = f"{faults} {'fault is' if faults == 1 else 'faults are'} in force. "
+    wrong = [why for side in working for why in side.get("apart", ())][:2]
+    wrong += [f"{_subject(not_ready)} not Ready."] if not_ready else []
+    wrong += troubles[:1]
+    if (more := len(troubles) - 1) > 0:
+        wrong.append(f"{more} more {'object needs' if more == 1 else 'objects need'} attention.")
+    tone = "fail" if not working else "unknown" if first or wrong else "ok"
+    return {"tone": tone, "text": " ".join((first + store, *wrong)), "leader": leader}
+
+
+def _whole_zone(machines: Sequence[str], zones: Mapping[str, str]) -> str:
+    """Returns the zone that consists of exactly these machines, or ""."""
+    zone = zones.get(machines[0], "")
+    return zone if {machine for machine, own in zones.items() if own == zone} == set(machines) else ""
+
+
+def _subject(names: Sequence[str]) -> str:
+    more = f" and {len(names) - 3} more" if len(names) > 3 else ""
+    return f"{', '.join(names[:3])}{more} {'is' if len(names) == 1 else 'are'}"

@@ -1,0 +1,231 @@
+"""One cluster on the page: its history and draft, which stay, and a connection for as long as a page is open."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections import deque
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from typing import Any
+
+import yaml
+
+from cluster._base.cluster_names import HUB, in_world
+from cluster._base.documents.dumper import Dumper
+from cluster._base.errors import StatusError, UsageError
+from cluster._entrances.admin.component_logs import ComponentLog
+from cluster._entrances.admin.objects.pods import container_of, kubelet_of
+from cluster._entrances.admin.session import Session, folder
+from cluster._entrances.ui import clicks, objects
+from cluster._entrances.ui.connection import _POLICIES, Connection
+from cluster._entrances.ui.draft import Click, Draft
+from cluster._entrances.ui.history import History, encode
+from cluster._entrances.ui.strikes import OWN
+from cluster._entrances.ui.world_picture import WorldPicture
+from cluster._experiments.execution.injector import describe_missed, out_of_reach
+from cluster._experiments.scenario.model import ClusterShape, Step
+from cluster._world.proc.layout import Layout
+
+RETRY = 1.0
+LOG_LINES, LOG_BYTES, LOG_TIMEOUT = 300, 200_000, 5.0
+
+
+class Live:
+    """One cluster on the page. `notify` is called when there is something new to show."""
+
+    def __init__(self, name: str, notify: Callable[[], None]) -> None:
+        self.name = name
+        self.layout = Layout.of(folder(name))
+        self.picture = WorldPicture()
+        self.history = History()
+        self.draft = Draft()
+        self._notify = notify
+        self._shown_draft = b""
+        self._connection: Connection | None = None
+        self._task: asyncio.Task[None] | None = None
+        self._closing = False
+        self._logs: dict[str, tuple[ComponentLog, deque[str]]] = {}
+
+    def open(self) -> None:
+        if self._task is None:
+            self._task = asyncio.create_task(self._stay_connected())
+
+    async def close(self) -> None:
+        if self._task is not None:
+            self._closing = True
+            self._task.cancel()
+            await asyncio.wait((self._task,))
+            self._task, self._closing = None, False
+            self._blind("Nothing was recorded: no page was open.")
+
+    async def _stay_connected(self) -> None:
+        while True:
+            try:
+                if not self.layout.is_up():
+                    words = ("federation", "up") if self.layout._members() else ("up",)
+                    remedy = f"start it with `{clicks.command_line(self.name, *words)}`"
+                    raise UsageError(f"Cluster {self.name} is not up", remedy=remedy)
+                async with Session(self.name, observer=True) as session:
+                    rpc = await session.rpc()
+                    self._connection = Connection(session, rpc, self.picture, self._publish, self.draft_changed)
+                    await self._connection.run()
+            except Exception as error:
+                while isinstance(error, ExceptionGroup):
+                    error = error.exceptions[0]
+                if not isinstance(error, UsageError | StatusError | OSError):
+                    logging.getLogger(__name__).exception("the connection to %s has failed", self.name)
+                self._blind(str(error))
+            finally:
+                self._connection = None
+            if self._closing:  # an error has taken the cancellation's place
+                return
+            await asyncio.sleep(RETRY)
+
+    def _blind(self, why: str) -> None:
+        now, picture = time.time(), self.picture
+        picture._lose_sight(now, healed=OWN)
+        picture.put("problem", why)
+        self._publish(now)
+
+    def _publish(self, now: float) -> None:
+        if changes := self.picture.take_changes():
+            self.history.add(now, changes)
+            self._notify()
+
+    def draft_changed(self) -> None:
+        self._shown_draft = b""
+        self._notify()
+
+    def shown_draft(self) -> bytes:
+        self._shown_draft = self._shown_draft or encode(self.draft.shown())
+        return self._shown_draft
+
+    @property
+    def connection(self) -> Connection:
+        if self._connection is None:
+            raise UsageError(self.picture.values.get("problem") or f"no page shows cluster {self.name}")
+        return self._connection
+
+    async def click(self, entry: Mapping[str, Any], file: str = "") -> dict[str, str]:
+        """Carry it out, and add it to the draft. `file`: as for `command_of`."""
+        connection, picture = self.connection, self.picture
+        step = clicks.read_click(entry, await connection.context._shape())
+        if step.action == "heal":
+            return await self.heal()
+        before = None if self.draft.clicks else self._shape_with_objects()
+        command = clicks.command_of(entry, step, self.name, file)
+        if step.action == "apply":
+            click = Click(connection.world.time(), dict(entry), "", command)
+        else:
+            click = clicks._kept(
+                connection.world.time(), step, picture.of(step.cluster), self._pod_hit_by(step), command
+            )
+        result = await connection.strikes.strike(step, click)
+        click.text = result.name
+        connection.rpc.host.note("click", {"command": command})
+        # Starting a process again ends the fault that stopped it, which the scenario has as that entry's `for`.
+        mends = step.action in ("resume", "poweron", "restart") and (bool(result.hits) or not result.rules)
+        if not mends and (not result.hits or any(row[2] for row in result.hits)):
+            if before and not self.draft.clicks:
+                self.draft._begin(before)
+            self.draft.clicks.append(click)
+        if result.undo is None:
+            picture.event(click.time, "step", result.name, origin="this page")
+        await connection.refresh()
+        if result.undo is not None and connection.clients.wanted is None:
+            connection.clients.switch(True)
+        self.draft_changed()
+        return {"text": "; ".join([result.name, *describe_missed(out_of_reach(result.hits))]), "command": command}
+
+    def _shape_with_objects(self) -> ClusterShape:
+        shape = self.connection.shape()
+
+        def made_in(cluster: str, *more: str) -> tuple[dict[str, Any], ...]:
+            cache = self.connection._in(cluster).watches.cache
+            return tuple(objects.manifests(obj for kind in (*objects.KEPT, *more) for obj in cache.list(kind)))
+
+        if shape.members is None:
+            return replace(shape, objects=made_in(HUB))
+        members = {name: replace(member, objects=made_in(name)) for name, member in shape.members.items()}
+        return replace(shape, objects=made_in(HUB, *_POLICIES), members=members)
+
+    def _pod_hit_by(self, step: Step) -> objects.Object | None:
+        cache, args = self.connection._in(step.cluster).watches.cache, step.args
+        if step.action == "delete" and args["kind"].lower() == "pod":
+            return cache.get("Pod", args.get("namespace", "default"), args.get("name", ""))
+        if (targets := args.get("targets")) and (term := targets[0].included[0]).role == "pod":
+            namespace, _, name = term.arg.rpartition("/")
+            return cache.get("Pod", namespace or "default", name)
+        if step.action == "drain":
+            pods = (pod for pod in cache.list("Pod") if pod["spec"].get("nodeName") == args["targets"][0].text)
+            return next((p for p in pods if "DaemonSet/" not in objects.summary("Pod", p).get("owner", "")), None)
+        return None
+
+    async def heal(self, id: str = "") -> dict[str, str]:
+        """One fault, or all. In the gym: all that clicks have made."""
+        connection = self.connection
+        ids = [fault.id for fault in await connection.refresh() if id in ("", fault.id)]
+        if connection.in_gym:
+            ids = [id for id in ids if id in connection.strikes.active]
+        commands = await connection.strikes.heal_each(ids)
+        command = "; ".join(clicks.command_line(self.name, *words) for words in commands)
+        connection.rpc.host.note("click", {"command": command})
+        await connection.refresh()
+        text = "healed" if ids else "nothing to heal"
+        return {"text": "healed what this page broke" if connection.in_gym else text, "command": command}
+
+    def _object(self, id: str, member: str) -> dict[str, Any]:
+        cache = self.connection._in(member).watches.cache
+        if f"object/{id}" in self.picture.of(member).values and (obj := cache.get(*id.split("/", 2))):
+            return obj
+        raise UsageError("it does not exist (any more)", place=id)
+
+    def manifest(self, id: str, _member: str = "") -> str:
+        obj = self._object(id, _member)
+        metadata = {key: value for key, value in obj["metadata"].items() if key != "managedFields"}
+        return yaml.dump({**obj, "metadata": metadata}, Dumper=Dumper, allow_unicode=True)
+
+    async def log(self, source: str, container: str, _member: str = "") -> dict[str, str]:
+        """`source`: a host, or the id of a pod."""
+        own = _member if _member in self.picture.parts else self.name
+        if (host := in_world(_member or HUB, source)) in self.picture.world_machines():
+            if host not in self._logs:
+                layout = self.layout if own == self.name else Layout.of(folder(own))
+                self._logs[host] = ComponentLog(layout, source, journal=False), deque(maxlen=LOG_LINES)
+            log, lines = self._logs[host]
+            lines.extend(text for _, text in log.new_lines())
+            command = clicks.command_line(own, "logs", "--component", source)
+            return {"text": "\n".join(lines)[-LOG_BYTES:], "command": command}
+        if not source.startswith("Pod/"):
+            raise UsageError("it has no log", place=source, remedy="a pod, or a process of the cluster")
+        pod, (_, namespace, name) = self._object(source, _member), source.split("/", 2)
+        container, data = container_of(pod, container), b""
+        body = {"namespace": namespace, "pod": name, "container": container, "tail": LOG_LINES}
+        kubelet = in_world(_member or HUB, kubelet_of(pod))
+        try:
+            await self.connection.session.require_running(kubelet)
+            stream = self.connection.rpc.stream(kubelet, "kubelet.logs", body)
+            async with asyncio.timeout(LOG_TIMEOUT), stream as chunks:
+                async for chunk in chunks:
+                    data = (data + chunk)[-LOG_BYTES:]
+        except (UsageError, TimeoutError):
+            if not self.connection.in_gym:
+                raise
+            raise UsageError(
+                f"{kubelet_of(pod)} does not answer"
+            ) from None  # whether it is dead or frozen is the riddle
+        command = clicks.kubectl_line(own, "logs", name, "-c", container, "-n", namespace)
+        return {"text": data.decode(errors="replace"), "command": command}
+
+    def summary(self) -> dict[str, Any]:
+        values = self.picture.values
+        found = {key: values.get(key) for key in ("headline", "problem", "cluster")}
+        if "federation" in values:
+            found |= {"headline": values["federation"]["headline"], "members": list(self.picture.parts)}
+        pictures = (self.picture, *self.picture.parts.values())
+        for word, prefix in (("nodes", "object/Node/"), ("pods", "object/Pod/")):
+            tones = [value["tone"] for each in pictures for key, value in each.values.items() if key.startswith(prefix)]
+            found[word] = f"{tones.count('ok')} of {len(tones)}"
+        return found | {"name": self.name, "faults": [v["text"] for k, v in values.items() if k.startswith("fault/")]}

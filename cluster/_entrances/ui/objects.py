@@ -1,0 +1,155 @@
+"""API objects as the page needs them: the few fields that it draws, and manifests that create them again."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from cluster._kubernetes.api import views
+from cluster._kubernetes.api.core.printers import pod_status
+from cluster._kubernetes.api.federation import names
+from cluster._kubernetes.api.meta import (
+    condition,
+    controller_of,
+    deep_copy,
+    deleting,
+    labels_of,
+    name_of,
+    namespace_of,
+    owners_of,
+    uid_of,
+)
+from cluster._kubernetes.api.placeholders import marked_status, placeholder_images
+
+Object = Mapping[str, Any]
+SCALED = ("Deployment", "StatefulSet", "ReplicaSet")
+DRAWN = ("Node", "PersistentVolumeClaim", "Ingress", "Service", *SCALED, "DaemonSet", "CronJob", "Job", "Pod")
+KEPT = ("Namespace", "ConfigMap", *DRAWN[1:])
+"""What a scenario begins with, in this order. No Secrets: the file is handed on."""
+BUILT_IN = (("Namespace", "default"), ("Service", "kubernetes"), ("ConfigMap", "kube-root-ca.crt"))
+SYSTEM = ("kube-system", "kube-public", "kube-node-lease")
+
+
+def object_id(kind: str, obj: Object) -> str:
+    return f"{kind}/{namespace_of(obj)}/{name_of(obj)}"
+
+
+def summary(kind: str, obj: Object) -> dict[str, Any]:
+    spec, status, owner = obj.get("spec") or {}, obj.get("status") or {}, controller_of(obj)
+    found: dict[str, Any] = {"kind": kind, "namespace": namespace_of(obj), "name": name_of(obj), "tone": "ok"}
+    if owner:
+        found["owner"] = f"{owner['kind']}/{namespace_of(obj)}/{owner['name']}"
+    if kind == "Pod":
+        return found | _pod(obj, spec, status)
+    if kind == "Node":
+        ready = _holds(obj, "Ready")
+        text = ("Ready" if ready else "NotReady") + (", cordoned" if spec.get("unschedulable") else "")
+        return found | {"status": text, "tone": "ok" if ready else "fail", "zone": views.node_zone(obj)}
+    if kind == "Service":
+        return found | {"status": spec.get("clusterIP") or spec.get("externalName") or spec.get("type", "")}
+    if kind == "Ingress":
+        return found | _ingress(spec, status)
+    if kind == "PersistentVolumeClaim":
+        phase, size = status.get("phase") or "Pending", (status.get("capacity") or {}).get("storage")
+        tone = {"Bound": "ok", "Lost": "fail"}.get(phase, "unknown")
+        return found | {"status": f"{phase}, {size}" if size else phase, "tone": tone}
+    if kind == "CronJob":
+        return found | {"status": spec.get("schedule", "")}
+    if kind == "Job":
+        have, want, word = status.get("succeeded") or 0, spec.get("completions") or 1, "complete"
+    elif kind == "DaemonSet":
+        have, want, word = status.get("numberReady") or 0, status.get("desiredNumberScheduled") or 0, "ready"
+    else:
+        have, want, word = status.get("readyReplicas") or 0, spec.get("replicas") or 0, "ready"
+        found["replicas"] = want
+    tone = "fail" if _holds(obj, "Failed") else "ok" if have >= want else "unknown"
+    return found | {"status": f"{have}/{want} {word}", "tone": tone}
+
+
+def _holds(obj: Object, type: str) -> bool:
+    return (condition(obj, type) or {}).get("status") == "True"
+
+
+def _routes(spec: Object) -> list[tuple[str, str, str]]:
+    """Returns host, path and Service of each rule of an Ingress, and last of its default backend."""
+    found = [
+        (rule.get("host") or "", path.get("path") or "/", path.get("backend") or {})
+        for rule in spec.get("rules") or ()
+        for path in (rule.get("http") or {}).get("paths") or ()
+    ]
+    found += [("", "/", spec["defaultBackend"])] if spec.get("defaultBackend") else []
+    return [(host, path, (backend.get("service") or {}).get("name", "")) for host, path, backend in found]
+
+
+def _ingress(spec: Object, status: Object) -> dict[str, Any]:
+    routes = _routes(spec)
+    services = sorted({service for _, _, service in routes if service})
+    if not (status.get("loadBalancer") or {}).get("ingress"):
+        return {"status": "no controller serves it", "tone": "unknown", "services": services}
+    text = ", ".join(f"{host}{path} → {service}" for host, path, service in routes[:2])
+    return {"status": text + (f" and {len(routes) - 2} more" if len(routes) > 2 else ""), "services": services}
+
+
+def _pod(pod: Object, spec: Object, status: Object) -> dict[str, Any]:
+    text = pod_status(dict(pod))
+    if deleting(pod) or status.get("phase") == "Succeeded":
+        tone = "down"
+    elif _holds(pod, "Ready"):
+        tone = "unknown" if placeholder_images(pod) else "ok"
+    else:
+        tone = "fail" if status.get("phase") == "Failed" or "Err" in text or "BackOff" in text else "unknown"
+        text = "Running, not ready" if text == "Running" else text
+    states = {s["name"]: s for key in ("initContainerStatuses", "containerStatuses") for s in status.get(key) or ()}
+    containers = []
+    for container in (*(spec.get("initContainers") or ()), *(spec.get("containers") or ())):
+        now = states.get(container["name"], {})
+        state = next(iter(now.get("state") or ()), "waiting")
+        containers.append([container["name"], container.get("image", ""), state, now.get("restartCount", 0)])
+    text = marked_status(text, pod)
+    found = {"status": text, "tone": tone, "node": spec.get("nodeName") or "", "containers": containers}
+    found["uid"] = uid_of(pod)
+    if status.get("phase") == "Failed":
+        found["ended"] = True
+    if placeholder_images(pod):
+        found["placeholder"] = True
+    return found
+
+
+def manifests(objects: Iterable[Object]) -> list[dict[str, Any]]:
+    """Those that users have made, without what this cluster has given them."""
+    return [
+        _manifest(obj)
+        for obj in objects
+        if not (owners_of(obj) or deleting(obj) or (obj["kind"], name_of(obj)) in BUILT_IN)
+        and (namespace_of(obj) or name_of(obj)) not in SYSTEM
+        and not _is_of_federation(obj)
+    ]
+
+
+def _is_of_federation(obj: Object) -> bool:
+    """Returns whether the controllers of a federation have made it: a copy, an import, or a namespace for Works."""
+    labels, namespace = labels_of(obj), namespace_of(obj) or name_of(obj)
+    return "karmada.io/managed" in labels or names.IMPORTED_SERVICE in labels or namespace.startswith("karmada-")
+
+
+def _manifest(obj: Object) -> dict[str, Any]:
+    found: dict[str, Any] = deep_copy({key: value for key, value in obj.items() if key != "status"})
+    found["metadata"] = {k: v for k, v in found["metadata"].items() if k in ("name", "namespace", "labels")}
+    if labels := found["metadata"].get("labels"):  # a policy's claim names its uid, which is another in a new hub
+        found["metadata"]["labels"] = {k: v for k, v in labels.items() if not k.endswith("karmada.io/permanent-id")}
+    spec = found.get("spec", {})
+    if obj["kind"] == "Service" and spec.get("clusterIP") != "None":
+        spec.pop("clusterIP", None)
+        spec.pop("clusterIPs", None)
+    elif obj["kind"] == "PersistentVolumeClaim":
+        spec.pop("volumeName", None)
+    elif obj["kind"] == "Job" and not spec.get("manualSelector"):
+        spec.pop("selector", None)
+        for meta in (found["metadata"], spec["template"].get("metadata", {})):
+            meta["labels"] = {k: v for k, v in meta.get("labels", {}).items() if not k.endswith("controller-uid")}
+    elif obj["kind"] == "Pod":
+        containers = (*spec["containers"], *spec.get("initContainers", ()))
+        for part, key in ((spec, "volumes"), *((container, "volumeMounts") for container in containers)):
+            if own := [item for item in part.pop(key, ()) if not item["name"].startswith("kube-api-access")]:
+                part[key] = own
+    return found

@@ -1,0 +1,224 @@
+"""What a page can ask for and do, by name; and the clusters and runs that all open pages share."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
+from dataclasses import asdict, dataclass, field
+from itertools import count
+from pathlib import Path
+from typing import Any
+
+from cluster._base.cluster_names import HUB
+from cluster._base.errors import UsageError
+from cluster._base.program import _command_line, program
+from cluster._entrances.admin.session import SPEC, STATE, folder
+from cluster._entrances.gym import moves as _moves
+from cluster._entrances.gym.catalogue import PARTS
+from cluster._entrances.gym.catalogue import catalogue as gym_catalogue
+from cluster._entrances.gym.round import Answer
+from cluster._entrances.ui.clicks import apply_entry
+from cluster._entrances.ui.history import State, embedded, encode
+from cluster._entrances.ui.live import Live
+from cluster._entrances.ui.runs import Runs, catalogue, recording
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.scenario import files
+from cluster._world.proc.layout import Layout
+
+
+@dataclass(frozen=True, slots=True)
+class Body:
+    """Of a request. Each operation reads the fields that it needs. `run`: it is about this run, not the cluster."""
+
+    token: str = ""
+    cluster: str = ""
+    run: str = ""
+    time: float = 0.0
+    id: str = ""
+    name: str = ""
+    text: str = ""
+    entry: Mapping[str, Any] = field(default_factory=dict)
+    checks: tuple[str, ...] = ()
+    world: str = "sim"
+    seed: int | None = None
+    on: bool = False
+    member: str = ""
+    """The member of a federation that it is about."""
+
+
+Operation = Callable[[Body], Awaitable[Any]]
+
+
+class Operations:
+    """`first`: the cluster that a new page shows."""
+
+    def __init__(self, first: str, notify: Callable[[], None]) -> None:
+        self.runs = Runs(notify)
+        self._first = first
+        self._notify = notify
+        self._clusters: dict[str, Live] = {}
+        self.reading: dict[str, Operation] = {
+            "moment": self._moment,
+            "clusters": self._overview,
+            "catalogue": lambda body: asyncio.to_thread(catalogue),
+            "known-checks": self._known_checks,
+            "gym-words": self._gym_words,
+            "manifest": self._manifest,
+            "log": lambda body: self.live(body.cluster).log(body.id, body.name, body.member),
+        }
+        self.changing: dict[str, Operation] = {
+            "strike": self._strike,
+            "heal": self._heal,
+            "clients": self._switch_clients,
+            "requests": self._switch_requests,
+            "gym": self._play,
+            "checks": self._set_checks,
+            "forget": self._forget,
+            "save": self._save,
+            "run": self._run,
+            "stop": lambda body: self.runs.stop(lambda job: job.id == body.id),
+        }
+
+    def _names(self) -> list[str]:
+        found = (file.parent.name for file in Path(STATE).glob(f"*/{SPEC}"))
+        return sorted({self._first, *(name for name in found if re.fullmatch(r"[\w-]+", name))})
+
+    def live(self, name: str) -> Live:
+        """Returns the page of a cluster. That of a federation's member is a part of its hub's."""
+        name = name or self._first
+        if name not in self._clusters and name not in self._names():
+            raise UsageError(f"there is no cluster {name!r} here", remedy=f"one of {', '.join(self._names())}")
+        if self._member(name):
+            name = Layout.of(folder(name))._world.root.name
+        if name not in self._clusters:
+            self._clusters[name] = Live(name, self._notify)
+        return self._clusters[name]
+
+    def _member(self, name: str) -> str:
+        """Returns the name of a cluster if it is a member of a federation, and otherwise ""."""
+        return Layout.of(folder(name or self._first))._member
+
+    def state(self, live: Live) -> State:
+        """All that a page is sent without asking."""
+        runs = {f"run/{id}": encode(job.shown()) for id, job in self.runs.jobs.items()}
+        return {**live.history.current, **runs, "span": encode(live.history.span()), "draft": live.shown_draft()}
+
+    async def rest(self) -> None:
+        """No page is open: undo what pages have broken, and leave the clusters alone."""
+        await self.runs.stop(lambda job: bool(job.on))
+        await asyncio.gather(*(live.close() for live in self._clusters.values()))
+
+    async def _moment(self, body: Body) -> dict[str, Any]:
+        if not body.run:
+            return {"state": embedded(self.live(body.cluster).history.at(body.time))}
+        history, timeline = await asyncio.to_thread(recording, self.runs.finished(body.run).folder)
+        return {"state": embedded(history.at(body.time)), "span": history.span() | {"timeline": timeline}}
+
+    async def _overview(self, body: Body) -> list[dict[str, Any]]:
+        found = list(dict.fromkeys(map(self.live, self._names())))
+        for live in found:
+            live.open()
+        return [live.summary() for live in found]
+
+    async def _known_checks(self, body: Body) -> dict[str, str]:
+        return {name: check.doc for name, check in sorted(CHECKS.items())}
+
+    async def _manifest(self, body: Body) -> dict[str, str]:
+        return {"text": self.live(body.cluster).manifest(body.id, body.member)}
+
+    async def _strike(self, body: Body) -> dict[str, str]:
+        """An `entry`, or the `text` of the manifest `name`."""
+        file = "" if body.entry else body.name or "manifest.yaml"
+        entry = body.entry or apply_entry(body.text, file)
+        if body.member not in ("", HUB) and "heal" not in entry:
+            entry = {**entry, "cluster": body.member}
+        if not body.run:
+            return await self.live(body.cluster).click(entry, file)
+        job = await self.runs.branch(body.run, body.time, entry)
+        return {"text": f"another future from {body.time:.2f} s on", "command": job.command, "run": job.id}
+
+    async def _heal(self, body: Body) -> dict[str, str]:
+        live = self.live(body.cluster)
+        for job in self.runs.jobs.values():
+            if job.on == live.name and not body.id:
+                job.stop()
+        return await live.heal(body.id)
+
+    async def _switch_clients(self, body: Body) -> None:
+        self.live(body.cluster).connection.clients.switch(body.on)
+
+    async def _switch_requests(self, body: Body) -> None:
+        self.live(body.cluster).connection._in(body.member).requests.switch(body.id, body.on)
+
+    async def _gym_words(self, body: Body) -> dict[str, Any]:
+        return {"causes": {name: asdict(cause) for name, cause in gym_catalogue().causes.items()}, "parts": PARTS}
+
+    async def _play(self, body: Body) -> dict[str, Any]:
+        """Makes the move `id` in the gym. `name` is a cause or a part, and `text` has the places."""
+        connection = self.live(body.cluster).connection
+        where = connection.session.folder
+        match body.id:
+            case "check":
+                move = await _moves.check(where, _moves.WITHIN)
+            case "answer":
+                move = await _moves.answer(where, Answer(body.name, tuple(body.text.replace(",", " ").split())))
+            case "repair" if body.name in PARTS:
+                move = await _moves.repair(where, body.name, body.text)
+            case "hint":
+                move = await _moves.hint(where)
+            case "give-up":
+                move = await _moves.give_up(where)
+            case _:
+                remedy = f"check, answer, hint, give-up, or repair with one of {', '.join(PARTS)}"
+                raise UsageError("not a move of the gym", place=body.id[:80], remedy=remedy)
+        connection._show_round()
+        return {"lines": move.lines, "good": move.good}
+
+    async def _set_checks(self, body: Body) -> None:
+        live = self.live(body.cluster)
+        live.draft.set_checks(body.checks)
+        live.draft_changed()
+
+    async def _forget(self, body: Body) -> None:
+        """The click with the number `id`, or all."""
+        live = self.live(body.cluster)
+        live.draft.clicks = [click for n, click in enumerate(live.draft.clicks) if body.id not in ("", str(n))]
+        live.draft_changed()
+
+    def _draft(self, body: Body) -> str:
+        if not re.fullmatch(r"[a-z0-9]+(-[a-z0-9]+)*", body.name) or len(body.name) > 60:
+            raise UsageError("not a scenario's name", place="name", remedy="up to 60 small letters, digits and -")
+        draft = self.live(body.cluster).draft
+        if not draft.clicks:
+            raise UsageError("the scenario is empty", remedy="break something first")
+        return draft.text(body.name)
+
+    async def _save(self, body: Body) -> dict[str, str]:
+        path = _write_new(body.name, self._draft(body))
+        return {"text": f"saved as {path}", "command": _command_line("run", path)}
+
+    async def _run(self, body: Body) -> dict[str, str]:
+        """The shipped scenario `id`, or the draft. `on`: in the cluster that the page shows."""
+        shipped = {file.stem: file for file in files.shipped()}
+        if body.id and body.id not in shipped:
+            raise UsageError("there is no such scenario", place=body.id, remedy=f"see `{program()} scenario list`")
+        text = shipped[body.id].read_text("utf-8") if body.id else self._draft(body)
+        live = self.live(body.cluster)
+        if body.on and live.connection.in_gym:
+            raise UsageError("a run would heal the gym's incident", remedy="run it in the simulator")
+        job = await self.runs.start(text, body.world, body.seed, live.name if body.on else "")
+        if body.on and live.connection.clients.wanted is None:
+            live.connection.clients.switch(True)
+        return {"text": f"started {job.scenario.name}", "command": job.command, "run": job.id}
+
+
+def _write_new(name: str, text: str) -> Path:
+    """NAME.yaml in the working directory, or NAME-2.yaml and so on: no file is overwritten."""
+    for number in count(1):
+        path = Path.cwd() / (f"{name}.yaml" if number == 1 else f"{name}-{number}.yaml")
+        with suppress(FileExistsError), path.open("x", encoding="utf-8") as file:
+            file.write(text)
+            break
+    return path

@@ -1,0 +1,259 @@
+"""What the page shows of a cluster, as plain values by key, made from what was observed.
+
+host/NAME  member/NAME  holder/LEASE  object/KIND/NAMESPACE/NAME  fault/ID  event/NUMBER
+cluster  problem  headline  links  traffic  sides  lastCut  round  labs
+"""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+from cluster._base.addresses import BALANCER
+from cluster._entrances.ui import explain, network, objects
+from cluster._entrances.ui.application import Answer, Application
+from cluster._entrances.ui.ledger import Ledger
+from cluster._entrances.ui.network import Fault, Side
+from cluster._kubernetes.api.coordination.holder import holder_of
+from cluster._kubernetes.api.meta import name_of, namespace_of
+from cluster._world.journal import DELIVER, DROP, Record
+
+KEPT_EVENTS = 100
+"""Of the API's Events, and as many of the others: a rollout does not push an election out."""
+MAX_TEXT = 1000
+FOLLOWS_FROM_FAULTS = ("strike", "heal", "process")
+_HIDDEN = "not shown"
+"""The state of every process while faults are concealed: that one is dead or frozen is a cause, not a symptom."""
+_LAG_SECONDS, _LAG_ENTRIES = 3.0, 10
+"""A member lags if it lacks what was committed so long ago, and so many entries. Members are asked once a second."""
+
+
+class Picture:
+    """`concealed`: faults are a riddle, so that only their symptoms are shown. `clients`: machines of the hosts that
+    are no part of the cluster."""
+
+    def __init__(self, engine: str = "raft") -> None:
+        self.engine = engine
+        self.concealed = False
+        self.values: dict[str, Any] = {}
+        self.ledger = Ledger()
+        self.machine_of: dict[str, str] = {}
+        self.clients: Mapping[str, str] = {}
+        self._votes: dict[str, int] = {}
+        """The votes of each member. The tie breaker of a lab's Raft has two."""
+        self._changes: dict[str, Any] = {}
+        self._members: dict[str, dict[str, Any]] = {}
+        self._faults: Sequence[Fault] = ()
+        self._announced: set[tuple[str, float]] = set()
+        """The faults whose beginning is among the events, also while no page is open."""
+        self._network: object = None
+        self._sides: list[Side] = []
+        self._messages: Counter[tuple[str, str, str]] = Counter()
+        self._events = Counter[bool]()
+        self._elected = ("", 0)
+        self._outdated = True
+        self._application = Application(self._show_object)
+        self._commits: deque[tuple[float, int]] = deque([(0.0, 0)])
+        """When the highest commit index was first seen to be what, from the latest that is _LAG_SECONDS old."""
+        self._catching_up = False
+        """True while a new connection learns the state, in which what it finds did not happen just now."""
+
+    def put(self, key: str, value: Any) -> None:
+        """None removes it."""
+        if self.values.get(key) != value:
+            self._changes[key] = self.values[key] = value
+            if value is None:
+                del self.values[key]
+
+    def take_changes(self) -> dict[str, Any]:
+        if self._outdated:
+            self._outdated = False
+            self._derive()
+        changes, self._changes = self._changes, {}
+        return changes
+
+    def event(self, now: float, type: str, text: str, about: str = "", origin: str = "", past: str = "") -> None:
+        """Adds an event. `past` is "at" for one that is learnt later, and "before" if its time is only a bound."""
+        if self.concealed and type in FOLLOWS_FROM_FAULTS:
+            return
+        past = past or ("before" if self._catching_up and type in ("strike", "election") else "")
+        from_api = type in ("normal", "warning")
+        self._events[from_api] += 1
+        slot = 2 * (self._events[from_api] % KEPT_EVENTS) + from_api
+        event = {"time": now, "type": type, "text": text[:MAX_TEXT], "about": about, "origin": origin}
+        self.put(f"event/{slot}", {"number": self._events.total(), **event, **({"past": past} if past else {})})
+
+    def _date_election(self, member: str, term: int, time: float) -> None:
+        """Gives the election that a new connection has found the time at which it took place."""
+        for key, event in list(self.values.items()):
+            if key.startswith("event/") and event.get("past") == "before" and event["text"] == _leads(member, term):
+                self.put(key, event | {"time": time, "past": "at"})
+
+    def _lose_sight(self, now: float, healed: str) -> None:
+        """Forgets all but the events. The faults with the origin `healed` have ended, and the others may go on."""
+        self.faults(now, [fault for fault in self._faults if fault.origin != healed])
+        self._faults, self._application, self._commits = (), Application(self._show_object), deque([(0.0, 0)])
+        for name in [*self.machine_of, *self._members]:
+            self.remove_host(name)
+        for key in [key for key in self.values if not key.startswith(("event/", "problem", "links"))]:
+            self.put(key, None)
+
+    def host(self, now: float, name: str, machine: str, state: str, program: str = "") -> None:
+        """Records a host as running, paused or down. `program` names the program of Kubernetes' own that the host
+        runs."""
+        before = self.values.get(f"host/{name}")
+        state = _HIDDEN if self.concealed else state
+        if before and before["state"] not in (state, _HIDDEN):
+            self.event(now, "process", f"{name} is {state}", machine)
+            if before["state"] == "down" and self._members.get(name, {}).get("role") == "leader":
+                self.member(now, name, role="follower")
+        self.machine_of[name] = machine
+        self.put(f"host/{name}", {"machine": machine, "state": state, **({"program": program} if program else {})})
+        self._outdated = True
+
+    def remove_host(self, name: str) -> None:
+        self.machine_of.pop(name, None)
+        self._members.pop(name, None)
+        self.put(f"host/{name}", None)
+        self.put(f"member/{name}", None)
+        self._outdated = True
+
+    def member(self, now: float, name: str, **fields: Any) -> None:
+        member = self._members.setdefault(name, {"role": "silent", "term": 0, "leader": "", "last": 0, "commit": 0})
+        led, machine = member["role"] == "leader", self.machine_of.get(name, "")
+        member.update({key: value for key, value in fields.items() if key in member})
+        if member["commit"] > self._commits[-1][1]:
+            self._commits.append((now, member["commit"]))
+        while len(self._commits) > 1 and self._commits[1][0] <= now - _LAG_SECONDS:
+            self._commits.popleft()
+        if member["role"] == "leader" and not led and self._elected != (name, member["term"]):
+            self._elected = name, member["term"]
+            self.event(now, "election", _leads(name, member["term"]), machine)
+        elif led and member["role"] not in ("leader", "silent"):
+            self.event(now, "election", f"{name} no longer leads", machine)
+        self._outdated = True
+
+    def members(self) -> dict[str, dict[str, Any]]:
+        found = {}
+        for name, member in sorted(self._members.items()):
+            host = self.values.get(f"host/{name}", {"state": "running", "machine": ""})
+            role = member["role"] if host["state"] in ("running", _HIDDEN) else host["state"]
+            commit, (_, settled), (_, newest) = member["commit"], self._commits[0], self._commits[-1]
+            lags = self.engine != "eventual" and commit < settled and newest - commit >= _LAG_ENTRIES
+            found[name] = {**member, "role": role, "machine": host["machine"], "lags": lags}
+            if self._votes.get(name, 1) != 1:
+                found[name]["votes"] = self._votes[name]
+            if self.engine == "etcd":  # its status does not say where its log ends
+                found[name]["last"] = None
+        return found
+
+    def records(self, now: float, records: Iterable[Record]) -> None:
+        for record in records:
+            event = record[4]
+            if event == DELIVER or event == DROP:
+                self._messages[record[6], record[2], event] += 1
+            elif event in ("role", "log") and record[2] in self._members:
+                self.member(now, record[2], **record[5])
+
+    def count_traffic(self, seconds: float) -> None:
+        """Messages a second since the last call. By "A B" in sorted order: arrived at B, arrived at A, lost."""
+        machines = {**self.clients, **self.machine_of}
+        links: dict[str, list[int]] = {}
+        for (src, dst, event), count in self._messages.items():
+            a, b = machines.get(src), machines.get(dst)
+            if a and b and a != b and not (event == DROP and self.concealed):
+                links.setdefault(" ".join(sorted((a, b))), [0, 0, 0])[2 if event == DROP else a > b] += count
+        total = sum(count for (_, _, event), count in self._messages.items() if event == DELIVER)
+        rates = {key: [round(count / seconds) for count in counts] for key, counts in links.items()}
+        self.put("traffic", {"total": round(total / seconds), "links": rates})
+        self._messages.clear()
+        self._outdated = True
+
+    def api_object(self, now: float, kind: str, obj: objects.Object, *, gone: bool = False) -> None:
+        if kind in objects.DRAWN or kind == "Endpoints":
+            self._application.take(kind, obj, gone=gone)
+        elif kind == "Event" and not gone:
+            about = obj.get("involvedObject") or {}
+            self.event(
+                now,
+                "warning" if obj.get("type") == "Warning" else "normal",
+                f"{obj.get('reason', '')}: {obj.get('message', '')}",
+                f"{str(about.get('kind', '')).lower()}/{about.get('name', '')}",
+                (obj.get("source") or {}).get("component") or obj.get("reportingComponent") or "",
+            )
+        elif kind == "Lease" and namespace_of(obj) == "kube-system":
+            key, holder = f"holder/{name_of(obj)}", holder_of(obj)
+            if holder and self.values.get(key, holder) != holder:
+                self.event(now, "election", f"{holder} takes over", self.machine_of.get(holder, ""))
+            self.put(key, None if gone else holder)
+
+    def _show_object(self, id: str, summary: Mapping[str, Any] | None) -> None:
+        self.put(f"object/{id}", summary)
+        self._outdated = True
+
+    def _answered(self, id: str, answers: Sequence[Answer] | None) -> None:
+        self._application.answered(id, answers)
+
+    def faults(self, now: float, faults: Sequence[Fault]) -> None:
+        """All that are in force."""
+        faults = () if self.concealed else faults
+        before, after = {fault.id for fault in self._faults}, {fault.id for fault in faults}
+        for fault in self._faults:
+            if fault.id not in after:
+                self.put(f"fault/{fault.id}", None)
+                self.event(now, "heal", f"over: {fault.text}", fault.hit)
+        for fault in faults:
+            if fault.id not in before and (fault.id, fault.since) not in self._announced:
+                earlier = fault.since and (self._catching_up or fault.since < now - 1)
+                self.event(fault.since or now, "strike", fault.text, "", fault.origin, "at" if earlier else "")
+            shown = {"text": fault.text, "hit": fault.hit, "until": fault.until, "origin": fault.origin}
+            self.put(f"fault/{fault.id}", shown)
+        if before != after:
+            if len(self._sides) > 1:
+                self.put("lastCut", {"sides": self.values["sides"], "since": self.ledger.since, "until": now})
+            self.ledger.restart(now)
+        self._faults, self._announced = faults, {(fault.id, fault.since) for fault in faults}
+        self._outdated = True
+
+    def _derive(self) -> None:
+        members = self.members()
+        for name, member in members.items():
+            self.put(f"member/{name}", member)
+        given = ([(fault.effect, fault.rules) for fault in self._faults], dict(self.machine_of), list(members))
+        if given != self._network:
+            self._network = given
+            self.put("links", network.link_states(self.machine_of, self._faults))
+            inner = {host: machine for host, machine in self.machine_of.items() if machine != BALANCER}
+            self._sides = network.sides(inner, list(members), self._faults)
+        if not members:
+            return
+        self._mark_cut(members)
+        outside = ("",) if len(self._sides) == 1 else ()
+        sides = [
+            explain.describe_side(side, members, self.engine) | {"ledger": self.ledger.rows(side.machines + outside)}
+            for side in self._sides
+        ]
+        known = (self.values.get(f"object/Node//{machine}") for machine in sorted(set(self.machine_of.values())))
+        nodes = [node for node in known if node]
+        not_ready = [node["name"] for node in nodes if node["tone"] != "ok"]
+        zones = {node["name"]: node["zone"] for node in nodes}
+        self.put("sides", sides)
+        self.put("headline", explain.headline(sides, len(self._faults), not_ready, self._troubles(), zones))
+
+    def _troubles(self) -> list[str]:
+        return ["No apiserver sends news."] if "silence" in self.values else self._application.troubles()
+
+    def _mark_cut(self, members: dict[str, dict[str, Any]]) -> None:
+        """Marks the members that cannot hear the leader of their side, or cannot answer it."""
+        links = self.values["links"]
+        for side in self._sides:
+            if leader := explain.leader_among(members, side.members):
+                for name in side.members:
+                    a, b = members[leader]["machine"], members[name]["machine"]
+                    if network.CUT in (links.get(f"{a} {b}"), links.get(f"{b} {a}")):
+                        members[name] = members[name] | {"cut": True}
+
+
+def _leads(member: str, term: int) -> str:
+    return f"{member} leads the store in term {term}"

@@ -1,0 +1,134 @@
+"""Sends HTTP requests from the workers to the Services and Ingresses that the user has chosen, over the data path.
+
+Nothing is sent unasked: a request shows in the application's log, moves a round-robin scheduler on, and counts as a
+hit of the faults on its way.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+from urllib.parse import quote
+
+from cluster._base.errors import UsageError
+from cluster._entrances.ui import objects
+from cluster._entrances.ui.application import ENTRANCES, Answer
+from cluster._entrances.ui.picture import Picture
+from cluster._kubernetes.addons import ingress
+from cluster._kubernetes.api import views
+from cluster._kubernetes.api.placeholders import placeholder_images
+from cluster._kubernetes.client.cache import Cache
+from cluster._world.proc.network.client import connect
+
+PAUSE, TIMEOUT = 1.0, 2.0
+"""Seconds between two rounds of requests, and for each request."""
+MOST_MACHINES = 6
+
+
+@dataclass(frozen=True, slots=True)
+class Destination:
+    """Where a request goes. `pretends` is true if a placeholder is among the pods that may answer it."""
+
+    ip: str
+    port: int
+    host: str
+    path: str = "/"
+    pretends: bool = False
+
+
+def destination(id: str, cache: Cache) -> Destination:
+    """Returns the first TCP port of a Service, or the first rule of an Ingress. Raises UsageError if there is none."""
+    kind, _, rest = id.partition("/")
+    namespace, _, name = rest.partition("/")
+    if kind not in ENTRANCES or not (obj := cache.get(kind, namespace, name)):
+        raise UsageError("there is no such Service or Ingress", place=id)
+    host, path = "", "/"
+    if kind == "Ingress":
+        if not (routes := objects._routes(obj["spec"])):
+            raise UsageError("it has no rule", place=id)
+        host, path, name = routes[0]
+        if not (obj := cache.get("Service", "kube-system", ingress.NAME)):
+            raise UsageError("no controller serves it", place=id, remedy="start the cluster with `up --ingress`")
+    ip, ports = obj["spec"].get("clusterIP") or "", [p.port for p in views.service_ports(obj) if p.protocol == "TCP"]
+    if not ip.startswith("127.") or not ports:
+        raise UsageError("it has no cluster IP with a TCP port", place=id, remedy="send requests from a pod")
+    subsets = (cache.get("Endpoints", namespace, name) or {}).get("subsets") or ()
+    names = ((address.get("targetRef") or {}).get("name", "") for s in subsets for address in s.get("addresses") or ())
+    pretends = any(placeholder_images(cache.get("Pod", namespace, pod) or {}) for pod in names)
+    return Destination(ip, ports[0], host.replace("*", "any") or ip, path, pretends)
+
+
+def judge(first_bytes: bytes, *, pretends: bool) -> tuple[str, str]:
+    """Returns the words and the tone for the beginning of an answer. As for probes, 200 to 399 is success."""
+    if not first_bytes:
+        return "closed without an answer", "fail"
+    if not (status := re.match(rb"HTTP/\d(?:\.\d)? (\d{3})", first_bytes)):
+        return "an answer that is not HTTP", "unknown"
+    code = int(status[1])
+    if pretends and code < 400:
+        return f"HTTP {code}, perhaps from a placeholder", "unknown"
+    return f"HTTP {code}", "ok" if 200 <= code < 400 else "fail" if code >= 500 else "unknown"
+
+
+async def ask(to: Destination, machine: str, source: str, data_path: Path) -> Answer:
+    """Sends one GET from the address `source` of a machine."""
+    try:
+        async with asyncio.timeout(TIMEOUT):
+            reader, writer = await asyncio.open_connection(sock=await connect(to.ip, to.port, source, data_path))
+            try:
+                writer.write(f"GET {quote(to.path)} HTTP/1.1\r\nHost: {to.host}\r\nConnection: close\r\n\r\n".encode())
+                first = await reader.read(64)
+                while first and len(first) < len("HTTP/1.1 200") and b"HTTP/".startswith(first[:5]):
+                    if not (more := await reader.read(64)):
+                        break
+                    first += more
+            finally:
+                writer.close()
+    except TimeoutError:
+        return Answer(machine, f"no answer within {TIMEOUT:g} s", "fail")
+    except OSError as error:
+        refused = isinstance(error, ConnectionRefusedError)
+        return Answer(machine, "connection refused" if refused else "connection broken", "fail")
+    return Answer(machine, *judge(first, pretends=to.pretends))
+
+
+class Requests:
+    """Keeps asking the chosen objects. `sources` returns the address of each worker that can send."""
+
+    def __init__(self, cache: Cache, picture: Picture, data_path: Path, sources: Callable[[], dict[str, str]]) -> None:
+        self._cache = cache
+        self._picture = picture
+        self._data_path = data_path
+        self._sources = sources
+        self._chosen: set[str] = set()
+        self._any = asyncio.Event()
+
+    def switch(self, id: str, on: bool) -> None:
+        """Starts or stops the requests to one object. Raises UsageError if none can be sent to it."""
+        if on:
+            destination(id, self._cache)
+            if not self._data_path.exists():
+                remedy = "start a cluster whose runtime is not `simulated`"
+                raise UsageError("simulated pods answer no requests", place=id, remedy=remedy)
+        (self._chosen.add if on else self._chosen.discard)(id)
+        (self._any.set if self._chosen else self._any.clear)()
+        self._picture._answered(id, [] if on else None)
+
+    async def run(self) -> None:
+        while await self._any.wait():
+            await asyncio.gather(*map(self._ask_from_all, self._chosen))
+            await asyncio.sleep(PAUSE)
+
+    async def _ask_from_all(self, id: str) -> None:
+        try:
+            to = destination(id, self._cache)
+        except UsageError:  # it was deleted
+            self.switch(id, False)
+            return
+        sources = list(self._sources().items())[:MOST_MACHINES]
+        answers = await asyncio.gather(*(ask(to, machine, ip, self._data_path) for machine, ip in sources))
+        if id in self._chosen:
+            self._picture._answered(id, answers)

@@ -1,0 +1,193 @@
+"""Runs that the page starts: each is the command `run` in a process of its own, followed line by line."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import secrets
+import sys
+from collections import deque
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from functools import cache, lru_cache
+from pathlib import Path
+from typing import Any
+
+from cluster._base.errors import UsageError
+from cluster._base.state_folder import RUNS
+from cluster._entrances.admin.run_folders import new_folder
+from cluster._entrances.admin.runs import COMPARISON, load_run, replaying
+from cluster._entrances.admin.session import STATE
+from cluster._entrances.ui.branch import branch, same_until
+from cluster._entrances.ui.clicks import read_click
+from cluster._entrances.ui.history import History
+from cluster._entrances.ui.replay import history_of
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.execution import run_directory
+from cluster._experiments.execution.workloads.registry import WORKLOADS
+from cluster._experiments.report.compare import compare
+from cluster._experiments.scenario import files, writer
+from cluster._experiments.scenario.actions import ACTIONS
+from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
+
+MAX_RUNNING, MAX_LISTED, MAX_LINES = 2, 20, 200
+_FAULTS = {
+    "network": "network faults",
+    "process": "crashes and pauses",
+    "container": "crashes and pauses",
+    "machine": "lost machines",
+    "api": "misbehaving APIs",
+    "disk": "disks and clocks",
+    "clock": "disks and clocks",
+}
+"""The words for each group of actions."""
+
+
+@cache
+def catalogue() -> list[dict[str, Any]]:
+    found = {file.stem: files.load(file) for file in files.shipped()}
+    return [
+        {"name": name, "title": s.title, "teaches": s.teaches, "worlds": possible_worlds(s), "group": _group(s)}
+        for name, s in found.items()
+    ]
+
+
+def _group(scenario: Scenario) -> str:
+    """Returns the heading under which a scenario is listed: what it is about, and the kind of its first fault."""
+    if scenario.shape.members is not None:
+        return "Federations"
+    groups = (ACTIONS[step.action].group for step in walk_steps(scenario.timeline))
+    faults = next((_FAULTS[group] for group in groups if group in _FAULTS), "other faults")
+    if any(w.client or (w.type in WORKLOADS and WORKLOADS[w.type].asks_pods) for w in scenario.workloads):
+        return "Applications and their traffic"
+    return f"{'The store' if scenario.shape.only == 'store' else 'Kubernetes'}: {faults}"
+
+
+@lru_cache(maxsize=2)
+def recording(folder: Path) -> tuple[History, tuple[float, float]]:
+    """Of a run that is over; and when its timeline began and ended."""
+    run, _ = run_directory.load(folder)
+    return history_of(run), run.meta.phases.get("timeline", (0.0, 0.0))
+
+
+@dataclass(slots=True)
+class Job:
+    """`id` cannot be guessed: a link to the report can carry no header. `on`: a running cluster, or ""."""
+
+    scenario: Scenario
+    folder: Path
+    world: str
+    on: str
+    command: str
+    parent: Job | None
+    process: asyncio.subprocess.Process
+    id: str = field(default_factory=lambda: secrets.token_hex(16))
+    lines: deque[str] = field(default_factory=lambda: deque(maxlen=MAX_LINES))
+    result: dict[str, Any] = field(default_factory=lambda: {"outcome": "running"})
+    stopped: bool = False
+
+    def shown(self) -> dict[str, Any]:
+        about = {name: getattr(self, name) for name in ("id", "world", "on", "command")}
+        parent = self.parent.id if self.parent else ""
+        return {**about, "title": self.scenario.title, "parent": parent, "lines": list(self.lines), **self.result}
+
+    def stop(self) -> None:
+        """It undoes its faults, and records what it has."""
+        if self.process.returncode is None and not self.stopped:
+            self.stopped = True
+            with suppress(ProcessLookupError):
+                self.process.terminate()
+
+
+class Runs:
+    def __init__(self, notify: Callable[[], None]) -> None:
+        self.jobs: dict[str, Job] = {}
+        self._notify = notify
+        self._running: dict[str, asyncio.Task[None]] = {}
+        self._starting = asyncio.Lock()
+
+    def job(self, id: str) -> Job:
+        if id not in self.jobs:
+            raise UsageError("there is no such run", remedy="start it again")
+        return self.jobs[id]
+
+    def finished(self, id: str) -> Job:
+        if not self.job(id).result.get("recorded"):
+            raise UsageError("this run has recorded nothing yet", remedy="wait for its end")
+        return self.jobs[id]
+
+    async def start(self, text: str, world: str, seed: int | None, on: str = "", parent: Job | None = None) -> Job:
+        """`text`: a scenario. `seed`: None for its own."""
+        scenario = files.parse(text, "scenario", None, CHECKS)
+        seed = scenario.seed if seed is None else seed
+        if world not in possible_worlds(scenario):
+            raise UsageError(f"it cannot run in {world!r}", remedy=" or ".join(possible_worlds(scenario)))
+        async with self._starting:
+            if len(self._running) >= MAX_RUNNING or (on and any(self.jobs[id].on == on for id in self._running)):
+                raise UsageError("other runs are still going on", remedy="wait for them, or stop one")
+            folder = new_folder(Path(STATE) / RUNS, f"{scenario.name}-{world}-{seed}")
+            file = str(folder / run_directory.SCENARIO)
+            (folder / run_directory.SCENARIO).write_text(text, encoding="utf-8")
+            words = ("run", file, "--world", world, f"--seed={seed}", "--out", str(folder), f"--on={on}")
+            process = await asyncio.create_subprocess_exec(
+                sys.executable,
+                Path(__file__).parents[3] / "launch.py",
+                *words,
+                stdin=asyncio.subprocess.DEVNULL,
+                stdout=asyncio.subprocess.PIPE,
+                stderr=asyncio.subprocess.STDOUT,
+                start_new_session=True,  # Ctrl-C reaches it once, through `stop`
+                limit=1 << 24,
+            )
+            job = Job(files.parse(text, file), folder, world, on, replaying(file, world, seed, on=on), parent, process)
+            self.jobs[job.id] = job
+            self._running[job.id] = asyncio.create_task(self._follow(job))
+        for id in [id for id in self.jobs if id not in self._running][:-MAX_LISTED]:
+            del self.jobs[id]
+        self._notify()
+        return job
+
+    async def branch(self, id: str, time: float, entry: Mapping[str, Any]) -> Job:
+        parent = self.finished(id)
+        strike = read_click(entry, parent.scenario.shape)
+        run, _ = await asyncio.to_thread(run_directory.load, parent.folder)
+        text = writer.dump(branch(parent.scenario, run, time, strike))
+        return await self.start(text, "sim", run.meta.seed, parent=parent)
+
+    async def _follow(self, job: Job) -> None:
+        assert job.process.stdout is not None
+        try:
+            async for line in job.process.stdout:
+                job.lines.append(line.decode(errors="replace").rstrip()[:500])
+                self._notify()
+            await job.process.wait()
+            job.result = await asyncio.to_thread(_result, job)
+        except (OSError, ValueError, UsageError) as error:
+            job.result = {"outcome": "failed", "reason": job.lines[-1] if job.lines else str(error)}
+        finally:
+            if job.stopped:
+                job.result |= {"outcome": "stopped", "reason": "Its faults are undone."}
+            del self._running[job.id]
+            self._notify()
+
+    async def stop(self, chosen: Callable[[Job], bool]) -> None:
+        ending = {id: task for id, task in self._running.items() if chosen(self.jobs[id])}
+        for id in ending:
+            self.jobs[id].stop()
+        if ending:
+            await asyncio.wait(ending.values())
+
+
+def _result(job: Job) -> dict[str, Any]:
+    verdict = json.loads((job.folder / run_directory.VERDICT).read_bytes())
+    result = {"outcome": verdict["outcome"], "reason": verdict["reason"], "recorded": True}
+    shown = ("check", "said", "expected", "as_expected", "summary")
+    result["checks"] = [{key: check[key] for key in shown} for check in verdict["checks"]]
+    result["caveats"] = verdict.get("caveats", [])
+    if job.parent is not None:
+        first, second = load_run(job.parent.folder), load_run(job.folder)
+        (job.folder / COMPARISON).write_text(compare(*first[:2], *second[:2]), encoding="utf-8")
+        result["sameUntil"] = same_until(first[0], second[0])
+    return result

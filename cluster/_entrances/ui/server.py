@@ -1,0 +1,173 @@
+"""The page's HTTP server.
+
+GET  /, /assets/NAME    the page, without any data          POST /session   {token: one-time code} -> {token}
+GET  /reports/RUN/FILE  a run's report or comparison        POST /api/NAME  an operation -> {result} or {error}
+GET  /stream            WebSocket: {token, cluster}, then the whole state, then what has changed (null: it is gone)
+"""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager, suppress
+from pathlib import Path
+from typing import Any
+
+import orjson
+from aiohttp import WSCloseCode, web
+
+from cluster._base.config import parse
+from cluster._base.errors import StatusError, UsageError
+from cluster._entrances.admin.runs import COMPARISON, PAGE
+from cluster._entrances.ui.guards import ADDRESS, REPORT_POLICY, TOKEN_HEADER, Guards, add_headers
+from cluster._entrances.ui.history import State, difference, embedded, encode
+from cluster._entrances.ui.live import Live
+from cluster._entrances.ui.operations import Body, Operations
+
+GRACE = 3.0
+"""Seconds without any page after which faults are healed: loading the page again takes less."""
+HEARTBEAT = 30.0
+FRAME = 1 / 30
+MAX_BODY = 1 << 20
+TYPES = {".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
+OWN, REPORT = Path(__file__).with_name("assets"), Path(__file__).parents[2] / "_experiments" / "report" / "assets"
+SHARED = ("theme.css", "map.css", "map.js")
+
+
+class Server:
+    def __init__(self, cluster: str, guards: Guards, *, read_only: bool) -> None:
+        self._guards = guards
+        self._read_only = read_only
+        self._operations = Operations(cluster, self._notify)
+        self._assets = {f.name: f for f in (*OWN.iterdir(), *(REPORT / n for n in SHARED)) if f.suffix in TYPES}
+        self._pages: dict[web.WebSocketResponse, asyncio.Event] = {}
+        self._timer: asyncio.TimerHandle | None = None
+        self._resting: asyncio.Task[None] | None = None
+        self.app = web.Application(middlewares=[guards.check], client_max_size=MAX_BODY)
+        self.app.on_response_prepare.append(add_headers)
+        self.app.on_shutdown.append(self._shut_down)
+        self.app.router.add_get("/", self._asset)
+        self.app.router.add_get("/assets/{name}", self._asset)
+        self.app.router.add_get("/reports/{run}/{name}", self._report)
+        self.app.router.add_get("/stream", self._stream)
+        self.app.router.add_post("/session", self._session)
+        self.app.router.add_post("/api/{name}", self._operate)
+
+    def _notify(self) -> None:
+        for changed in self._pages.values():
+            changed.set()
+
+    async def _asset(self, request: web.Request) -> web.Response:
+        file = self._assets.get(request.match_info.get("name", "index.html"))
+        if file is None:
+            raise web.HTTPNotFound
+        return web.Response(body=file.read_bytes(), content_type=TYPES[file.suffix], charset="utf-8")
+
+    async def _report(self, request: web.Request) -> web.FileResponse:
+        job, name = self._operations.runs.jobs.get(request.match_info["run"]), request.match_info["name"]
+        if job is None or name not in (PAGE, COMPARISON):
+            raise web.HTTPNotFound
+        return web.FileResponse(job.folder / name, headers={"Content-Security-Policy": REPORT_POLICY})
+
+    async def _session(self, request: web.Request) -> web.Response:
+        return _json({"token": self._guards.redeem(_body(await request.read()).token)})
+
+    async def _operate(self, request: web.Request) -> web.Response:
+        self._guards.require_token(request.headers.get(TOKEN_HEADER, ""))
+        name, operations = request.match_info["name"], self._operations
+        operation = operations.reading.get(name) or operations.changing.get(name)
+        if operation is None:
+            raise web.HTTPNotFound
+        if self._read_only and name not in operations.reading:
+            raise web.HTTPForbidden(text="this page is read-only; start it without --read-only")
+        try:
+            return _json({"result": await operation(_body(await request.read()))})
+        except (UsageError, StatusError, OSError) as error:
+            return _json({"error": str(error) or "no answer in time"})
+        finally:
+            self._plan_rest()
+
+    async def _stream(self, request: web.Request) -> web.WebSocketResponse:
+        page = web.WebSocketResponse(heartbeat=HEARTBEAT, max_msg_size=4096, compress=False)
+        await page.prepare(request)
+        try:
+            hello = _body(await page.receive_str(timeout=HEARTBEAT))
+            self._guards.require_token(hello.token)
+            live = self._operations.live(hello.cluster)
+        except (web.HTTPException, UsageError, TypeError, TimeoutError) as error:
+            why = b"cluster" if isinstance(error, UsageError) else b"token"
+            await page.close(code=WSCloseCode.POLICY_VIOLATION, message=why)
+            return page
+        changed = self._pages[page] = asyncio.Event()
+        self._plan_rest()
+        sending = asyncio.create_task(self._send(page, live, changed, self._operations._member(hello.cluster)))
+        try:
+            async for _ in page:
+                pass
+        finally:
+            sending.cancel()
+            del self._pages[page]
+            self._plan_rest()
+        return page
+
+    async def _send(self, page: web.WebSocketResponse, live: Live, changed: asyncio.Event, member: str) -> None:
+        """A page that reads slowly gets the present next, and not all that it has missed."""
+        if self._resting is not None:
+            await asyncio.wait((self._resting,))
+        live.open()
+        about = {"page": encode({"cluster": live.name, "member": member, "readOnly": self._read_only, "grace": GRACE})}
+        sent: State = {}
+        with suppress(ConnectionError):
+            while True:
+                changed.clear()
+                state = self._operations.state(live) | about
+                if news := difference(sent, state):
+                    await page.send_str(orjson.dumps(embedded(news)).decode())
+                sent = state
+                await asyncio.sleep(FRAME)
+                await changed.wait()
+
+    def _plan_rest(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        if not self._pages:
+            self._timer = asyncio.get_running_loop().call_later(GRACE, self._rest)
+
+    def _rest(self) -> asyncio.Task[None]:
+        if self._resting is None or self._resting.done():
+            self._resting = asyncio.create_task(self._operations.rest())
+        return self._resting
+
+    async def _shut_down(self, app: web.Application) -> None:
+        await asyncio.gather(self._rest(), self._operations.runs.stop(lambda job: True))
+        await asyncio.gather(*(page.close(code=WSCloseCode.GOING_AWAY) for page in self._pages))
+
+
+def _body(data: bytes | str) -> Body:
+    try:
+        return parse(Body, orjson.loads(data), place="request")
+    except (ValueError, UsageError) as error:
+        raise web.HTTPBadRequest(text=str(error)) from None
+
+
+def _json(value: Any) -> web.Response:
+    return web.Response(body=orjson.dumps(value), content_type="application/json")
+
+
+@asynccontextmanager
+async def serving(cluster: str, port: int, on_used: Callable[[str], None], *, read_only: bool) -> AsyncIterator[str]:
+    """Gives the address that opens the page. `port`: 0 for a free one. `on_used`: as for `Guards`."""
+    try:
+        listener = socket.create_server((ADDRESS, port))
+    except OSError as error:
+        raise UsageError(str(error.strerror), place="--port", remedy="leave it out for a free one", status=1) from None
+    with listener:
+        guards = Guards(listener.getsockname()[1], on_used)
+        runner = web.AppRunner(Server(cluster, guards, read_only=read_only).app, access_log=None, shutdown_timeout=1.0)
+        await runner.setup()
+        try:
+            await web.SockSite(runner, listener).start()
+            yield guards.address
+        finally:
+            await runner.cleanup()

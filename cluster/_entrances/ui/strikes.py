@@ -1,0 +1,173 @@
+"""Carries out clicks on a running cluster, undoes their faults, and lists all faults in force, whatever made them."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import nullcontext, suppress
+from dataclasses import dataclass, replace
+from itertools import count
+from random import Random
+from typing import Any
+
+from cluster._base.errors import StatusError, UsageError
+from cluster._entrances.ui.draft import Click
+from cluster._entrances.ui.network import EFFECTS, Fault
+from cluster._experiments.execution.context import RunContext
+from cluster._experiments.execution.injector import Injector, describe_missed, out_of_reach, undo
+from cluster._experiments.execution.nemesis.action import ActionResult, abridged
+from cluster._experiments.scenario.model import Step
+from cluster._world.container_rules import CONTAINER_RULES, any_rule_from_data
+from cluster._world.faults import Rule
+from cluster._world.proc.world import STATES, ProcWorld
+
+OWN = "this page"
+THROUGH_THE_CLUSTER = ("drain", "moveLeader", "scale", "delete", "apply")
+"""They may wait for seconds, and change neither rules nor processes."""
+MENDED_BY = {"kill": "restart", "pause": "resume", "poweroff": "poweron"}
+
+Status = Mapping[str, Any]
+"""`ProcWorld.status`."""
+Command = tuple[str, ...]
+
+
+@dataclass(slots=True)
+class Strike:
+    action: str
+    result: ActionResult
+    click: Click
+    until: float
+
+
+class Strikes:
+    """The faults that clicks have injected, each with the time at which it ends.
+
+    `lock` is held while the cluster and `active` disagree. `on_end` is called when a click's fault has ended."""
+
+    def __init__(self, context: RunContext, world: ProcWorld, on_end: Callable[[], None]) -> None:
+        self.active: dict[str, Strike] = {}
+        self.lock = asyncio.Lock()
+        self._world = world
+        self._on_end = on_end
+        self._injector = Injector(context)
+        self._numbers = count(1)
+        self._began: dict[str, float] = {}
+
+    def _note(self, events: Sequence[Mapping[str, Any]]) -> None:
+        """Takes from the supervisor's events when the faults of other commands began."""
+        for event in events:
+            data = event["data"]
+            if event["event"] == "fault":
+                self._began[f"rule:{data['rule']['id']}"] = event["time"]
+            elif event["event"] in ("heal", "expire"):
+                self._began.pop(f"rule:{data['rule']}", None)
+            elif event["event"] in ("skew", "drift"):
+                self._began[f"clock:{data['machine']}"] = event["time"]
+
+    async def strike(self, step: Step, click: Click) -> ActionResult:
+        async with nullcontext() if step.action in THROUGH_THE_CLUSTER else self.lock:
+            result = await self._injector.act(step, Random())
+            if result.undo is not None:
+                self.active[f"click-{next(self._numbers)}"] = Strike(
+                    step.action, result, click, click.time + step.lasting
+                )
+        return result
+
+    async def heal(self, id: str) -> list[Command]:
+        """One of `in_force`. Returns the commands that do the same."""
+        if strike := self.active.get(id):
+            async with nullcontext() if strike.action in THROUGH_THE_CLUSTER else self.lock:
+                await undo(strike.result)
+                self._end(id)
+            if strike.action == "drain":
+                patch = "patch: {object: node/%s, patch: {spec: {unschedulable: false}}}"
+                return [("strike", patch % node) for node in strike.result.targets]
+            if strike.action in MENDED_BY and not strike.result.rules:
+                targets, hosts = strike.result.targets, {row[0] for row in strike.result.hits}
+                if strike.action == "poweroff":
+                    return [("poweron", name) for name in targets if name not in hosts]
+                return [(MENDED_BY[strike.action], *targets)]
+            return [("heal", rule) for rule in strike.result.rules]
+        what, _, name = id.partition(":")
+        if what == "rule" and name:
+            await self._world.heal(name)
+            return [("heal", name)]
+        if what == "clock":
+            await self._world.skew(name)
+            return []
+        if what not in ("down", "paused"):
+            raise UsageError("this fault is over already")
+        await (self._world.restart(name) if what == "down" else self._world.resume(name))
+        return [("restart" if what == "down" else "resume", name)]
+
+    async def heal_each(self, ids: Sequence[str]) -> list[Command]:
+        """Drains last: they need the API. One that fails does not keep the others in force; its error is raised."""
+        commands, errors = [], []
+        for id in sorted(ids, key=lambda id: id in self.active and self.active[id].action == "drain"):
+            try:
+                commands += await self.heal(id) if ":" in id or id in self.active else []
+            except (StatusError, UsageError, TimeoutError) as error:
+                errors.append(error)
+        if errors:
+            raise errors[0]
+        return commands
+
+    async def expire(self) -> None:
+        with suppress(StatusError, UsageError, TimeoutError):  # it stays in the list, and is tried again
+            await self.heal_each([id for id, strike in self.active.items() if strike.until <= self._world.time()])
+
+    def _end(self, id: str) -> None:
+        if strike := self.active.pop(id, None):
+            strike.click.lasting = min(strike.click.lasting, self._world.time() - strike.click.time)
+            self._on_end()
+
+    def in_force(self, status: Status) -> list[Fault]:
+        """Forgets the clicks whose faults were ended in another way. Hold `lock` since asking for `status`."""
+        rules = {rule["id"]: rule for rule in status["rules"]}
+        states = {name: STATES.get(host["state"], "down") for name, host in status["hosts"].items()}
+        stopped = {name: state for name, state in states.items() if state != "running"}
+        skews = {machine: offset for machine, (offset, rate, _) in status["skews"].items() if (offset, rate) != (0, 1)}
+        faults = []
+        for id, strike in list(self.active.items()):
+            own = [rules.pop(rule) for rule in strike.result.rules if rule in rules]
+            state = {"kill": "down", "poweroff": "down", "pause": "paused"}.get(strike.action, "")
+            hosts = [name for name in strike.result.targets if stopped.get(name) == state and stopped.pop(name)]
+            if strike.action == "drain":
+                hit = f"pods evicted: {sum(row[2] for row in strike.result.hits)}"
+            elif skewed := [
+                machine for machine in strike.result.targets if strike.action == "clockJump" and machine in skews
+            ]:
+                hit = ", ".join(f"{machine} is off by {skews.pop(machine):g} s" for machine in skewed)
+            elif own or hosts:
+                hit = _hits(own) if own else f"{state}: {', '.join(abridged(hosts))}"
+            else:
+                self._end(id)
+                continue
+            hit = "; ".join([hit, *describe_missed(out_of_reach(strike.result.hits))])
+            effect = EFFECTS.get(strike.action, "")
+            faults.append(Fault(id, strike.result.name, effect, tuple(map(_rule, own)), hit, strike.until, OWN))
+        for id, data in rules.items():
+            rule, effect = _rule(data), EFFECTS.get(data["type"], "")
+            sides = [() if side in rule.outside and rule.TYPE != "partition" else data[side] for side in ("src", "dst")]
+            ends = (", ".join(abridged(names)) or "all" for names in sides[: 2 if effect else 1])
+            text = f"{rule.TYPE} {(' <-> ' if rule.both else ' -> ').join(ends)}"
+            faults.append(Fault(f"rule:{id}", text, effect, (rule,), _hits([data]), rule.expires, "a command"))
+        for name, state in stopped.items():
+            host = status["hosts"][name]
+            faults.append(Fault(f"{state}:{name}", f"{name} is {state}", hit=host["reason"], since=host["since"]))
+        for machine, offset in skews.items():
+            faults.append(Fault(f"clock:{machine}", f"the clock of {machine} is wrong", hit=f"by {offset:g} s"))
+        return [replace(fault, since=self._began.get(fault.id, fault.since)) for fault in faults]
+
+
+def _rule(data: Mapping[str, Any]) -> Rule:
+    return any_rule_from_data({key: value for key, value in data.items() if key not in ("hit", "passed", "outOfReach")})
+
+
+def _hits(rules: Sequence[Mapping[str, Any]]) -> str:
+    if why := next((rule["outOfReach"] for rule in rules if "outOfReach" in rule), ""):
+        return str(why[0])
+    if rules[0]["type"] in CONTAINER_RULES:
+        return f"hits in containers: {sum(r['hit'] for r in rules):,}"
+    what = "messages" if rules[0]["type"] in EFFECTS else "operations"
+    return f"{sum(r['hit'] for r in rules):,} {what} hit, {sum(r['passed'] for r in rules):,} let through"

@@ -1,0 +1,86 @@
+"""Watches the API objects that the page shows, through an apiserver that still reaches the store."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
+
+from cluster._base.config import Timing
+from cluster._base.errors import StatusError
+from cluster._entrances.ui.objects import KEPT
+from cluster._entrances.ui.picture import _HIDDEN, Picture
+from cluster._kubernetes.api.meta import parse_time
+from cluster._kubernetes.client.cache import Cache, Object
+from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.client.informer import Informer
+
+CHECK_SECONDS = 0.25
+SILENT = "No news from any apiserver: pods and nodes are shown as they were last seen."
+
+
+class Watches:
+    """Watches a cluster for the page. It also watches the kinds in `_more`, and `_take` may get the changes instead."""
+
+    def __init__(
+        self,
+        client: Client,
+        picture: Picture,
+        timing: Timing,
+        now: Callable[[], float],
+        _more: Sequence[str] = (),
+        _take: Callable[..., None] | None = None,
+    ) -> None:
+        self.cache = Cache()
+        self._take = _take or picture.api_object
+        self._client = client
+        self._picture = picture
+        self._now = now
+        self._quiet = 1.5 + 2 * timing.leader_retry  # leaders renew their Leases all the time
+        self._last_change = now()
+        events = (event for key, event in picture.values.items() if key.startswith("event/"))
+        self._shown = max((e["time"] for e in events if e["type"] in ("normal", "warning")), default=0.0)
+        self._informers = {}
+        for kind in ("Node", "Lease", *KEPT, "Endpoints", "Event", *_more):
+            scope = ("kube-system" if kind == "Lease" else "", "", "")
+            self._informers[kind] = Informer(client, kind, scope=scope, cache=self.cache)
+            self.cache.on_change(kind, partial(self._changed, kind))
+
+    def _changed(self, kind: str, old: Object | None, new: Object | None) -> None:
+        time = self._last_change = self._now()
+        obj = new or old or {}
+        if kind == "Event" and not self._informers[kind].has_synced:
+            time = parse_time(obj.get("lastTimestamp") or obj["metadata"]["creationTimestamp"])
+            if time <= self._shown:
+                return
+        self._take(time, kind, obj, gone=new is None)
+
+    async def run(self) -> None:
+        """An apiserver that is cut off keeps its watches open and silent."""
+        client = self._client
+        while True:
+            server, began = client.server, self._now()
+            async with asyncio.TaskGroup() as group:
+                tasks = [group.create_task(self._watch(informer)) for informer in self._informers.values()]
+                while server in self._promising() and self._now() - max(began, self._last_change) < self._quiet:
+                    await asyncio.sleep(CHECK_SECONDS)
+                    self._picture.put("silence", SILENT if self._now() - self._last_change > 2 * self._quiet else None)
+                for task in tasks:
+                    task.cancel()
+            client.servers.fail_over(server)
+            while client.server not in self._promising():
+                client.servers.fail_over(client.server)
+
+    async def _watch(self, informer: Informer) -> None:
+        while True:
+            with suppress(StatusError):  # a fault may let an apiserver answer anything
+                await informer.run()
+            await asyncio.sleep(self._quiet)
+
+    def _promising(self) -> list[str]:
+        values, names = self._picture.values, list(self._client.servers.names)
+        sides = (side for side in values.get("sides", ()) if side["tone"] != "fail")
+        machines = [machine for side in sides for machine in side["machines"]]
+        good = [{"machine": machine, "state": state} for machine in machines for state in ("running", _HIDDEN)]
+        return [name for name in names if values.get(f"host/{name}") in good] or names

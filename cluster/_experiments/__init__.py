@@ -1,0 +1,14 @@
+"""Breaking a cluster on purpose, and judging what happened. A run passes through these parts in their order:
+
+scenario    reads and validates a scenario file
+execution   carries it out: the runner, the faults of `nemesis` and the clients of `workloads`
+history     the record of a run, and its files
+checkers    judges that record
+report      words and draws the verdict
+
+The others make many runs:
+
+hunt        draws the faults of a scenario from a seed
+campaign    plays many seeds, and shrinks what they find
+failures    computes the table of single and double losses
+"""

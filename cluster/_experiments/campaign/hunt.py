@@ -1,0 +1,128 @@
+"""A hunt: a campaign that tries one seed after the other until a limit is reached, and groups what it finds by kind."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from cluster._experiments.campaign.campaign import Campaign
+from cluster._experiments.campaign.job import Task
+from cluster._experiments.campaign.pool import Executor
+from cluster._experiments.campaign.result import Outcome, Result
+from cluster._experiments.checkers.grounds import COULD_NOT_START
+from cluster._experiments.hunt.catalogue import Scope
+
+_BATCH_SECONDS, _LARGEST_BATCH = 0.3, 8
+"""Seeds are handed out in batches of about this much work. Larger ones would save talk, but would overrun the time
+limit."""
+_REPEAT_EVERY, _MOST_REPEATED = 50, 20
+_FALSE_STARTS = 3
+"""A hunt gives up if so many runs have ended, and none of them could start."""
+
+
+@dataclass(slots=True)
+class Finding:
+    """The runs that went wrong in the same way. `first` is the one that ended first."""
+
+    kind: str
+    first: Result
+    runs: int = 1
+
+
+@dataclass(slots=True)
+class Judgements:
+    """Counts the runs that asked for a check, and those that it judged. `why_not` says why it did not judge the
+    run of `seed`."""
+
+    asked: int = 0
+    judged: int = 0
+    why_not: str = ""
+    seed: int = 0
+
+
+class Hunt(Campaign):
+    """A search through `seeds`. No run begins after `seconds`, except to repeat an earlier one."""
+
+    def __init__(self, seeds: range, workers: int, seconds: float = math.inf) -> None:
+        super().__init__(seeds, frozenset(), workers)
+        self.findings: dict[str, Finding] = {}
+        self.checks: dict[str, Judgements] = {}
+        self.themes: Counter[str] = Counter()
+        self.untested: list[Result] = []
+        """The runs that could not start or were lost."""
+        self.scope = Scope()
+        self.on_finding: Callable[[Finding], None] = lambda finding: None
+        self._seconds = seconds
+        self._given = 0
+        self._to_repeat: list[Result] = []
+
+    @property
+    def outcome(self) -> Outcome:
+        """Violated after any finding. It holds only if every run started, and every check judged some of them."""
+        if self.findings or self.statistics.divergences:
+            return "violated"
+        return "unknown" if self.doubt else "holds"
+
+    @property
+    def doubt(self) -> str:
+        """The reason why a hunt without findings is no evidence, or "" if it is."""
+        if self.statistics.interrupted or not self.statistics.done:
+            return "the hunt was interrupted"
+        if self.untested:
+            return f"seed {self.untested[0].seed}: {self.untested[0].reason}"
+        idle = [(name, why) for name, why in self.scope.due.items() if name not in self.checks]
+        idle += [(name, each.why_not) for name, each in self.checks.items() if not each.judged]
+        more = f" (nor did {len(idle) - 1} more)" if len(idle) > 1 else ""
+        return f"{idle[0][0]} judged no run{more}: {idle[0][1]}" if idle else ""
+
+    @property
+    def doubtful_seed(self) -> int | None:
+        """The seed of a run that shows the reason in `doubt`, or None if no run does."""
+        if self.untested:
+            return self.untested[0].seed
+        if self.scope.due.keys() - self.checks.keys():
+            return None
+        return next((each.seed for each in self.checks.values() if not each.judged), None)
+
+    def _feed(self, executor: Executor) -> None:
+        tally = self.statistics
+        hopeless = tally.done >= _FALSE_STARTS and len(self.untested) == tally.done
+        size = min(_LARGEST_BATCH, max(1, int(_BATCH_SECONDS * tally.done / tally.cpu))) if tally.cpu else 1
+        # One batch more than there are workers keeps them busy.
+        while tally.seconds < self._seconds and not hopeless and self._open <= tally.workers * size:
+            seeds = tally.seeds[self._given : self._given + size]
+            if not seeds:
+                break
+            self._given += len(seeds)
+            self._put(executor, *map(Task, seeds))
+        if not self._open:  # only now, since a pool of one worker has to start another process for a repetition
+            for result in self._to_repeat:
+                self._repeat(executor, result)
+            self._to_repeat.clear()
+
+    def _first(self, executor: Executor, result: Result) -> None:
+        if self.statistics.done in range(0, _REPEAT_EVERY * _MOST_REPEATED, _REPEAT_EVERY) and result.digest:
+            self._to_repeat.append(result)
+        super()._first(executor, result)
+        self.themes.update([result.theme] if result.theme else [])
+        for name in dict.fromkeys((*result.judged, *result.unjudged)):
+            counts = self.checks.setdefault(name, Judgements())
+            counts.asked += 1
+            counts.judged += name not in result.unjudged
+            if name in result.unjudged and not counts.why_not:
+                counts.why_not, counts.seed = result.unjudged[name], result.seed
+        if result.findings:
+            self._found(result)
+        elif not result.digest or result.reason.startswith(COULD_NOT_START):
+            self.untested.append(result)
+
+    def _found(self, result: Result) -> None:
+        """Counts a run under its first kind only, since one cause often violates several checks."""
+        kind = result.findings[0]
+        if kind in self.findings:
+            self.findings[kind].runs += 1
+        else:
+            self.findings[kind] = Finding(kind, result)
+            self.on_finding(self.findings[kind])

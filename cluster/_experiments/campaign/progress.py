@@ -1,0 +1,140 @@
+"""A campaign in words: its bar, failures as they come, the summary.
+
+The bar is drawn only on a terminal; a pipe gets whole lines and nothing else.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Mapping
+from typing import TextIO
+
+from cluster._experiments.campaign.result import Result
+from cluster._experiments.campaign.statistics import CampaignStatistics
+from cluster._experiments.checkers.numbers import counted
+
+WIDTH = 30
+SHOWN = 20
+"""Failures that are printed one by one; the summary counts the others."""
+Replay = Callable[[int], str]
+"""The one command that does a seed again."""
+
+
+class ProgressPrinter:
+    """`out` for people; with --json nothing but the bar, on standard error."""
+
+    def __init__(
+        self, statistics: CampaignStatistics, replay: Replay, out: TextIO | None = None, *, quiet: bool = False
+    ) -> None:
+        self.statistics = statistics
+        self._replay = replay
+        self._out = out or sys.stdout
+        self._screen = sys.stderr if sys.stderr.isatty() else None
+        self._quiet = quiet
+        self._failures = 0
+        self._drawn = False
+
+    def bar(self) -> None:
+        if self._screen is None:
+            return
+        tally = self.statistics
+        total = len(tally.seeds)
+        filled = WIDTH * tally.done // total
+        left = f", {elapsed_text((total - tally.done) / tally.rate)} left" if tally.rate else ""
+        bad = tally.outcomes["violated"], tally.outcomes["unknown"]
+        words = "".join(f", {n} {name}" for n, name in zip(bad, ("violated", "unknown"), strict=True) if n)
+        self._draw(f"[{'#' * filled}{'.' * (WIDTH - filled)}] {tally.done}/{total}, {tally.rate:.1f}/s{left}{words}")
+
+    def shrinking(self, runs: int, size: str) -> None:
+        """How small it is by now."""
+        self._draw(f"{runs} runs; smallest so far: {size}")
+
+    def _draw(self, line: str) -> None:
+        if self._screen is not None:
+            self._screen.write(f"\r\x1b[2K{line}")
+            self._screen.flush()
+            self._drawn = True
+
+    def clear(self) -> None:
+        if self._drawn and self._screen is not None:
+            self._screen.write("\r\x1b[2K")
+            self._screen.flush()
+            self._drawn = False
+
+    def failure(self, result: Result) -> None:
+        self._failures += 1
+        if self._quiet or self._failures > SHOWN + 1:
+            return
+        self.clear()
+        if self._failures > SHOWN:
+            print("further ones are counted in the summary; --json has them all", file=self._out, flush=True)
+            return
+        print(f"seed {result.seed}: {result.outcome}: {result.reason}", file=self._out)
+        print(f"    {self._replay(result.seed)}", file=self._out, flush=True)
+
+    def summary(self) -> None:
+        self.clear()
+        if not self._quiet:
+            print("\n".join(lines(self.statistics, self._replay)), file=self._out, flush=True)
+
+
+def lines(statistics: CampaignStatistics, replay: Replay) -> list[str]:
+    """The summary, line by line."""
+    total = len(statistics.seeds)
+    stopped = ", interrupted" if statistics.interrupted else ""
+    counts = ", ".join(f"{statistics.outcomes[name]} {name}" for name in ("holds", "violated", "unknown"))
+    found = [*statistics.coverage.lines(), f"{statistics.done} of {total} seeds{stopped}: {counts}"]
+    found += [f"    {count} x {check}" for check, count in statistics.checks.most_common()]
+    firsts: dict[str, Result] = {}
+    for result in sorted(statistics.failures, key=lambda r: r.seed):
+        firsts.setdefault(result.kind, result)
+    found += [f"    first of {kind}: {replay(result.seed)}" for kind, result in firsts.items()]
+    found.append(
+        f"{elapsed_text(statistics.seconds)}, {statistics.rate:.1f} seeds a second on "
+        f"{counted(statistics.workers, 'worker')}; "
+        f"{elapsed_text(statistics.virtual)} of virtual time, {ratio(statistics)} x real time; "
+        f"{statistics.operations} operations"
+    )
+    if statistics.slowest:
+        slow = ", ".join(f"seed {r.seed} {r.real:.2f} s" for r in statistics.slowest)
+        found.append(f"slowest: {slow}")
+    found += [f"{action}: {proofs(counts)}" for action, counts in sorted(statistics.strikes.items())]
+    found.append(determinism(statistics))
+    found += [divergence.sentence() for divergence in statistics.divergences]
+    found += [f"lost: {line}" for line in statistics.lost]
+    return found
+
+
+def determinism(statistics: CampaignStatistics) -> str:
+    if not statistics.repeated_seeds:
+        return "no seed was run twice: whether runs repeat was not looked at"
+    if statistics.divergences:
+        return f"{len(statistics.divergences)} of {statistics.repeated_seeds} seeds that were run twice differ"
+    repeated = (
+        "1 seed was run twice"
+        if statistics.repeated_seeds == 1
+        else f"{statistics.repeated_seeds} seeds were run twice"
+    )
+    return f"{repeated}, in other processes with another hash seed: the same to the byte"
+
+
+def proofs(counts: Mapping[str, int]) -> str:
+    """ "12 strikes, 11 confirmed, 1 nothing to hit"."""
+    total = sum(counts.values())
+    parts = ", ".join(f"{count} {proof}" for proof, count in sorted(counts.items(), key=lambda pair: -pair[1]))
+    return f"{total} strikes: {parts}"
+
+
+def ratio(statistics: CampaignStatistics) -> str:
+    return f"{statistics.virtual / statistics.seconds:.0f}" if statistics.seconds else "0"
+
+
+def elapsed_text(seconds: float) -> str:
+    """ "4.2 s", "3 min 20 s", "2 h 5 min"."""
+    if seconds < 60:
+        return f"{seconds:.1f} s"
+    minutes, rest = divmod(round(seconds), 60)
+    if minutes < 60:
+        return f"{minutes} min {rest} s"
+    hours, minutes = divmod(minutes, 60)
+    return f"{hours} h {minutes} min"

@@ -1,0 +1,103 @@
+"""The job of a campaign over a scenario: simulate it with a seed, judge it, and summarize the result."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from cluster._base.errors import UsageError
+from cluster._experiments.campaign.coverage import states_of
+from cluster._experiments.campaign.job import Job, SeedFunction
+from cluster._experiments.campaign.marks import parts_of
+from cluster._experiments.campaign.result import Result, unknown
+from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.checkers.grounds import COULD_NOT_START
+from cluster._experiments.checkers.registry import evaluate
+from cluster._experiments.execution.context import RunEnvironment
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.history.run import Run
+from cluster._experiments.hunt.realizing import for_seed, plan_of, realize
+from cluster._experiments.scenario import files
+from cluster._experiments.scenario.model import Scenario
+from cluster._world.journal import Record
+
+TARGET = "cluster._experiments.campaign.scenario_job:prepare"
+
+
+def job(text: str, place: str, folder: str, schedule: str = "", *, _own_images: Sequence[str] = ()) -> Job:
+    """A scenario's text, the name of its file, and the folder where its manifests are, on every machine that runs
+    it."""
+    arguments = {"text": text, "place": place, "folder": folder, "schedule": schedule, "own": list(_own_images)}
+    return Job(TARGET, arguments)
+
+
+def prepare(arguments: Mapping[str, Any]) -> SeedFunction:
+    scenario = files.parse(arguments["text"], arguments["place"], Path(arguments["folder"]))
+    scenario = replace(scenario, _own_images=tuple(arguments.get("own", ())))
+    schedule = arguments["schedule"]
+
+    def runs(seed: int, records: bool) -> tuple[Result, Sequence[Record]]:
+        try:
+            plan = plan_of(scenario, seed) if scenario._nemesis else None
+            played = realize(scenario, plan) if plan else scenario
+        except UsageError as error:  # the file clashes with this seed's plan, which must not end the others
+            return unknown(seed, str(error)), ()
+        run, verdict = simulate_and_judge(played, plan.seed if plan else seed, schedule)
+        result = replace(summarize_run(run, verdict), seed=seed, theme=plan.theme if plan else "")
+        return result, tuple(run.records) if records else ()
+
+    return runs
+
+
+def simulate_and_judge(scenario: Scenario, seed: int, schedule: str = "") -> tuple[Run, Verdict]:
+    """Without a clock for the checks: how fast a machine is decides no verdict, only the checks' own bounds do."""
+    scenario = for_seed(scenario, seed)
+    run = simulate(scenario, scenario.seed, environment=RunEnvironment(schedule=schedule))
+    return run, evaluate(run, scenario.checks)
+
+
+def summarize_run(run: Run, verdict: Verdict) -> Result:
+    strikes: dict[str, Counter[str]] = {}
+    for strike in run.strikes:
+        proof = "not carried out" if strike.error else strike.proof
+        strikes.setdefault(strike.action, Counter())[proof] += 1
+    failed = tuple(dict.fromkeys(j.finding.check for j in verdict.results if not j.as_expected))
+    return Result(
+        run.meta.seed,
+        verdict.outcome,
+        verdict.reason,
+        failed if verdict.outcome != "holds" else (),
+        run.meta.digest,
+        run.meta.seconds,
+        operations=len(run.operations),
+        strikes={action: dict(counts) for action, counts in sorted(strikes.items())},
+        findings=_findings(run, verdict),
+        judged=tuple(j.finding.check for j in verdict.results if j.finding.outcome != "unknown"),
+        unjudged={j.finding.check: j.finding.summary for j in verdict.results if j.finding.outcome == "unknown"},
+        marks=tuple(sorted(run.marks.counts)),
+        parts=parts_of(run.meta),
+        states=states_of(run),
+    )
+
+
+def _findings(run: Run, verdict: Verdict) -> tuple[str, ...]:
+    """Returns the kinds of what went wrong, in words that are the same for every seed."""
+    wrong = [j.finding.check for j in verdict.results if not j.as_expected and j.finding.outcome != "unknown"]
+    if wrong:
+        return tuple(dict.fromkeys(wrong))
+    if verdict.outcome == "violated":
+        failed = (each.text for each in run.moments if each.outcome == "violated" and each.text in verdict.reason)
+        return (_without_details(next(failed, verdict.reason)),)
+    raised = re.match(r"\w+(Error|Exception)\b", run.meta.problem)
+    if raised or not (run.meta.complete or verdict.reason.startswith(COULD_NOT_START)):
+        return (f"the run did not finish: {raised[0] if raised else _without_details(run.meta.problem)}",)
+    return ()
+
+
+def _without_details(text: str) -> str:
+    """Drops what was seen, the message of an error, and the numbers of hosts."""
+    return re.sub(r"-\d+\b", "-N", re.split(r" \(|;|(?<=Error): ", text)[0])

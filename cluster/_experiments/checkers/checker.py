@@ -1,0 +1,115 @@
+"""What a check is, what it finds in a run, and the verdict over a run that its checks' findings add up to."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+from cluster._experiments.checkers.options import Option, Options
+from cluster._experiments.history.run import Run
+
+CheckOutcome = Literal["ok", "violated", "unknown"]
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """The result of one check.
+
+    `summary`: one sentence with the reason. `looked_at`: how many operations, events or records were checked; a check
+    that had none is "unknown", never "ok". `because`: the proof in sentences with times ("pod web-0 ran on worker-1
+    until 12.4 s and on worker-2 from 9.1 s", "worker-1 was cut off from 5.0 s on"). `evidence`: plain data from which
+    reports draw: {"operations": [numbers in Run.operations], "records": [numbers in Run.records], "objects": [[kind,
+    namespace/name, resourceVersion]], "cycle": [...]}. `figures`: measured values ({"answered": 0.93, "p99":
+    0.021}). `revision`: the newest of the store in what the check has read; 0 if that has none."""
+
+    check: str
+    outcome: CheckOutcome
+    summary: str
+    looked_at: int = 0
+    because: Sequence[str] = ()
+    evidence: Mapping[str, Any] = field(default_factory=dict)
+    figures: Mapping[str, float] = field(default_factory=dict)
+    revision: int = 0
+
+    @property
+    def proof(self) -> str:
+        """`because` as one text, one sentence a line."""
+        return "\n".join(self.because)
+
+
+MAX_SENTENCES = 20
+"""Violations whose sentences `summarize` keeps."""
+
+
+def nothing_to_check(check: str, what: str) -> Finding:
+    """The finding of a check without input. `what` is missing: "operations on a lock"."""
+    return Finding(check, "unknown", f"nothing to check: there are no {what}")
+
+
+def summarize(
+    check: str, violations: Sequence[str], looked_at: int, what: str, evidence: Mapping[str, Any] | None = None
+) -> Finding:
+    """The finding for a sentence per violation. `what` was checked: "events of pods"."""
+    if violations:
+        more = f" (and {len(violations) - 1} more)" if len(violations) > 1 else ""
+        sentences = tuple(violations[:MAX_SENTENCES])
+        return Finding(check, "violated", violations[0] + more, looked_at, sentences, evidence or {})
+    if not looked_at:
+        return nothing_to_check(check, what)
+    return Finding(check, "ok", f"holds for {looked_at} {what}", looked_at)
+
+
+@dataclass(frozen=True, slots=True)
+class Violation:
+    """One broken invariant. `evidence`: journal records, or (namespace/name, resourceVersion) of objects."""
+
+    rule: str
+    sentence: str
+    evidence: tuple[Any, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class CheckResult:
+    """A finding and the outcome that the scenario expects. `reason`: the scenario's `because`."""
+
+    finding: Finding
+    expected: CheckOutcome = "ok"
+    reason: str = ""
+
+    @property
+    def as_expected(self) -> bool:
+        return self.finding.outcome == self.expected
+
+
+@dataclass(frozen=True, slots=True)
+class Verdict:
+    """`outcome`: "holds" if every check had the expected outcome, "violated" if one had the opposite, else "unknown"
+    (also if nothing was checked, the run did not finish, or the outcome of an `await` is not known). The exit statuses
+    0, 1, 2 are those of Maelstrom."""
+
+    outcome: Literal["holds", "violated", "unknown"]
+    reason: str
+    results: tuple[CheckResult, ...] = ()
+    runtime: str = ""
+    """The runtime under which pods ran, `container` or `process`. It is empty if no real pod ran."""
+    caveats: tuple[str, ...] = ()
+    """A sentence for each placeholder, guess of the simulator or policy that was not enforced."""
+
+    @property
+    def status(self) -> int:
+        return {"holds": 0, "violated": 1, "unknown": 2}[self.outcome]
+
+
+CheckFunction = Callable[[Run, Options], Finding]
+
+
+@dataclass(frozen=True, slots=True)
+class Check:
+    """`doc`: the promise that is checked, in one line. `looks_at`: the parts of the run that the check reads
+    ("operations", "records", "events", "watches", "strikes", "finals", "moments")."""
+
+    doc: str
+    judge: CheckFunction
+    looks_at: tuple[str, ...]
+    options: Mapping[str, Option] = field(default_factory=dict)

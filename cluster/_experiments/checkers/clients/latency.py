@@ -1,0 +1,103 @@
+"""Latency, counted from when a request was due: percentiles over a run and over windows of it."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+from cluster._base.quantiles import percentile
+from cluster._experiments.checkers.checker import Check, Finding, nothing_to_check
+from cluster._experiments.checkers.clients.availability import _CLIENT_OPTIONS, _of_these_clients
+from cluster._experiments.checkers.clients.requests import Request, interrupted, matching_operations, requests_of
+from cluster._experiments.checkers.fault_windows import counted_windows, in_any_window
+from cluster._experiments.checkers.numbers import apart
+from cluster._experiments.checkers.options import Option, Options
+from cluster._experiments.history.record import Operation
+from cluster._experiments.history.run import Run
+
+PERCENTS = (50.0, 95.0, 99.0, 100.0)
+
+
+@dataclass(frozen=True, slots=True)
+class Window:
+    """Requests that were due in a window of time. `percentiles`: those of PERCENTS, in seconds."""
+
+    since: float
+    until: float
+    count: int
+    percentiles: tuple[float, ...]
+
+
+def over_time(history: Sequence[Operation], width: float) -> list[Window]:
+    """Windows of `width` seconds from the first call on, without those that have no answered operation."""
+    answered = [r for r in requests_of(history) if r.outcome == "ok"]
+    if not answered:
+        return []
+    began = min(r.due for r in answered)
+    windows: dict[int, list[float]] = {}
+    for r in answered:
+        windows.setdefault(int((r.due - began) // width), []).append(r.latency)
+    return [
+        Window(began + at * width, began + (at + 1) * width, len(found), _percentiles(sorted(found)))
+        for at, found in sorted(windows.items())
+    ]
+
+
+def _percentiles(ordered: Sequence[float]) -> tuple[float, ...]:
+    return tuple(percentile(ordered, p) for p in PERCENTS)
+
+
+def _never_answered(request: Request) -> bool:
+    """Returns whether a client of a run waited for it in vain. Of other histories, only answered operations count."""
+    return request.operation.turns is not None and (request.outcome == "unknown" or request.error == "Timeout")
+
+
+def _check_latency(run: Run, options: Options) -> Finding:
+    """A request without an answer is slower than all others. Otherwise a shorter timeout would improve the result."""
+    chosen = counted_windows(run, options["during"])
+    requests = [
+        r
+        for r in requests_of(run.operations, interrupted(run))
+        if in_any_window(r.due, chosen) and _of_these_clients(run, r, options)
+    ]
+    answered = sorted((r for r in requests if r.outcome == "ok"), key=lambda r: -r.latency)
+    lost = [r for r in requests if _never_answered(r)]
+    if not answered and not lost:
+        return nothing_to_check("latency", f"answered {matching_operations(run)}")
+    took = [r.latency for r in reversed(answered)] + [math.inf] * len(lost)
+    percent, most = options["percentile"], options["atMost"]
+    value = percentile(took, percent)
+    measured = {**dict(zip(("p50", "p95", "p99", "max"), _percentiles(took), strict=True)), f"p{percent:g}": value}
+    figures = {name: seconds for name, seconds in measured.items() if seconds < math.inf}
+    summary = f"p{percent:g} of {len(took)} operations "
+    if value == math.inf:
+        summary += f"has no value, because {len(lost)} of them got no answer"
+    else:
+        summary += f"is {apart(1000 * value, 1000 * (value if most is None else most))} ms"
+    if most is None:
+        return Finding("latency", "unknown", f"{summary}; no limit is set", len(took), figures=figures)
+    if value <= most:
+        return Finding("latency", "ok", summary, len(took), figures=figures)
+    slowest: dict[int, str] = {}
+    for r in (*lost[:2], *answered):
+        if len(slowest) == 5:
+            break
+        waited = f"{1000 * r.latency:.1f} ms" if r.outcome == "ok" else "no answer"
+        slowest.setdefault(r.number, f"{waited}: the {r.operation.sentence()}")
+    summary += f", more than {apart(1000 * most, 1000 * value)} ms" if value < math.inf else ""
+    return Finding("latency", "violated", summary, len(took), [*slowest.values()], {"operations": [*slowest]}, figures)
+
+
+CHECKS: Mapping[str, Check] = {
+    "latency": Check(
+        "A percentile of the latency, from when a request was due, is within its limit.",
+        _check_latency,
+        ("operations",),
+        {
+            "percentile": Option("number", "the percentile to check", 99.0, above=0, most=100),
+            "atMost": Option("duration", "the most that the percentile may be"),
+            **_CLIENT_OPTIONS,
+        },
+    )
+}

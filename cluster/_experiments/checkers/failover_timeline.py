@@ -1,0 +1,154 @@
+"""Failover of a lost node's pods, step by step from watch events, beside what the timing profile predicts."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from cluster._base.config import Timing
+from cluster._kubernetes.api.meta import condition, deleting, labels_of, name_of, parse_time, uid_of
+from cluster._kubernetes.api.views import pod_node, pod_ready
+
+Object = Mapping[str, Any]
+
+STEPS = (
+    "detected",
+    "endpoint removed",
+    "tainted",
+    "evicted",
+    "recreated",
+    "bound",
+    "running",
+    "endpoint added",
+)
+
+
+@dataclass(frozen=True, slots=True)
+class FailoverStep:
+    """`seconds` since the last renewal of the node's Lease; None if the step was not seen. `predicted`: (earliest,
+    latest). `what`: the object and change that showed it."""
+
+    name: str
+    seconds: float | None
+    predicted: tuple[float, float]
+    what: str = ""
+
+
+def predict_steps(timing: Timing) -> dict[str, tuple[float, float]]:
+    """The earliest and latest time of each step in seconds since the last renewal, on an otherwise idle machine.
+
+    The node lifecycle controller notices a missing renewal at most one monitor period after the grace period; eviction
+    waits for tolerationSeconds; the other steps take at most `slack` each."""
+    slack = 1.5
+    detected = timing.node_monitor_grace
+    latest_detected = detected + timing.node_monitor_period + slack
+    evicted = detected + timing.default_toleration
+    latest_evicted = latest_detected + timing.default_toleration + slack
+    return {
+        "detected": (detected, latest_detected),
+        "endpoint removed": (detected, latest_detected + slack),
+        "tainted": (detected, latest_detected + slack),
+        "evicted": (evicted, latest_evicted),
+        "recreated": (evicted, latest_evicted + slack),
+        "bound": (evicted, latest_evicted + slack),
+        "running": (evicted, latest_evicted + 2 * slack),
+        "endpoint added": (evicted, latest_evicted + 2 * slack),
+    }
+
+
+@dataclass(slots=True)
+class FailoverTimeline:
+    """`start` with the pods before the fault, then `feed` every watch event of Nodes, Pods and EndpointSlices.
+
+    `labels` select the workload's pods; `service` is the Service whose endpoints count."""
+
+    node: str
+    labels: Mapping[str, str]
+    service: str
+    victims: dict[str, str] = field(default_factory=dict)
+    """uid to name of the pods that were on the node at the start."""
+    seen: dict[str, tuple[float, str]] = field(default_factory=dict)
+    _known: dict[str, str] = field(default_factory=dict)
+    _addresses: dict[str, str] = field(default_factory=dict)
+    """Pod address to uid, of the victims and their replacements."""
+    _replacements: dict[str, str] = field(default_factory=dict)
+    _deleted_early: set[str] = field(default_factory=set)
+    """uids of victims that were deleted before the node's loss was detected, by a rollout for example."""
+
+    def start(self, pods: Sequence[Object]) -> None:
+        """`pods`: all of the workload before the fault."""
+        for pod in pods:
+            self._known[uid_of(pod)] = name_of(pod)
+            if pod_node(pod) == self.node:
+                self.victims[uid_of(pod)] = name_of(pod)
+                self._addresses[pod.get("status", {}).get("podIP", "")] = uid_of(pod)
+
+    def done(self) -> bool:
+        return all(step in self.seen for step in STEPS)
+
+    def feed(self, kind: str, type: str, obj: Object, now: float) -> None:
+        if kind == "Node" and name_of(obj) == self.node:
+            self._node(obj, now)
+        elif kind == "Pod" and self.labels.items() <= labels_of(obj).items():
+            self._pod(type, obj, now)
+        elif kind == "EndpointSlice" and labels_of(obj).get("kubernetes.io/service-name") == self.service:
+            self._slice(obj, now)
+
+    def _mark(self, step: str, now: float, what: str) -> None:
+        self.seen.setdefault(step, (now, what))
+
+    def _node(self, node: Object, now: float) -> None:
+        ready = condition(node, "Ready")
+        if ready and ready.get("status") == "Unknown":
+            self._mark("detected", now, f"{self.node} Ready=Unknown")
+        for taint in node.get("spec", {}).get("taints") or []:
+            if taint.get("effect") == "NoExecute":
+                self._mark("tainted", now, f"{taint['key']}:NoExecute")
+
+    def _pod(self, type: str, pod: Object, now: float) -> None:
+        uid = uid_of(pod)
+        if uid in self.victims:
+            if (deleting(pod) or type == "DELETED") and uid not in self._deleted_early:
+                if "detected" in self.seen:
+                    self._mark("evicted", now, name_of(pod))
+                else:
+                    self._deleted_early.add(uid)
+            return
+        if uid in self._known:
+            return
+        if "evicted" not in self.seen:
+            self._known[uid] = name_of(pod)  # created by a rollout or by scaling
+            return
+        self._replacements[uid] = name_of(pod)
+        self._mark("recreated", now, name_of(pod))
+        if pod_node(pod):
+            self._mark("bound", now, f"{name_of(pod)} to {pod_node(pod)}")
+        address = pod.get("status", {}).get("podIP", "")
+        if address:
+            self._addresses[address] = uid
+        if pod_ready(pod):
+            self._mark("running", now, name_of(pod))
+
+    def _slice(self, item: Object, now: float) -> None:
+        ready = [a for e in item.get("endpoints") or [] if e.get("conditions", {}).get("ready") for a in e["addresses"]]
+        uids = {self._addresses.get(a, "") for a in ready}
+        if not uids & set(self.victims):
+            self._mark("endpoint removed", now, f"{len(ready)} ready left")
+        for address in ready:
+            if self._addresses.get(address, "") in self._replacements:
+                self._mark("endpoint added", now, address)
+
+    def steps(self, renewed: float, timing: Timing) -> list[FailoverStep]:
+        """`renewed`: when the node's Lease was last renewed, on the same clock as the events."""
+        predicted = predict_steps(timing)
+        result = []
+        for name in STEPS:
+            time, what = self.seen.get(name, (None, ""))
+            result.append(FailoverStep(name, None if time is None else time - renewed, predicted[name], what))
+        return result
+
+
+def last_renewal(lease: Object) -> float:
+    """When it was renewed, in seconds since 1970."""
+    return parse_time(lease["spec"]["renewTime"])

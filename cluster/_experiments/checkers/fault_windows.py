@@ -1,0 +1,178 @@
+"""When and where faults were in force: windows of time, sides of partitions, and faults as causes of violations."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from cluster._experiments.checkers.checker import Finding
+from cluster._experiments.checkers.options import Option
+from cluster._experiments.history.record import Operation
+from cluster._experiments.history.run import InjectedFault, Run
+
+Window = tuple[float, float]
+
+DURING_OPTION = Option(
+    "word", "count only the time of partitions, or of any fault", "all", ("all", "partition", "fault")
+)
+STORE_PREFIX = "store-"
+"""The names of store members' hosts begin with it."""
+
+
+def fault_end(fault: InjectedFault, run: Run) -> float:
+    return run.meta.seconds if fault.until is None else fault.until
+
+
+def partitions(run: Run) -> list[InjectedFault]:
+    """Faults that divided machines into sides."""
+    return [s for s in run.strikes if len(s.groups) > 1 and not s.error]
+
+
+def counted_windows(run: Run, during: str) -> list[Window]:
+    """The time that counts, in order and without overlap. "all" has no ends, as a history alone has no duration."""
+    if during == "all":
+        return [(-math.inf, math.inf)]
+    chosen = partitions(run) if during == "partition" else [s for s in run.strikes if not s.error]
+    windows = ((s.since + s.installing, fault_end(s, run) - s.healing) for s in chosen)
+    return merge_windows((since, max(since, end)) for since, end in windows)
+
+
+def merge_windows(found: Iterable[Window]) -> list[Window]:
+    result: list[Window] = []
+    for since, end in sorted(found):
+        if result and since <= result[-1][1]:
+            result[-1] = (result[-1][0], max(end, result[-1][1]))
+        else:
+            result.append((since, end))
+    return result
+
+
+def in_any_window(time: float, chosen: Sequence[Window]) -> bool:
+    return any(since <= time < end for since, end in chosen)
+
+
+def machine_of(run: Run, name: str) -> str:
+    """The machine of a host. `name` may be a machine already."""
+    return run.meta.machines.get(name, name)
+
+
+def side_of(run: Run, operation: Operation) -> str:
+    """The side of the partition during which the operation began: "majority" or "minority" of the store's members,
+    "side 1" if no side has a majority, "" without a partition or if the client's site is on no side."""
+    for fault in partitions(run):
+        if not fault.since <= operation.start < fault_end(fault, run):
+            continue
+        here = machine_of(run, operation.site)
+        for number, group in enumerate(fault.groups, start=1):
+            if here in {machine_of(run, name) for name in group}:
+                return _side_name(run, group, number)
+    return ""
+
+
+def _side_name(run: Run, group: Sequence[str], number: int) -> str:
+    members = [host for host in run.meta.machines if host.startswith(STORE_PREFIX)]
+    inside = {machine_of(run, name) for name in group}
+    here = sum(run.meta.machines[host] in inside for host in members)
+    if 2 * here > len(members):
+        return "majority"
+    return "minority" if members and _has_majority_side(run, members) else f"side {number}"
+
+
+def _has_majority_side(run: Run, members: Sequence[str]) -> bool:
+    for fault in partitions(run):
+        for group in fault.groups:
+            inside = {machine_of(run, name) for name in group}
+            if 2 * sum(run.meta.machines[host] in inside for host in members) > len(members):
+                return True
+    return False
+
+
+def faults_affecting(run: Run, name: str, since: float, end: float) -> list[InjectedFault]:
+    """Faults on this host or its machine that were in force at some time from `since` to `end`."""
+    names = {name, machine_of(run, name)}
+    return [
+        s for s in run.strikes if not s.error and s.since <= end and fault_end(s, run) >= since and _affects(s, names)
+    ]
+
+
+def _affects(fault: InjectedFault, names: set[str]) -> bool:
+    """Whether one of them is a target, or is on a side of a partition without targets."""
+    if fault.targets or not fault.groups:
+        return bool(names & set(fault.targets))
+    return any(names & set(group) for group in fault.groups)
+
+
+_ACTION_EFFECTS = {
+    "isolate": "was cut off",
+    "kill": "was down",
+    "pause": "was paused",
+    "poweroff": "was powered off",
+    "crashLoop": "crashed repeatedly",
+    "restart": "was restarting",
+    "delay": "had a delayed network",
+    "loss": "lost messages",
+    "disk": "had a faulty disk",
+    "loseDisk": "had lost its disk",
+    "ambush": "was ambushed",
+    "clockJump": "had a wrong clock",
+    "clockDrift": "had a drifting clock",
+}
+_API_FAULT_EFFECTS = {
+    "slow": "answered slowly",
+    "overloaded": "rejected requests (429)",
+    "error": "answered with errors",
+    "stale": "served stale data",
+    "missed": "omitted watch events",
+}
+
+
+def explain_faults(run: Run, name: str, since: float, end: float) -> list[str]:
+    """A sentence for each fault on this host or machine in that time: "worker-1 was cut off from 5.0 s to 15.0 s"."""
+    sentences = []
+    for fault in faults_affecting(run, name, since, end):
+        table, key = (
+            (_API_FAULT_EFFECTS, str(fault.args.get("way")))
+            if fault.action == "api"
+            else (_ACTION_EFFECTS, fault.action)
+        )
+        words = table.get(key) or _describe_cut(run, fault, name) or f"was affected by {fault.action}"
+        until = "on" if fault.until is None else f"to {fault.until:.1f} s"
+        sentences.append(f"{name} {words} from {fault.since:.1f} s {until} ({fault.name})")
+    return sentences
+
+
+def _describe_cut(run: Run, fault: InjectedFault, name: str) -> str:
+    """ "was cut off from master-0, master-2"."""
+    if not fault.groups:
+        return ""
+    names = {name, machine_of(run, name)}
+    shape, groups = "" if fault.args.get("oneWay") else fault.args.get("shape"), fault.groups
+    if shape == "majorities-ring":
+        return "received messages only from its neighbours in a ring"
+    if shape == "bridge" and len(groups) == 3:
+        if names & set(groups[1]):
+            return "was the only link between two sides"
+        groups = (groups[0], groups[2])
+    others = [other for group in groups if not names & set(group) for other in group]
+    if not others:
+        return ""
+    more = f" and {len(others) - 4} more" if len(others) > 4 else ""
+    return f"was cut off from {', '.join(others[:4])}{more}"
+
+
+MAX_CAUSES = 6
+"""Faults that are listed with a violation."""
+
+
+def add_causes(run: Run, finding: Finding) -> Finding:
+    """A violation with the faults of the whole run on those hosts and machines that its sentences name."""
+    if finding.outcome != "violated" or not run.strikes:
+        return finding
+    text = " ".join((finding.summary, *finding.because))
+    known = {*run.meta.machines, *run.meta.machines.values()} - {o.client for o in run.operations}
+    named = [name for name in sorted(known) if re.search(rf"(?<![\w.-]){re.escape(name)}(?![\w-])", text)]
+    causes = dict.fromkeys(sentence for name in named for sentence in explain_faults(run, name, -math.inf, math.inf))
+    new = [sentence for sentence in causes if sentence not in text][:MAX_CAUSES]
+    return replace(finding, because=(*(finding.because or (finding.summary,)), *new)) if new else finding

@@ -1,0 +1,87 @@
+"""EndpointSlices: a ready endpoint is a ready pod on a node that is Ready."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+
+from cluster._experiments.checkers.checker import Check, Finding
+from cluster._experiments.checkers.object_checks import Object, ObjectCache, ViolationCollector, observer_events
+from cluster._experiments.checkers.options import Option, Options
+from cluster._experiments.history.run import Run
+from cluster._kubernetes.api import meta, views
+
+SERVICE = "kubernetes.io/service-name"
+
+Endpoint = tuple[str, str]
+"""(slice and Service, uid of the pod)"""
+
+
+@dataclass(slots=True)
+class _UnfitEndpoints:
+    """Endpoints that are marked ready but should not be: since when, and why."""
+
+    since: dict[Endpoint, tuple[float, str]] = field(default_factory=dict)
+    reported: set[Endpoint] = field(default_factory=set)
+
+
+def check_endpoints_ready(run: Run, options: Options) -> Finding:
+    """Kubernetes, "EndpointSlices", condition ready; and the node lifecycle controller, which marks pods of a lost node
+    as not ready."""
+    violations, objects, unfit = ViolationCollector("no-dead-endpoints"), ObjectCache(), _UnfitEndpoints()
+    for event in observer_events(run, "EndpointSlice", "Pod", "Node"):
+        _report_overdue(violations, unfit, event.time, options["within"])
+        objects.apply(event)
+        violations.looked_at += event.kind == "EndpointSlice"
+        if violations.looked_at:
+            _update_unfit(objects, unfit, event.time)
+    _report_overdue(violations, unfit, run.meta.seconds, options["within"])
+    return violations.finding("changes of EndpointSlices")
+
+
+def _update_unfit(objects: ObjectCache, unfit: _UnfitEndpoints, now: float) -> None:
+    pods = {meta.uid_of(pod): pod for pod in objects.by_kind("Pod").values()}
+    found = {}
+    for endpoint, address in _ready_endpoints(objects):
+        reason = _unfit_reason(pods.get(endpoint[1]), objects)
+        if reason:
+            found[endpoint] = f"{address} ({reason})"
+    unfit.since = {endpoint: unfit.since.get(endpoint, (now, text)) for endpoint, text in found.items()}
+
+
+def _ready_endpoints(objects: ObjectCache) -> Iterator[tuple[Endpoint, str]]:
+    for key, slice in objects.by_kind("EndpointSlice").items():
+        for entry in slice.get("endpoints") or ():
+            uid = str((entry.get("targetRef") or {}).get("uid") or "")
+            if uid and (entry.get("conditions") or {}).get("ready") is not False:
+                yield (f"{key} of Service {meta.labels_of(slice).get(SERVICE, '')}", uid), str(entry["addresses"][0])
+
+
+def _unfit_reason(pod: Object | None, objects: ObjectCache) -> str:
+    if pod is None:
+        return "the pod does not exist"
+    node = objects.by_kind("Node").get(views.pod_node(pod))
+    if meta.deleting(pod) or not views.pod_ready(pod):
+        return f"pod {meta.key_of(pod)} is not ready"
+    if node is None or not views.node_ready(node):
+        return f"pod {meta.key_of(pod)} is on {views.pod_node(pod)}, which is not Ready"
+    return ""
+
+
+def _report_overdue(violations: ViolationCollector, unfit: _UnfitEndpoints, now: float, within: float) -> None:
+    for endpoint, (since, text) in unfit.since.items():
+        if now - since > within and endpoint not in unfit.reported:
+            unfit.reported.add(endpoint)
+            violations.add_violation(
+                f"EndpointSlice {endpoint[0]} listed {text} as ready from {since:.3f} s to {now:.3f} s"
+            )
+
+
+CHECKS: Mapping[str, Check] = {
+    "no-dead-endpoints": Check(
+        "No EndpointSlice lists a pod as ready that is not.",
+        check_endpoints_ready,
+        ("events",),
+        {"within": Option("duration", "time that the endpoint may stay ready", 3.0)},
+    ),
+}

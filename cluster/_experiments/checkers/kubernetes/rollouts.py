@@ -1,0 +1,317 @@
+"""Deployments, ReplicaSets and evictions: how many pods there may be, and how many must stay available.
+
+A controller works on a cache; the option `slack` is how stale that may be.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from cluster._experiments.checkers.checker import Check, Finding
+from cluster._experiments.checkers.kubernetes.scheduling import SchedulerView
+from cluster._experiments.checkers.object_checks import (
+    Object,
+    ObjectCache,
+    ViolationCollector,
+    describe_object,
+    observer_events,
+)
+from cluster._experiments.checkers.options import Option, Options
+from cluster._experiments.history.run import Run
+from cluster._kubernetes.api import meta, views
+from cluster._kubernetes.api.selectors import from_workload_selector
+
+
+@dataclass(slots=True)
+class SlidingWindow:
+    """The values that a number had within the last `slack` seconds."""
+
+    slack: float
+    values: deque[tuple[float, int]] = field(default_factory=deque)
+
+    def add(self, now: float, value: int) -> None:
+        if not self.values or self.values[-1][1] != value:
+            self.values.append((now, value))
+
+    def range(self, now: float) -> tuple[int, int]:
+        """(least, most), including the value at the beginning of that time."""
+        while len(self.values) > 1 and self.values[1][0] < now - self.slack:
+            self.values.popleft()
+        numbers = [value for _, value in self.values]
+        return min(numbers), max(numbers)
+
+
+def check_replicas_not_exceeded(run: Run, options: Options) -> Finding:
+    """Kubernetes' ReplicaSet controller: its expectations keep it from creating pods twice."""
+    violations, objects = ViolationCollector("replicas-not-exceeded"), ObjectCache()
+    replicas: dict[str, SlidingWindow] = {}
+    for event in observer_events(run, "ReplicaSet", "ReplicationController", "Pod"):
+        objects.apply(event)
+        if event.kind != "Pod":
+            if event.type != "DELETED":
+                recent = replicas.setdefault(meta.uid_of(event.object), SlidingWindow(options["slack"]))
+                recent.add(event.time, _replicas(event.object))
+            continue
+        owner = meta.controller_of(event.object)
+        if event.type != "ADDED" or owner is None or owner["uid"] not in replicas:
+            continue
+        violations.looked_at += 1
+        most = replicas[owner["uid"]].range(event.time)[1]
+        active = [pod for pod in _controlled(objects, owner["uid"]) if views.is_pod_active(pod)]
+        if len(active) > most:
+            violations.add_violation(
+                f"{owner['kind']} {owner['name']} (replicas: {most}) had {len(active)} pods at {event.time:.3f} s, "
+                f"when it created {meta.name_of(event.object)}",
+                event.object,
+            )
+    return violations.finding("pods created for ReplicaSets")
+
+
+def check_replicas_reached(run: Run, options: Options) -> Finding:
+    """Kubernetes, "ReplicaSet", "ReplicationController" and "StatefulSet". A set with pods that could not be created
+    says so in its condition ReplicaFailure; a StatefulSet waits for a pod that is not ready or has not ended."""
+    violations, objects = ViolationCollector("replicas-reached"), ObjectCache()
+    changed: dict[str, float] = {}
+    for event in observer_events(run, *_SETS, "Pod"):
+        before = objects.apply(event)
+        if before is None or event.type == "DELETED" or _wishes(before) != _wishes(event.object):
+            reference = meta.controller_of(event.object) if event.kind == "Pod" else None
+            changed[reference["uid"] if reference else meta.uid_of(event.object)] = event.time
+    for owner in [obj for kind in _SETS for obj in objects.by_kind(kind).values()]:
+        uid = meta.uid_of(owner)
+        if meta.deleting(owner) or changed[uid] > run.meta.seconds - options["within"]:
+            continue
+        if meta.condition(owner, "ReplicaFailure") is not None:
+            continue
+        violations.looked_at += 1
+        selected = from_workload_selector(owner["spec"].get("selector"))
+        pods = [pod for pod in _controlled(objects, uid) if selected.matches(meta.labels_of(pod))]
+        if owner["kind"] == "StatefulSet" and any(meta.deleting(pod) or not views.pod_ready(pod) for pod in pods):
+            continue
+        active = sum(views.is_pod_active(pod) for pod in pods)
+        if active != _replicas(owner):
+            violations.add_violation(
+                f"{describe_object(owner)} has {active} pods at the end ({run.meta.seconds:.1f} s) instead of "
+                f"{_replicas(owner)}, though nothing has changed since {changed[uid]:.1f} s",
+                owner,
+            )
+    return violations.finding("ReplicaSets, ReplicationControllers and StatefulSets")
+
+
+_SETS = ("ReplicaSet", "ReplicationController", "StatefulSet")
+
+
+def _wishes(obj: Object) -> tuple[object, ...]:
+    """What a controller reacts to, without the status."""
+    owner = meta.controller_of(obj) or {}
+    return (obj["spec"], meta.labels_of(obj), meta.deleting(obj), views.pod_terminal(obj), owner.get("uid"))
+
+
+def _replicas(obj: Object) -> int:
+    replicas = obj["spec"].get("replicas")
+    return 1 if replicas is None else int(replicas)
+
+
+def _controlled(objects: ObjectCache, uid: str) -> list[Object]:
+    return [pod for pod in objects.by_kind("Pod").values() if (meta.controller_of(pod) or {}).get("uid") == uid]
+
+
+def check_rollout_available(run: Run, options: Options) -> Finding:
+    """Kubernetes, "Rolling Update Deployment". Checked from the moment when all pods are available, and again from
+    there after scaling up, or down during a rollout: that removes pods of all ReplicaSets in proportion, available or
+    not (Kubernetes, "Proportional scaling")."""
+    violations, objects = ViolationCollector("rollout-available"), ObjectCache()
+    wanted: dict[str, SlidingWindow] = {}
+    checking: dict[str, bool] = {}
+    for event in observer_events(run, "Deployment", "ReplicaSet", "Pod"):
+        before = objects.apply(event)
+        for uid, deployment in _deployments(objects).items():
+            replicas = _replicas(deployment)
+            recent = wanted.setdefault(uid, SlidingWindow(options["slack"]))
+            recent.add(event.time, replicas)
+            if event.kind == "Deployment" and before is not None and uid == meta.uid_of(before):
+                smaller = replicas < _replicas(before) and not _is_rolling_out(objects, uid)
+                checking[uid] = checking.get(uid, False) and (smaller or replicas == _replicas(before))
+            available = _available(objects, uid)
+            if not checking.get(uid):
+                most = replicas + _max_surge(deployment, replicas)
+                checking[uid] = available >= replicas and _active(objects, uid) <= most
+                continue
+            violations.looked_at += event.kind == "Pod"
+            least = recent.range(event.time)[0]
+            least -= min(_max_unavailable(deployment, least), least)
+            if available < least:
+                violations.add_violation(
+                    f"{describe_object(deployment)} had {available} available pods at {event.time:.3f} s, when "
+                    f"{describe_object(event.object)} changed; the rollout must keep {least}",
+                    deployment,
+                    event.object,
+                )
+                checking[uid] = False
+    return violations.finding("changes of pods of Deployments")
+
+
+def _deployments(objects: ObjectCache) -> dict[str, Object]:
+    """Deployments with strategy RollingUpdate by uid, without those that are being deleted."""
+    found = objects.by_kind("Deployment").values()
+    rolling = [d for d in found if (d["spec"].get("strategy") or {}).get("type", "RollingUpdate") == "RollingUpdate"]
+    return {meta.uid_of(d): d for d in rolling if not meta.deleting(d)}
+
+
+def _replica_sets(objects: ObjectCache, uid: str) -> list[Object]:
+    return [rs for rs in objects.by_kind("ReplicaSet").values() if (meta.controller_of(rs) or {}).get("uid") == uid]
+
+
+def _is_rolling_out(objects: ObjectCache, uid: str) -> bool:
+    """Whether more than one ReplicaSet of the Deployment has replicas."""
+    return sum(_replicas(rs) > 0 for rs in _replica_sets(objects, uid)) > 1
+
+
+def _pods(objects: ObjectCache, uid: str) -> list[Object]:
+    return [pod for rs in _replica_sets(objects, uid) for pod in _controlled(objects, meta.uid_of(rs))]
+
+
+def _active(objects: ObjectCache, uid: str) -> int:
+    return sum(views.is_pod_active(pod) for pod in _pods(objects, uid))
+
+
+def _available(objects: ObjectCache, uid: str) -> int:
+    return sum(views.is_pod_active(pod) and views.pod_ready(pod) for pod in _pods(objects, uid))
+
+
+def _max_unavailable(deployment: Object, replicas: int) -> int:
+    value = _rolling_update_spec(deployment).get("maxUnavailable")
+    missing = views.int_or_percent("25%" if value is None else value, replicas, False)
+    return missing or int(_max_surge(deployment, replicas) == 0)
+
+
+def _max_surge(deployment: Object, replicas: int) -> int:
+    value = _rolling_update_spec(deployment).get("maxSurge")
+    return views.int_or_percent("25%" if value is None else value, replicas, True)
+
+
+def _most_replicas(deployment: Object) -> int:
+    """Replicas and maxSurge; a Recreate deployment has no surge."""
+    replicas = _replicas(deployment)
+    recreate = (deployment["spec"].get("strategy") or {}).get("type") == "Recreate"
+    return replicas if recreate else replicas + _max_surge(deployment, replicas)
+
+
+def _rolling_update_spec(deployment: Object) -> Object:
+    return (deployment["spec"].get("strategy") or {}).get("rollingUpdate") or {}
+
+
+def check_evictions(run: Run, options: Options) -> Finding:
+    """Kubernetes, "Taint based Evictions" and "Nodes". `slack` also covers timestamps in whole seconds."""
+    violations, nodes = ViolationCollector("evicted-by-the-rules"), SchedulerView()
+    down = 0.0
+    pods: dict[str, Object] = {}
+    been_ready: set[str] = set()
+    for event in observer_events(run, "Node", "Pod", "Event"):
+        if event.kind == "Event":
+            about = event.object.get("involvedObject") or {}
+            pod = pods.get(str(about.get("uid")))
+            if event.object.get("reason") == "TaintManagerEviction" and event.type == "ADDED" and pod is not None:
+                violations.looked_at += 1
+                _check_eviction(violations, pod, event.time, nodes, down, options["slack"])
+            continue
+        nodes.apply(event)
+        if event.kind == "Pod":
+            pods[meta.uid_of(event.object)] = event.object
+            continue
+        if views.node_ready(event.object):
+            been_ready.add(meta.name_of(event.object))
+        elif meta.name_of(event.object) in been_ready:  # a node that was never Ready has no pods to evict
+            violations.looked_at += 1
+        ready = any(views.node_ready(node) for node in nodes.objects.by_kind("Node").values())
+        down = 0.0 if ready else down or event.time
+    return violations.finding("evictions and nodes that became not Ready")
+
+
+def _check_eviction(
+    violations: ViolationCollector, pod: Object, now: float, nodes: SchedulerView, down: float, slack: float
+) -> None:
+    """`down`: since when no node at all has been Ready, 0 if one is."""
+    node = views.pod_node(pod)
+    if down and now - down > slack:
+        violations.add_violation(
+            f"{describe_object(pod)} was evicted from {node} at {now:.3f} s, though no node has been Ready since "
+            f"{down:.3f} s, which means that the control plane is cut off",
+            pod,
+        )
+    tolerated = []
+    for (key, value, effect), since in nodes.taints_since.get(node, {}).items():
+        taint = {"key": key, "value": value, "effect": effect}
+        delay = views.eviction_delay([taint], views.tolerations(pod))
+        if delay is not None:
+            tolerated.append((since + delay, key, since, delay))
+    if tolerated and now < min(tolerated)[0] - slack:
+        _, key, since, delay = min(tolerated)
+        violations.add_violation(
+            f"{describe_object(pod)} was evicted from {node} at {now:.3f} s, though it tolerates the taint {key} for "
+            f"{delay:g} s, and the node has had it only since {since:.3f} s",
+            pod,
+        )
+
+
+def check_rollout_surge(run: Run, options: Options) -> Finding:
+    """Kubernetes, "Rolling Update Deployment"."""
+    violations, objects = ViolationCollector("rollout-surge"), ObjectCache()
+    allowed: dict[str, list[tuple[float, int]]] = {}
+    for event in observer_events(run, "Deployment", "ReplicaSet"):
+        objects.apply(event)
+        for deployment in objects.by_kind("Deployment").values():
+            uid = meta.uid_of(deployment)
+            allowed.setdefault(uid, []).append((event.time, _most_replicas(deployment)))
+            owned = _replica_sets(objects, uid)
+            if event.kind != "ReplicaSet" or not any(meta.uid_of(rs) == meta.uid_of(event.object) for rs in owned):
+                continue
+            violations.looked_at += 1
+            total = sum(map(_replicas, owned))
+            most = max(n for time, n in allowed[uid] if time >= event.time - options["slack"])
+            if total > most:
+                violations.add_violation(
+                    f"the {len(owned)} ReplicaSets of {describe_object(deployment)} ask for {total} pods at "
+                    f"{event.time:.3f} s; it may have {most}",
+                    deployment,
+                    event.object,
+                )
+    return violations.finding("changes of ReplicaSets of Deployments")
+
+
+SLACK = {"slack": Option("duration", "how stale the controller's cache may be", 1.0)}
+EVENTS = ("events",)
+CHECKS: Mapping[str, Check] = {
+    "replicas-not-exceeded": Check(
+        "A ReplicaSet or ReplicationController never creates more pods than its replicas.",
+        check_replicas_not_exceeded,
+        EVENTS,
+        SLACK,
+    ),
+    "replicas-reached": Check(
+        "At the end each ReplicaSet, ReplicationController and StatefulSet has its number of pods.",
+        check_replicas_reached,
+        EVENTS,
+        {"within": Option("duration", "time that the controller has after the last change", 4.0)},
+    ),
+    "rollout-surge": Check(
+        "During a rollout a Deployment's ReplicaSets ask for at most replicas and maxSurge.",
+        check_rollout_surge,
+        EVENTS,
+        SLACK,
+    ),
+    "rollout-available": Check(
+        "During a rollout at most maxUnavailable pods are missing (for runs whose faults take no pods away).",
+        check_rollout_available,
+        EVENTS,
+        SLACK,
+    ),
+    "evicted-by-the-rules": Check(
+        "Pods are evicted only after their tolerationSeconds, and never while no node is Ready.",
+        check_evictions,
+        EVENTS,
+        SLACK,
+    ),
+}

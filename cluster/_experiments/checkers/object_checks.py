@@ -1,0 +1,88 @@
+"""What checks on API objects share: the cluster's objects at each event, and a collector for violations.
+
+The objects are those that the run's own observer saw, one watch event after the other.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from cluster._base.spool import Spool
+from cluster._experiments.checkers.checker import Finding, nothing_to_check
+from cluster._experiments.history.run import _EVENTS, ObjectEvent, Run
+from cluster._kubernetes.api import meta
+
+Object = Mapping[str, Any]
+RawWatchEvent = Mapping[str, Any]
+"""An event as a watch of the API delivers it: {"type": ADDED|MODIFIED|DELETED, "object": ...}."""
+
+
+@dataclass(slots=True)
+class ViolationCollector:
+    """A sentence for each violation, with the versions of objects that show it. `looked_at`: how much was checked."""
+
+    check: str
+    looked_at: int = 0
+    violations: list[str] = field(default_factory=list)
+    objects: list[tuple[str, str, str]] = field(default_factory=list)
+
+    def add_violation(self, sentence: str, *shown: Object) -> None:
+        self.violations.append(sentence)
+        self.objects.extend(object_reference(obj) for obj in shown)
+
+    def finding(self, what: str) -> Finding:
+        """`what` was checked: "events of pods"."""
+        if self.violations:
+            evidence = {"objects": [list(entry) for entry in dict.fromkeys(self.objects)]}
+            first, more = self.violations[0], len(self.violations) - 1
+            summary = f"{first} (and {more} more)" if more else first
+            return Finding(self.check, "violated", summary, self.looked_at, tuple(self.violations), evidence)
+        if not self.looked_at:
+            return nothing_to_check(self.check, what)
+        return Finding(self.check, "ok", f"holds for {self.looked_at} {what}", self.looked_at)
+
+
+def object_reference(obj: Object) -> tuple[str, str, str]:
+    """One version of an object, as evidence names it: (kind, namespace/name, resourceVersion)."""
+    return str(obj.get("kind", "")), meta.key_of(obj), str(obj["metadata"].get("resourceVersion", ""))
+
+
+def describe_object(obj: Object) -> str:
+    """ "Pod default/web-0"."""
+    return f"{obj.get('kind', '')} {meta.key_of(obj)}"
+
+
+@dataclass(slots=True)
+class ObjectCache:
+    """The objects of each kind by key, as of the last event that was applied."""
+
+    kinds: dict[str, dict[str, Object]] = field(default_factory=dict)
+
+    def by_kind(self, kind: str) -> dict[str, Object]:
+        return self.kinds.setdefault(kind, {})
+
+    def apply(self, event: ObjectEvent) -> Object | None:
+        """The object before this event; None if it is new."""
+        objects, key = self.by_kind(event.kind), meta.key_of(event.object)
+        before = objects.get(key)
+        if event.type == "DELETED":
+            objects.pop(key, None)
+        else:
+            objects[key] = event.object
+        return before
+
+
+def observer_events(run: Run, *kinds: str) -> Iterator[ObjectEvent]:
+    """Events that the run's own observer saw, of these kinds (none given: of all)."""
+    for event in _EVENTS.select(run.events, kinds) if kinds else run.events:
+        if event.observer == "observer":
+            yield event
+
+
+def journal_events(run: Run, *events: str) -> Iterator[tuple[float, str, Mapping[str, Any], str]]:
+    """(time, host, data, event) of the journal's events with these names."""
+    for record in run.records.with_keys(events) if isinstance(run.records, Spool) else run.records:
+        if len(record) == 6 and record[4] in events:
+            yield float(record[0]), str(record[2]), record[5], str(record[4])

@@ -1,0 +1,137 @@
+"""Options of checks: their declaration, and `resolve`, which reads the values that a scenario gives.
+
+Values come from YAML: a duration is a number of seconds or "500ms", a share a number from 0 to 1 or "90%".
+"""
+
+from __future__ import annotations
+
+import difflib
+import math
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+from cluster._base.errors import UsageError
+from cluster._base.units import parse_duration, parse_share
+
+OptionType = Literal["duration", "share", "number", "integer", "flag", "word", "words", "text"]
+Clock = Callable[[], float]
+
+
+@dataclass(frozen=True, slots=True)
+class Option:
+    """One option of a check. Types: a duration is in seconds, a share from 0 to 1, words are a list or one text with
+    commas. `choices`: the words that are allowed. `above`, `most`: a number must be greater than the one, and at most
+    the other."""
+
+    type: OptionType
+    doc: str
+    default: Any = None
+    choices: tuple[str, ...] = ()
+    above: float | None = None
+    most: float | None = None
+
+    def bounds(self) -> str:
+        """The limits in words; "" without any."""
+        above = "" if self.above is None else f"more than {self.above:g}"
+        most = "" if self.most is None else f"at most {self.most:g}"
+        return " and ".join(filter(None, (above, most)))
+
+    def allows(self, number: float) -> bool:
+        return (self.above is None or number > self.above) and (self.most is None or number <= self.most)
+
+
+@dataclass(frozen=True, slots=True)
+class Options:
+    """The values of all options of a check, defaults included. `clock` (seconds) enforces limits on time; None: there
+    are none."""
+
+    values: Mapping[str, Any] = field(default_factory=dict)
+    clock: Clock | None = None
+
+    def __getitem__(self, name: str) -> Any:
+        return self.values[name]
+
+
+def resolve(declared: Mapping[str, Option], given: Mapping[str, Any], place: str) -> dict[str, Any]:
+    """The values of all options, defaults included; UsageError for an unknown option or an invalid value."""
+    for name in given:
+        if name not in declared:
+            near = difflib.get_close_matches(name, declared, n=1)
+            known = f"known: {', '.join(declared)}" if declared else "this check has none"
+            raise UsageError(f"no option {name!r}", place=place, remedy=f"did you mean {near[0]!r}?" if near else known)
+    return {
+        name: _value(option, given[name], f"{place}: {name}") if name in given else option.default
+        for name, option in declared.items()
+    }
+
+
+def _value(option: Option, value: Any, place: str) -> Any:
+    if option.type in _UNITS:
+        return _UNITS[option.type](value, place=place)
+    try:
+        return _READERS[option.type](option, value)
+    except ValueError as error:
+        raise UsageError(f"{value!r} is not {error}", place=place, remedy=option.doc) from None
+
+
+def _number(option: Option, value: Any) -> float:
+    return _bounded(option, _plain(value, "a number"))
+
+
+def _integer(option: Option, value: Any) -> int:
+    number = _plain(value, "a whole number")
+    if not math.isfinite(number) or number != int(number):
+        raise ValueError("a whole number")
+    return int(_bounded(option, number))
+
+
+def _bounded(option: Option, number: float) -> float:
+    if math.isnan(number) or not option.allows(number):
+        raise ValueError(f"a number {option.bounds()}".rstrip())
+    return number
+
+
+def _flag(_: Option, value: Any) -> bool:
+    if not isinstance(value, bool):
+        raise ValueError("true or false")
+    return value
+
+
+def _word(option: Option, value: Any) -> str:
+    if not isinstance(value, str) or (option.choices and value not in option.choices):
+        raise ValueError(f"one of {', '.join(option.choices)}" if option.choices else "a word")
+    return value
+
+
+def _words(option: Option, value: Any) -> tuple[str, ...]:
+    parts = [part.strip() for part in value.split(",")] if isinstance(value, str) else value
+    if not isinstance(parts, list | tuple):
+        raise ValueError("a list of words")
+    return tuple(_word(option, part) for part in parts if part != "")
+
+
+def _text(_: Option, value: Any) -> str:
+    if isinstance(value, dict | list) or value is None:
+        raise ValueError("a text")
+    return str(value)
+
+
+def _plain(value: Any, what: str) -> float:
+    if isinstance(value, bool):
+        raise ValueError(what)
+    try:
+        return float(value)
+    except (TypeError, ValueError):
+        raise ValueError(what) from None
+
+
+_UNITS: Mapping[str, Callable[..., float]] = {"duration": parse_duration, "share": parse_share}
+_READERS: Mapping[str, Callable[[Option, Any], Any]] = {
+    "number": _number,
+    "integer": _integer,
+    "flag": _flag,
+    "word": _word,
+    "words": _words,
+    "text": _text,
+}

@@ -1,0 +1,346 @@
+"""Sets up the cluster of a run: checks that it can run the scenario, boots it, waits until it is ready, creates the
+scenario's objects, and restores it after the run.
+
+`start_cluster_hosts`, `connect_client` and `wait_nodes_ready` do the same for a cluster without a scenario.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any
+
+from cluster._base.config import ClusterSpec, _labs_in
+from cluster._base.errors import StatusError, UsageError
+from cluster._experiments.execution.context import API_TIMEOUT, RunContext, gather_all
+from cluster._experiments.execution.nemesis.objects import write_all
+from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
+from cluster._experiments.execution.observer import Observer, leader_of
+from cluster._experiments.execution.workloads.objects import KIND, LABEL, NAMESPACE
+from cluster._experiments.execution.workloads.register import PREFIX
+from cluster._experiments.scenario import inspection as _inspection
+from cluster._experiments.scenario.actions import _RAFT_GROUPS, ACTIONS
+from cluster._experiments.scenario.federation import refusals
+from cluster._experiments.scenario.model import ClusterShape, Scenario, Step
+from cluster._experiments.scenario.semantics import _NO_COMMANDS, POD_ADDONS, _misfits, _queries
+from cluster._experiments.scenario.upstream import check_wipe, programs_of
+from cluster._kubernetes.api.meta import condition, name_of
+from cluster._kubernetes.api.scheduling.configuration import profiles_of
+from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.topology import ClusterPaths, Placement, _programs, apiservers, placements
+from cluster._world.interface import Spec, World
+from cluster._world.rpc import Rpc
+from store.client.client import prefix_end
+from store.engines import engine
+
+READY_TIMEOUT = 60.0
+"""Seconds until the store must have a leader and all nodes must be Ready."""
+CONTROL_ACTIONS = ("wait", "await", "heal", "parallel", "sequence", "say")
+"""Actions that the timeline carries out itself."""
+WORKER_ACTIONS = ("join", "leave", "cordon", "drain")
+"""Actions on worker machines, which a cluster of the store alone does not have."""
+_RESHAPING_ACTIONS = ("grow", "shrink", "replaceMember", "join", "leave")
+
+
+def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None = None) -> None:
+    """UsageError if the scenario cannot run in this world or cluster. `joined`: the cluster if it was up before the run
+    and stays up after it."""
+    if world not in scenario.worlds:
+        remedy = f"--world {scenario.worlds[0]}"
+        text = f"this scenario runs in {' and '.join(scenario.worlds)} only"
+        raise UsageError(text, place=scenario.place, remedy=remedy)
+    if world != "proc" and (addon := next((name for name in scenario.shape.addons if name in POD_ADDONS), "")):
+        raise UsageError(f"the add-on {addon} needs real processes", place=scenario.place, remedy="--world proc")
+    if world != "proc" and (programs := programs_of(scenario.shape)):
+        raise UsageError(f"the simulator cannot run {programs[0]}", place=scenario.place, remedy="--world proc")
+    if world != "proc" and scenario.real_images:
+        raise UsageError("the simulator runs no real images", place=scenario.place, remedy="--world proc")
+    if (world != "proc" or (joined and joined.runtime == "simulated")) and (places := _queries(scenario)):
+        remedy = "--world proc" if world != "proc" else "a cluster whose workers are neither packed nor simulated"
+        raise UsageError(_NO_COMMANDS, place=places[0], remedy=remedy)
+    for _, text, remedy in refusals(scenario.shape):  # options of `run` may have changed the shape
+        raise UsageError(text, place=scenario.place, remedy=remedy)
+    for place, text, remedy in _inspection.refusals(scenario, world):
+        raise UsageError(text, place=place, remedy=remedy)
+    engine(scenario.shape.engine)
+    if joined is not None:
+        _check_fits(scenario, joined)
+    for step in scenario.timeline:
+        _check_step(step, scenario, world, joined is not None)
+
+
+def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
+    shape = _shape_on(scenario.shape, spec)
+    wanted = {"masters": shape.masters, "workers": 0 if shape.only == "store" else shape.workers}
+    missing = [f"{count} {name}" for name, count in wanted.items() if getattr(spec, name) < count]
+    if shape.engine != spec.engine:
+        missing.append(f"engine {shape.engine}")
+    missing += [f"`up --replace {name}={by}`" for name, by in shape.replace.items() if spec.replace.get(name) != by]
+    missing += [f"`up --{name}`" for name in shape.addons if name not in spec.addons]
+    if shape.dns and not spec.dns and spec.runtime != "simulated" and "dns" not in shape.addons:
+        missing.append("`up --dns`")
+    if shape.scheduler is not None and profiles_of(shape.scheduler) != profiles_of(spec.scheduler_config):
+        missing.append("the profiles of its `scheduler` (`up --scheduler-config`)")
+    missing += _missing_members(scenario.shape, spec)
+    if missing:
+        text = f"this scenario needs {' and '.join(missing)}, which the cluster does not have"
+        remedy = "give it a `cluster:` section that fits this cluster, or run it in a new one (without --on)"
+        raise UsageError(text, place=scenario.place, remedy=remedy)
+    if shape != scenario.shape:  # its targets were validated for another one
+        for place, text in _misfits(replace(scenario, shape=shape)):
+            raise UsageError(text, place=place, remedy="run it in a cluster that has this, or in a new one")
+
+
+def _missing_members(shape: ClusterShape, spec: ClusterSpec) -> list[str]:
+    """Returns what a running cluster lacks of the scenario's federation."""
+    if shape.members is None:
+        return []
+    if spec.federation is None:
+        return ["a federation (`federation up`)"]
+    missing = ["`federation up --failover`"] if shape.failover and not spec.federation.failover else []
+    if spec.federation.failover and not shape.failover:
+        missing.append("a hub without failover")
+    for name, each in shape.members.items():
+        wanted, found = each.member, spec.federation.members.get(name)
+        if found is None:
+            missing.append(f"a member {name}")
+            continue
+        lacks = [f"{getattr(wanted, n)} {n}" for n in ("masters", "workers") if getattr(found, n) < getattr(wanted, n)]
+        lacks += [f"mode {'pull' if wanted.pull else 'push'}"] if wanted.pull != found.pull else []
+        lacks += [f"the label {key}={value}" for key, value in wanted.labels.items() - found.labels.items()]
+        lacks += [
+            f"its {n}" for n in ("provider", "region", "zones") if getattr(wanted, n) not in ("", (), getattr(found, n))
+        ]
+        missing += [f"{' and '.join(sorted(lacks))} in {name}"] if lacks else []
+    return missing
+
+
+def _shape_on(shape: ClusterShape, spec: ClusterSpec) -> ClusterShape:
+    """Returns the shape with the running cluster's values for what the scenario's file leaves open."""
+    if shape.stated is None:
+        return shape
+    return replace(
+        shape,
+        masters=shape.masters if "masters" in shape.stated else spec.masters,
+        workers=shape.workers if "workers" in shape.stated else spec.workers,
+        # A file that describes its cluster means the default engine, and an external etcd is not the run's to write to.
+        engine=shape.engine if shape.stated or spec.etcd else spec.engine,
+    )
+
+
+def _check_step(step: Step, scenario: Scenario, world: str, joined: bool) -> None:
+    action = ACTIONS.get(step.action)
+    if action is None or (step.action not in ACTION_FUNCTIONS and step.action not in CONTROL_ACTIONS):
+        raise UsageError(f"unknown action {step.action!r}", place=step.place, remedy=f"one of {', '.join(ACTIONS)}")
+    if world not in action.worlds:
+        text = f"{step.action} cannot be done in {world}: {action.world_reason}"
+        raise UsageError(text, place=step.place, remedy=f"run it with --world {action.worlds[0]}")
+    if joined and step.action in _RESHAPING_ACTIONS:
+        text = f"{step.action} would change the members or workers that the cluster's file lists"
+        raise UsageError(text, place=step.place, remedy="leave out --on to run it in a new cluster, or use `strike`")
+    if action.group in _RAFT_GROUPS and scenario.shape.engine != "raft":
+        text = f"{step.action} is not possible with engine {scenario.shape.engine}"
+        raise UsageError(text, place=step.place, remedy="cluster: {engine: raft}")
+    if action.group in _RAFT_GROUPS and "store" in _labs_in(scenario.shape.replace):
+        text = f"{step.action} is not possible with a lab's Raft"
+        raise UsageError(text, place=step.place, remedy="leave it out, or run the scenario on our Raft")
+    check_wipe(step, scenario.shape)
+    if scenario.shape.only == "store" and (action.group in ("api", "objects") or step.action in WORKER_ACTIONS):
+        text = f"{step.action} needs a whole cluster, and this one is the store alone"
+        raise UsageError(text, place=step.place, remedy="cluster: {only: cluster}")
+    for inner in step.steps:
+        _check_step(inner, scenario, world, joined)
+
+
+def initial_placements(context: RunContext) -> list[Placement]:
+    """The hosts to boot: their machines and components."""
+    found = []
+    for placement in placements(context.spec, context.environment.folders):
+        if placement.component == "store":
+            placement = Placement(placement.name, placement.machine, context.store_options(placement.spec))
+        elif not context.has_apiservers:
+            continue
+        elif placement.component == "apiserver":
+            config = {**placement.spec.config, "trace": True}
+            placement = Placement(placement.name, placement.machine, Spec(placement.spec.target, config))
+        found.append(context._for_this_run(placement))
+    return found
+
+
+async def boot(context: RunContext) -> None:
+    """Start all hosts of the cluster at once."""
+    await asyncio.gather(*(context.world.start(p.name, p.machine, p.spec) for p in initial_placements(context)))
+    if context.spec.federation is not None:
+        from cluster._experiments.execution.federation import boot_members
+
+        await boot_members(context)
+
+
+async def delete_workload_data(context: RunContext) -> None:
+    """Delete the keys and objects that workloads wrote. Called before and after a run in a cluster that stays up."""
+    store, start = await context.store(), PREFIX.encode()
+    await store.delete(start, prefix_end(start), timeout=API_TIMEOUT)
+    if context.has_apiservers:
+        await (await context.client()).delete_collection(KIND, NAMESPACE, labels=f"{LABEL}=objects")
+    for name in dict.fromkeys(each.cluster for each in context.scenario.workloads):
+        if name in context._member_names:
+            await delete_workload_data(context._in(name))
+
+
+async def wait_ready(context: RunContext, observer: Observer) -> None:
+    """Wait until the store has a leader and every node is Ready. TimeoutError says what is missing."""
+    loop = asyncio.get_running_loop()
+    end = loop.time() + READY_TIMEOUT
+    elects = context.spec.engine == "raft" or context.spec._runs_etcd
+    while elects and not leader_of(await observer.member_statuses(), context.spec):
+        if loop.time() >= end:
+            raise TimeoutError(f"the store has no leader after {READY_TIMEOUT:g} s")
+        await observer.wait_change(0.05)
+    if not context.has_apiservers:
+        return
+    while missing := _not_ready(context, observer):
+        if loop.time() >= end:
+            raise TimeoutError(f"not Ready within {READY_TIMEOUT:g} s: {', '.join(missing)}")
+        await observer.wait_change(end - loop.time())
+    if context.spec.federation is not None:
+        await _wait_members(context, observer)
+
+
+async def _wait_members(context: RunContext, observer: Observer) -> None:
+    from cluster._experiments.execution import federation as _federation
+
+    for name in context._member_names:
+        try:
+            await wait_ready(context._in(name), observer._in(name))
+        except TimeoutError as error:
+            raise TimeoutError(f"{name}: {error}") from None
+    await _federation.wait_ready(await context.client(), context._member_names)
+    loop = asyncio.get_running_loop()
+    end = loop.time() + READY_TIMEOUT
+    for cluster in context._clusters():  # the manager defines their kinds one after the other
+        while missing := observer._in(cluster._cluster)._unlisted():
+            if loop.time() >= end:
+                raise TimeoutError(f"{cluster._cluster} does not serve {missing[0]} after {READY_TIMEOUT:g} s")
+            await observer.wait_change(0.05)
+
+
+async def _wait_controllers(client: Client, spec: ClusterSpec) -> None:
+    """Waits until kube-controller-manager, which takes seconds to start, has begun its work. Raises TimeoutError.
+
+    No pod can be created before the first ServiceAccount exists. And the taint that a new node has goes from one node
+    after the other, so that earlier pods would all be placed on the first."""
+    if "kube-controller-manager" not in _programs(spec).values():
+        return
+    try:
+        async with asyncio.timeout(2 * READY_TIMEOUT):
+            while True:
+                with suppress(StatusError):
+                    await client.get("ServiceAccount", "default", "default")
+                    if not any(map(_is_still_tainted, (await client.list("Node"))["items"])):
+                        return
+                await asyncio.sleep(0.1)
+    except TimeoutError:
+        raise TimeoutError(f"kube-controller-manager has not begun its work within {2 * READY_TIMEOUT:g} s") from None
+
+
+def _is_still_tainted(node: Mapping[str, Any]) -> bool:
+    keys = [taint["key"] for taint in (node.get("spec") or {}).get("taints") or ()]
+    return "node.kubernetes.io/not-ready" in keys and (condition(node, "Ready") or {}).get("status") == "True"
+
+
+async def start_addons(context: RunContext, observer: Observer) -> None:
+    """Install those that run as pods, unless the cluster was up before, and wait for the pods."""
+    spec, environment = context.spec, context.environment
+    if spec.federation is not None:  # a hub runs no pods
+        await gather_all(*(start_addons(context._in(name), observer._in(name)) for name in context._member_names))
+        return
+    wanted = spec.addons if environment.spec is None else context.scenario.shape.addons
+    for name in (name for name in POD_ADDONS if name in wanted):
+        from cluster._kubernetes.addons import ingress, install, kube_dns
+
+        objects = kube_dns.objects(spec, environment.dns_upstream) if name == "dns" else ingress.objects(spec)
+        try:
+            async with asyncio.timeout(READY_TIMEOUT):
+                if environment.spec is None:
+                    await install.install(await context.client(), objects)
+                while not _is_ready(observer.object("Deployment", name_of(objects[-1]), "kube-system")):
+                    await observer.wait_change(1.0)
+        except TimeoutError:
+            raise TimeoutError(f"the pods of the add-on {name} did not get ready") from None
+
+
+def _is_ready(deployment: Mapping[str, Any] | None) -> bool:
+    return (
+        deployment is not None and deployment.get("status", {}).get("readyReplicas") == deployment["spec"]["replicas"]
+    )
+
+
+def _not_ready(context: RunContext, observer: Observer) -> list[str]:
+    ready = set()
+    for node in observer.objects("Node"):
+        for found in (node.get("status") or {}).get("conditions") or ():
+            if found["type"] == "Ready" and found["status"] == "True":
+                ready.add(node["metadata"]["name"])
+    return [name for name in context.workers if name not in ready]
+
+
+async def apply_objects(context: RunContext) -> None:
+    """Create the scenario's objects, in their order. StatusError if the apiserver refuses one."""
+    for name in context._member_names:
+        await apply_objects(context._in(name))
+    if context.scenario.shape.objects:
+        for write in await write_all(await context.client(), context.scenario.shape.objects, context.scenario.place):
+            context.wrote(write.kind.key, write.after)
+
+
+async def restore_cluster(context: RunContext) -> None:
+    """Remove all fault rules, set all clocks right, resume paused hosts and start those that are down. Hosts that were
+    paused or down before the run stay so. If one host fails, the others are still restored."""
+    world = context.world
+    await world.heal()
+    for cluster in context._clusters():
+        for machine in cluster.skewed_machines:
+            await cluster.world.skew(machine)
+    for name, status in (await world.host_statuses()).items():
+        try:
+            if status.state == "paused" and context.initial_states.get(name) != "paused":
+                await world.resume(name)
+            elif status.state == "down" and context.initial_states.get(name) != "down":
+                await world.restart(name)
+        except (UsageError, StatusError, OSError) as error:
+            context.log.problem = context.log.problem or f"{name} could not be restored: {error}"
+
+
+async def start_cluster_hosts(world: World, spec: ClusterSpec, folders: ClusterPaths | None = None) -> None:
+    """Start every host of the cluster."""
+    for placement in placements(spec, folders):
+        await world.start(placement.name, placement.machine, placement.spec)
+
+
+async def connect_client(world: World, spec: ClusterSpec, name: str = "observer", machine: str = "client") -> Client:
+    """An API client that joins the bus as host `name` on `machine`."""
+    rpc = Rpc(await world.join(name, machine), keepalive=spec.timing.watch_keepalive)
+    return Client(rpc, apiservers(spec), timeout=5.0, user="admin")
+
+
+async def wait_nodes_ready(client: Client, names: Sequence[str], within: float = 60.0) -> None:
+    """Wait until all of these nodes are Ready. TimeoutError names the first ten that are not."""
+    missing = dict.fromkeys(names)
+    loop = asyncio.get_running_loop()
+    end = loop.time() + within
+    while missing:
+        if loop.time() >= end:
+            more = f" and {len(missing) - 10} more" if len(missing) > 10 else ""
+            raise TimeoutError(f"not Ready within {within:g} s: {', '.join(list(missing)[:10])}{more}")
+        try:
+            async with asyncio.timeout(max(0.05, end - loop.time())), client.watch("Node") as events:
+                async for event in events:
+                    ready = condition(event["object"], "Ready") if event["type"] != "BOOKMARK" else None
+                    if ready and ready["status"] == "True":
+                        missing.pop(name_of(event["object"]), None)
+                        if not missing:
+                            return
+        except (StatusError, TimeoutError):
+            await asyncio.sleep(0.02)

@@ -1,0 +1,627 @@
+"""Evaluates the conditions of a scenario, now or until one holds: one method for each subject in
+`cluster._experiments.scenario.condition_subjects`.
+
+The answer is yes, no or None. None means unknown: the object does not exist, or no store member answers. An unknown
+condition does not hold, and its negation does not hold either. A count of nothing is 0, not unknown. A condition on
+objects is unknown while the observer has not yet seen what the run itself has written. In a run, so is a
+condition that names nothing which the run has ever seen.
+
+In a federation each cluster has an evaluator of its own, and the hub's asks those that a condition names.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import operator
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from cluster._base.cluster_names import HUB, MEMBERS
+from cluster._base.errors import StatusError, UsageError
+from cluster._experiments.execution import federation_conditions as _federation_conditions
+from cluster._experiments.execution import pod_answers as _pod_answers
+from cluster._experiments.execution.kinds import kind_named
+from cluster._experiments.execution.observer import POLL_INTERVAL, PROBE_TIMEOUT, Observer, leader_of
+from cluster._experiments.execution.readiness import unready
+from cluster._experiments.execution.subjects import unmatched
+from cluster._experiments.execution.targets import TargetResolver
+from cluster._experiments.history.run import ObjectEvent
+from cluster._experiments.scenario.model import Condition, _PodQuery
+from cluster._experiments.scenario.target import parse
+from cluster._kubernetes.api.coordination.holder import holder_of
+from cluster._kubernetes.api.federation.names import BINDING, CLUSTER, CLUSTER_BINDING, is_available
+from cluster._kubernetes.api.kinds import lookup
+from cluster._kubernetes.api.meta import condition as condition_of
+from cluster._kubernetes.api.meta import deleting, generation_of, key_of, labels_of, name_of, parse_time, revision_of
+from cluster._kubernetes.api.pod_selectors import parse_pods
+
+Object = Mapping[str, Any]
+ConditionValue = bool | float | str | None
+
+COMPARE: Mapping[str, Callable[[Any, Any], bool]] = {
+    "=": operator.eq,
+    "!=": operator.ne,
+    "<": operator.lt,
+    "<=": operator.le,
+    ">": operator.gt,
+    ">=": operator.ge,
+}
+WATCHED_SUBJECTS = (
+    "node",
+    "nodes",
+    "pods",
+    "pod",
+    "deployment",
+    "replicaset",
+    "daemonset",
+    "statefulset",
+    "job",
+    "endpoints",
+    "event",
+    "cluster",
+    "placement",
+    "operations",
+)
+"""Subjects whose changes the observer is notified of. All others are polled."""
+_UNMATCHED_INTERVAL = 0.5
+"""Seconds between two looks for the subject of a condition that holds only because there is none."""
+_QUERY_INTERVAL = 0.5
+"""Seconds between two rounds of a condition's command. Each round starts a process in every selected pod."""
+_POWER_INTERVAL = 0.25
+"""Seconds between two looks at whether a member is off, which no watch reports."""
+HASH_TIMEOUT = 1.0
+"""Timeout, in seconds, of a request for a store member's hash."""
+
+
+class ConditionEvaluator:
+    def __init__(self, observer: Observer, resolver: TargetResolver) -> None:
+        self.observer = observer
+        self.resolver = resolver
+        self._before: dict[tuple[str, str], str] = {}
+        """("role" or "lease", name) to the host that had it when the latest fault was injected."""
+        self._values: dict[str, ConditionValue] = {}
+        """The value that each condition had when it was last evaluated, by its text."""
+        self._unready: dict[str, list[str]] = {}
+        """The pods that each condition `pods ... are Ready` last found missing, by its text."""
+        self._printed: dict[str, str] = {}
+        """The latest answers of the pods to each condition with `prints`, by its text."""
+        self._ended_before: dict[int, int] = {}
+        """The number of operations that had ended when the wait for a condition began, by the condition's id."""
+        self._members: dict[str, ConditionEvaluator] = {}
+        self._dark = False
+        """Whether this member could not be seen when a condition on its objects was last evaluated."""
+
+    def _parts(self, condition: Condition) -> list[ConditionEvaluator]:
+        """Returns the evaluators of the clusters in which a condition is judged."""
+        if condition.cluster in ("", HUB):
+            return [self]
+        names = self.observer.context._member_names if condition.cluster == MEMBERS else (condition.cluster,)
+        for name in names:
+            if name not in self._members:
+                observer = self.observer._in(name)
+                self._members[name] = ConditionEvaluator(observer, TargetResolver(observer))
+        return [self._members[name] for name in names]
+
+    async def _value(self, condition: Condition) -> ConditionValue:
+        """Returns what is compared or negated. Over all members it is a sum, or what holds in each."""
+        parts = self._parts(condition)
+        values = [await part._own_value(condition) for part in parts]
+        if condition.cluster != MEMBERS:
+            return values[0]
+        if not _compares(condition):
+            return _federation_conditions.in_all(values, condition.negated)
+        counts = [value for part, value in zip(parts, values, strict=True) if not part._lacks(condition)]
+        return None if not counts or None in counts else sum(float(count or 0) for count in counts)
+
+    async def _own_value(self, condition: Condition) -> ConditionValue:
+        context = self.observer.context
+        if context._hub is not context and condition.subject in (*CACHED_KINDS, "object"):
+            hosts = await context.world.host_statuses()
+            self._dark = _federation_conditions.is_dark(hosts)
+            if self._dark:
+                return _federation_conditions.in_the_dark(condition, hosts)
+        if condition.subject in CACHED_KINDS and not self.observer.is_current():
+            return None
+        return await SUBJECT[condition.subject](self, condition)
+
+    def _lacks(self, condition: Condition) -> bool:
+        """Returns whether this member is seen not to have the workload whose pods a condition counts."""
+        if condition.subject not in (*WORKLOADS, "job") or self._dark or not self.observer.is_current():
+            return False
+        return self.observer.object(CACHED_KINDS[condition.subject], condition.name) is None
+
+    def _unseen(self, condition: Condition) -> str:
+        """Returns a sentence about the members that hide what a condition asks for, or ""."""
+        dark = [part.observer.context._cluster for part in self._parts(condition) if part._dark]
+        hidden = dark and condition.subject in (*CACHED_KINDS, "object") and self._values.get(condition.text) is None
+        return f"no apiserver of {' or '.join(dark)} runs" if hidden else ""
+
+    def _details(self, condition: Condition) -> tuple[str, list[str]]:
+        """Returns what the pods last printed for a condition, and the pods that it found missing."""
+        parts = self._parts(condition)
+        printed = "; ".join(filter(None, (part._printed.get(condition.text) for part in parts)))
+        return printed, [pod for part in parts for pod in part._unready.get(condition.text, ())]
+
+    async def holds(self, condition: Condition) -> bool | None:
+        """Whether the condition holds now; None if that is unknown."""
+        value = await self._value(condition)
+        self._values[condition.text] = value
+        if value is None:
+            return None
+        if _compares(condition):
+            value = COMPARE[condition.operator](value, condition.value)
+        return bool(value) is not condition.negated
+
+    async def wait(self, condition: Condition, within: float) -> bool | None:
+        """True as soon as the condition holds. After `within` seconds False, or None if it is unknown."""
+        loop = asyncio.get_running_loop()
+        self._ended_before[id(condition)] = len(self.observer.context.log._answered)
+        end, verified = loop.time() + within, condition.subject not in CACHED_KINDS
+        while True:
+            held = await self.holds(condition)
+            left = end - loop.time()
+            if not verified and (held or left <= 0):
+                verified = True
+                if any([await part.observer.catch_up() for part in self._parts(condition) if not part._dark]):
+                    end = max(end, loop.time() + PROBE_TIMEOUT)
+                    continue
+            if held or left <= 0:
+                return held
+            if condition._query:
+                await asyncio.sleep(min(_QUERY_INTERVAL, left))
+                continue
+            notified = condition.subject in WATCHED_SUBJECTS and not self._is_behind(condition)
+            left = min(_POWER_INTERVAL, left) if condition.cluster else left
+            await self.observer.wait_change(left if notified else min(POLL_INTERVAL, left))
+
+    async def _wait_for_known(self, condition: Condition, within: float) -> bool | None:
+        """Waits as `wait` does, but a condition that names nothing which the run has seen is unknown."""
+        loop = asyncio.get_running_loop()
+        end = loop.time() + within
+        while (held := await self.wait(condition, max(0.0, end - loop.time()))) and self._unmatched(condition):
+            if loop.time() >= end:
+                return None
+            await asyncio.sleep(min(_UNMATCHED_INTERVAL, end - loop.time()))  # a controller may yet create it
+        # That something never came to be is an answer, unless the scenario hoped for just that.
+        return None if not held and condition.predicate != "exists" and self._unmatched(condition) else held
+
+    async def _expect(self, condition: Condition, within: float, text: str, place: str, never: bool = False) -> str:
+        """Waits for the condition, or makes sure that it `never` holds. Logs and returns the outcome."""
+        held = await self._wait_for_known(condition, within)
+        if never and held is False and self._unmatched(condition):
+            held = None
+        outcome = "unknown" if held is None else "ok" if held is not never else "violated"
+        self.record(condition, text, place, outcome, within if held is False else 0.0)
+        return outcome
+
+    def _unmatched(self, condition: Condition) -> str:
+        kind = CACHED_KINDS.get(condition.subject)
+        context = self.observer.context
+        if kind and condition.cluster:  # what one member lacks may be in another, or in the hub
+            return unmatched(condition, kind, [event for each in context._clusters() for event in each.log.events])
+        return unmatched(condition, kind, context.log.events) if kind else ""
+
+    def _is_behind(self, condition: Condition) -> bool:
+        seen = (part for part in self._parts(condition) if not part._dark)
+        return condition.subject in CACHED_KINDS and not all(part.observer.is_current() for part in seen)
+
+    def revision(self, condition: Condition) -> int:
+        """The revision of the store at which the condition has just been judged; 0 for hosts and operations."""
+        if condition.cluster not in ("", HUB):  # the run's revisions are those of the hub's store
+            return 0
+        if condition.subject in CACHED_KINDS:
+            return self.observer.cache.last_sync_revision(CACHED_KINDS[condition.subject])
+        if condition.subject == "role":
+            cache = self.observer.cache
+            return max([self.observer.store_revision, *(cache.last_sync_revision(kind) for kind in cache.kinds())])
+        return self.observer.store_revision if condition.subject in ("store", "replicas", "object") else 0
+
+    def record(self, condition: Condition, text: str, place: str, outcome: str, in_vain: float = 0.0) -> None:
+        """Log the end of a wait, with what it has seen."""
+        value = self._values.get(condition.text)
+        printed, missing_pods = self._details(condition)
+        if self._is_behind(condition):
+            missing = max(part.observer.missing_revision() for part in self._parts(condition))
+            text += f"; the observer has not seen {f'revision {missing}' if missing else 'any objects'} yet"
+        elif outcome != "ok" and (nothing := self._unseen(condition) or self._unmatched(condition)):
+            text += f"; {nothing}"
+        elif outcome != "ok" and printed:
+            text += f"; {printed}"
+        elif outcome != "ok" and missing_pods:
+            text += f" ({'; '.join(missing_pods[:5])}{'; ...' if len(missing_pods) > 5 else ''})"
+        elif outcome != "ok" and type(value) in (int, float):
+            text += f"; seen: {value:g}"
+        about = CACHED_KINDS.get(condition.subject) or ("operations" if condition.subject == "operations" else "")
+        log, cluster = self.observer.context.log, "" if condition.cluster == HUB else condition.cluster
+        log.add_timeline_event(text, place, outcome, self.revision(condition), about, in_vain)
+        log.timeline_events[-1] = replace(log.timeline_events[-1], cluster=cluster)
+
+    async def record_baseline(self, conditions: Sequence[Condition]) -> None:
+        """Called before a fault is injected: remember the holders of the roles and leases in these conditions, so that
+        `changed` and `changed hands` can compare with them."""
+        for condition in conditions:
+            for part in self._parts(condition):
+                if condition.predicate == "changed":
+                    part._before["role", condition.name] = await part.resolver.resolve_one(condition.name)
+                elif condition.predicate == "changed hands":
+                    part._before["lease", condition.name] = holder_of(part._lease(condition.name))
+
+    # ── objects ──────────────────────────────────────────────────────────────────────────────────────────────
+
+    async def node(self, c: Condition) -> ConditionValue:
+        name = await self.resolver.resolve_one(c.name) if ":" in c.name else c.name
+        node = self.observer.object("Node", name, "")
+        if c.predicate == "exists":
+            return node is not None
+        return None if node is None else _node_condition(node, c)
+
+    async def _cluster(self, c: Condition) -> ConditionValue:
+        cluster = self.observer.object(CLUSTER, c.name, "")
+        if c.predicate == "exists":
+            return cluster is not None
+        if cluster is None:
+            return None
+        return is_available(cluster) if c.predicate == "is Ready" else _node_condition(cluster, c)
+
+    async def _placement(self, c: Condition) -> ConditionValue:
+        bindings = (*self.observer.objects(BINDING), *self.observer.objects(CLUSTER_BINDING))
+        return _federation_conditions.of_placement(_federation_conditions.binding_of(c.name, bindings), c)
+
+    async def nodes(self, c: Condition) -> ConditionValue:
+        nodes = list(self.observer.objects("Node"))
+        if c.name:
+            try:
+                named = await self.resolver.resolve((parse(c.name),), self.observer.context.rng("nodes"), "machines")
+            except UsageError:  # no machine has this role or name now
+                return None
+            nodes = [node for node in nodes if name_of(node) in named]
+        ready = sum(_ready(node) for node in nodes)
+        match c.predicate:
+            case "count":
+                return len(nodes)
+            case "ready":
+                return ready
+            case "notready":
+                return len(nodes) - ready
+        count = ready if c.predicate == "are Ready" else len(nodes) - ready
+        expected = len(named) if c.name else len(nodes)
+        return None if not nodes else count == expected
+
+    async def pods(self, c: Condition) -> ConditionValue:
+        wanted = parse_pods(c.name, "default" if c.name else "")
+        pods = [pod for pod in self.observer.objects("Pod", wanted.namespace or None) if wanted.matches(pod)]
+        node = ""
+        if c.where:
+            node = await self.resolver.resolve_one(c.where) if ":" in c.where else c.where
+            if not node:
+                return None
+            pods = [pod for pod in pods if _spec(pod).get("nodeName") == node]
+        if c.predicate == "are Ready":
+            events = self.observer.context.log.events.with_keys(("Pod",))
+            seen = [*(e.object for e in events if wanted.matches(e.object)), *pods]
+            seen = [pod for pod in seen if node in ("", _spec(pod).get("nodeName")) and not deleting(pod)]
+            self._unready[c.text] = unready(seen, self.observer.objects)
+            return not self._unready[c.text] if seen else None
+        return await self._count_printing(c, c._query, pods) if c._query else float(POD_COUNTS[c.predicate](pods))
+
+    async def _count_printing(self, c: Condition, query: _PodQuery, pods: Sequence[Object]) -> float | None:
+        """Counts the pods that print the line. Returns None if those without an answer could change the comparison."""
+        if (answers := await self._ask(c, query, pods)) is None:
+            return None
+        count = POD_COUNTS[c.predicate]
+        least = count([each.pod for each in answers if each.prints])
+        most = count([each.pod for each in answers if each.prints is not False])
+        outcomes = {COMPARE[c.operator](possible, c.value) for possible in range(least, most + 1)}
+        return float(least) if len(outcomes) == 1 else None
+
+    async def _ask(self, c: Condition, query: _PodQuery, pods: Sequence[Object]) -> list[_pod_answers.Answer] | None:
+        context, ordered = self.observer.context, sorted(pods, key=key_of)
+        try:
+            answers = await _pod_answers.ask(context, ordered, query, _pod_answers.CONDITION_TIMEOUT)
+        except UsageError as error:
+            self._printed[c.text] = str(error)
+            return None
+        self._printed[c.text] = _pod_answers.describe(answers)
+        return answers
+
+    async def pod(self, c: Condition) -> ConditionValue:
+        pod = self.observer.object("Pod", c.name)
+        if c.predicate == "exists":
+            return pod is not None
+        if pod is None:
+            return None
+        if c._query:
+            answers = await self._ask(c, c._query, [pod])
+            return answers[0].prints if answers else None
+        match c.predicate:
+            case "is Ready":
+                return _pod_ready(pod)
+            case "is Terminating":
+                return deleting(pod)
+            case "is bound":
+                return bool(_spec(pod).get("nodeName"))
+            case "is on":
+                node = await self.resolver.resolve_one(str(c.value)) if ":" in str(c.value) else c.value
+                return _spec(pod).get("nodeName") == node
+        phase = c.predicate.removeprefix("is ")
+        return _status(pod).get("phase") == phase and (phase != "Running" or not deleting(pod))
+
+    async def workload(self, c: Condition) -> ConditionValue:
+        kind = WORKLOADS[c.subject]
+        obj = self.observer.object(kind, c.name)
+        if c.predicate == "exists":
+            return obj is not None
+        if obj is None:
+            return None
+        if c.predicate == "is rolled out":
+            return is_rolled_out(obj)
+        if c.predicate == "updated" and _status(obj).get("observedGeneration", 0) < generation_of(obj):
+            return None  # the status counts pods of an earlier template
+        fields = DAEMON_FIELDS if kind == "DaemonSet" else SET_FIELDS
+        return float(_status(obj).get(fields[c.predicate], 0) or 0)
+
+    async def job(self, c: Condition) -> ConditionValue:
+        job = self.observer.object("Job", c.name)
+        if c.predicate == "exists":
+            return job is not None
+        if job is None:
+            return None
+        if c.predicate.startswith("is "):
+            return (condition_of(job, c.predicate.removeprefix("is ").capitalize()) or {}).get("status") == "True"
+        return float(_status(job).get(c.predicate) or 0)
+
+    async def endpoints(self, c: Condition) -> ConditionValue:
+        where, _, service = c.name.rpartition("/")
+        slices = [
+            s
+            for s in self.observer.objects("EndpointSlice", where or "default")
+            if labels_of(s).get("kubernetes.io/service-name") == service
+        ]
+        ready = [e for s in slices for e in s.get("endpoints") or () if (e.get("conditions") or {}).get("ready", True)]
+        return float(len({a for e in ready for a in e.get("addresses") or ()}))
+
+    def _lease(self, name: str) -> Object | None:
+        return self.observer.object("Lease", name, "kube-system")
+
+    async def lease(self, c: Condition) -> ConditionValue:
+        lease = self._lease(c.name)
+        holder = holder_of(lease)
+        match c.predicate:
+            case "is held by":
+                return None if lease is None else holder == c.value
+            case "changed hands":
+                before = self._before.get(("lease", c.name))
+                return None if lease is None or before is None else holder not in ("", before)
+        if lease is None:
+            return False
+        spec = _spec(lease)
+        now = (await self.observer.context.host("observer", "observer")).clock.now()
+        renewed = parse_time(spec["renewTime"]) if spec.get("renewTime") else 0.0
+        return bool(holder) and now < renewed + float(spec.get("leaseDurationSeconds") or 0)
+
+    async def any_object(self, c: Condition) -> ConditionValue:
+        word, _, rest = c.name.partition("/")
+        where, _, name = rest.rpartition("/")
+        client = await self.observer.context.client()
+        try:
+            kind = await kind_named(client, word)
+            found = await client.get(kind.key, name, (where or "default") if kind.namespaced else "")
+            self.observer.saw_revision(revision_of(found))
+        except StatusError as error:
+            return False if error.reason == "NotFound" else None
+        return True
+
+    async def event(self, c: Condition) -> ConditionValue:
+        found = 0
+        for seen in self.observer.context.log.events.with_keys(("Event",)):
+            obj = seen.object
+            if seen.type == "DELETED" or obj.get("reason") != c.name or not self._counts(seen):
+                continue
+            about = obj.get("involvedObject") or obj.get("regarding") or {}
+            if not c.where or _is_about(about, c.where):
+                found += 1
+        return found > 0 if c.predicate == "was seen" else float(found)
+
+    def _counts(self, event: ObjectEvent) -> bool:
+        """Only Events since the timeline began count, and only once, although several observers may see them."""
+        began = self.observer.context.log.phases.get("timeline", (0.0, 0.0))[0]
+        return event.time >= began and event.observer == "observer"
+
+    # ── the store, hosts, operations ─────────────────────────────────────────────────────────────────────────
+
+    async def store(self, c: Condition) -> ConditionValue:
+        if c.predicate == "is writable":
+            return await self._writable()
+        statuses = await self.observer.member_statuses()
+        leader = leader_of(statuses, self.resolver.context.spec)
+        if c.predicate == "has a leader":
+            return bool(leader)
+        if not statuses:
+            return None
+        match c.predicate:
+            case "is whole":
+                if not leader or set(statuses) != set(self.observer.context.members):
+                    return False
+                return all(s.applied >= statuses[leader].commit for s in statuses.values())
+            case "members":
+                newest = max(statuses.values(), key=lambda s: s.commit)
+                return float(len(newest.members))
+            case "term":
+                return float(max(s.term for s in statuses.values()))
+        return float(max(s.revision for s in statuses.values()))
+
+    async def _writable(self) -> bool:
+        store = await self.observer.context.store()
+        try:
+            self.observer.saw_revision((await store.put(b"/run/writable", b"1", timeout=1.0)).revision)
+        except StatusError:
+            return False
+        return True
+
+    async def replicas(self, c: Condition) -> ConditionValue:
+        store, members = await self.observer.context.store(), self.observer.context.members
+        try:
+            revision = await store.revision(timeout=HASH_TIMEOUT)
+            hashes = {(await store.hash(member, revision, timeout=HASH_TIMEOUT)) for member in members}
+        except StatusError:
+            return None
+        self.observer.saw_revision(revision)
+        return len(hashes) == 1
+
+    async def role(self, c: Condition) -> ConditionValue:
+        name = await self.resolver.resolve_one(c.name)
+        if c.predicate == "exists":
+            return bool(name)
+        if c.predicate == "changed":
+            before = self._before.get(("role", c.name))
+            return None if before is None or not name else name != before
+        wanted = await self.resolver.resolve_one(str(c.value))
+        return None if not name else COMPARE[c.operator](name, wanted)
+
+    async def host(self, c: Condition) -> ConditionValue:
+        name = await self.resolver.resolve_one(c.name)
+        status = (await self.observer.context.world.host_statuses()).get(name)
+        return None if status is None else status.state == c.predicate.removeprefix("is ")
+
+    async def machine(self, c: Condition) -> ConditionValue:
+        name = await self.resolver.resolve_one(c.name)
+        hosts = [s for s in (await self.observer.context.world.host_statuses()).values() if s.machine == name]
+        up = any(status.state != "down" for status in hosts)
+        return None if not hosts else up is (c.predicate == "is up")
+
+    async def operations(self, c: Condition) -> ConditionValue:
+        if c.predicate in ("answering", "failing"):
+            ended = self.observer.context.log._answered[self._ended_before.get(id(c), 0) :]
+            latest = [ok == (c.predicate == "answering") for name, ok in reversed(ended) if c.name in ("", name)]
+            return float([*latest, False].index(False)) if latest else None
+        by_workload = self.observer.context.log.operation_counts
+        counts = [by_workload.get(c.name, {})] if c.name else list(by_workload.values())
+        wanted = ("ok", "failed", "unknown") if c.predicate == "count" else (c.predicate,)
+        return float(sum(count.get(outcome, 0) for count in counts for outcome in wanted))
+
+
+SUBJECT: Mapping[str, Callable[[ConditionEvaluator, Condition], Awaitable[ConditionValue]]] = {
+    "node": ConditionEvaluator.node,
+    "nodes": ConditionEvaluator.nodes,
+    "pods": ConditionEvaluator.pods,
+    "pod": ConditionEvaluator.pod,
+    "deployment": ConditionEvaluator.workload,
+    "replicaset": ConditionEvaluator.workload,
+    "daemonset": ConditionEvaluator.workload,
+    "statefulset": ConditionEvaluator.workload,
+    "job": ConditionEvaluator.job,
+    "endpoints": ConditionEvaluator.endpoints,
+    "lease": ConditionEvaluator.lease,
+    "object": ConditionEvaluator.any_object,
+    "event": ConditionEvaluator.event,
+    "cluster": ConditionEvaluator._cluster,
+    "placement": ConditionEvaluator._placement,
+    "store": ConditionEvaluator.store,
+    "role": ConditionEvaluator.role,
+    "host": ConditionEvaluator.host,
+    "machine": ConditionEvaluator.machine,
+    "replicas": ConditionEvaluator.replicas,
+    "operations": ConditionEvaluator.operations,
+}
+WORKLOADS = {
+    "deployment": "Deployment",
+    "replicaset": "ReplicaSet",
+    "daemonset": "DaemonSet",
+    "statefulset": "StatefulSet",
+}
+CACHED_KINDS = {
+    **WORKLOADS,
+    **{"node": "Node", "nodes": "Node", "pod": "Pod", "pods": "Pod", "job": "Job"},
+    **{"endpoints": "EndpointSlice", "lease": "Lease", "event": "Event", "cluster": CLUSTER, "placement": BINDING},
+}
+"""Subjects that are judged on the observer's cache, with their kind."""
+SET_FIELDS = {"ready": "readyReplicas", "available": "availableReplicas", "updated": "updatedReplicas"}
+DAEMON_FIELDS = {"ready": "numberReady", "available": "numberAvailable", "updated": "updatedNumberScheduled"}
+
+
+def is_rolled_out(obj: Mapping[str, Any]) -> bool:
+    """Whether a workload is rolled out, as `kubectl rollout status` decides it."""
+    spec, status = obj.get("spec") or {}, obj.get("status") or {}
+    if status.get("observedGeneration", 0) < generation_of(obj):
+        return False
+    if obj["kind"] == "DaemonSet":
+        desired = status.get("desiredNumberScheduled", 0)
+        return bool(status.get("updatedNumberScheduled", 0) >= desired <= status.get("numberAvailable", 0))
+    want, updated = spec.get("replicas", 1), status.get("updatedReplicas", 0)
+    if obj["kind"] == "StatefulSet":
+        rolling = (spec.get("updateStrategy") or {}).get("rollingUpdate") or {}
+        return bool(status.get("readyReplicas", 0) >= want and updated >= want - rolling.get("partition", 0))
+    if obj["kind"] == "ReplicaSet":
+        return bool(status.get("readyReplicas", 0) >= want)
+    return bool(updated >= want and status.get("replicas", 0) <= updated <= status.get("availableReplicas", 0))
+
+
+def _compares(condition: Condition) -> bool:
+    return bool(condition.operator) and condition.predicate not in ("is", "is on", "is held by", "has taint")
+
+
+def _spec(obj: Object) -> Object:
+    return obj.get("spec") or {}
+
+
+def _status(obj: Object) -> Object:
+    return obj.get("status") or {}
+
+
+def _ready(node: Object) -> bool:
+    found = condition_of(node, "Ready")
+    return found is not None and found["status"] == "True"
+
+
+def _node_condition(node: Object, c: Condition) -> bool:
+    match c.predicate:
+        case "is Ready":
+            return _ready(node)
+        case "is NotReady":
+            return not _ready(node)
+        case "is cordoned":
+            return bool(_spec(node).get("unschedulable"))
+        case "has taint":
+            key, _, effect = str(c.value).partition(":")
+            taints = _spec(node).get("taints") or ()
+            return any(t.get("key") == key and effect in ("", t.get("effect")) for t in taints)
+    found = condition_of(node, "Ready")
+    return found is not None and found["status"] == "Unknown"
+
+
+def _pod_ready(pod: Object) -> bool:
+    found = condition_of(pod, "Ready")
+    return found is not None and found["status"] == "True"
+
+
+def _in_phase(phase: str) -> Callable[[Sequence[Object]], int]:
+    return lambda pods: sum(_status(p).get("phase") == phase and not deleting(p) for p in pods)
+
+
+def _restarts(pods: Sequence[Object]) -> int:
+    return sum(int(s.get("restartCount") or 0) for p in pods for s in _status(p).get("containerStatuses") or ())
+
+
+POD_COUNTS: Mapping[str, Callable[[Sequence[Object]], int]] = {
+    "count": len,
+    "ready": lambda pods: sum(_pod_ready(p) and not deleting(p) for p in pods),
+    "running": _in_phase("Running"),
+    "pending": _in_phase("Pending"),
+    "bound": lambda pods: sum(bool(_spec(p).get("nodeName")) and not deleting(p) for p in pods),
+    "failed": lambda pods: sum(_status(p).get("phase") == "Failed" for p in pods),
+    "terminating": lambda pods: sum(deleting(p) for p in pods),
+    "restarts": _restarts,
+    "nodes": lambda pods: len({_spec(p)["nodeName"] for p in pods if _spec(p).get("nodeName")}),
+}
+
+
+def _is_about(about: Object, object_name: str) -> bool:
+    """Whether an Event's object is `object_name`: KIND/NAME or KIND/NAMESPACE/NAME."""
+    kind, _, rest = object_name.partition("/")
+    namespace, _, name = rest.rpartition("/")
+    return (
+        lookup(kind).kind == about.get("kind")
+        and about.get("name") == name
+        and (not namespace or about.get("namespace") == namespace)
+    )

@@ -1,0 +1,332 @@
+"""What all parts of a run share: world, cluster, log, random numbers and clients.
+
+All random numbers come from the run's seed. Each part has its own generator (`RunContext.rng`), so that one more random
+number in one part changes nothing in the others.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field, replace
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+from cluster._base.cluster_names import HUB, seen_from
+from cluster._base.config import PROFILES, ClusterSpec, Etcd, default_pack
+from cluster._base.errors import UsageError
+from cluster._experiments.execution.holds import Holds
+from cluster._experiments.execution.run_log import RunLog
+from cluster._experiments.scenario.model import ClusterShape, Scenario, _MemberShape
+from cluster._kubernetes.api.meta import revision_of
+from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.topology import (
+    _LAB_TARGETS,
+    ClusterPaths,
+    Placement,
+    _configured,
+    _etcd_of,
+    apiservers,
+    members,
+    store_machines,
+    workers,
+)
+from cluster._world.host import Address, Host
+from cluster._world.interface import HostStatus, Spec, World
+from cluster._world.member_host import as_member
+from cluster._world.member_world import MemberWorld
+from cluster._world.rpc import Rpc
+
+if TYPE_CHECKING:
+    from cluster._experiments.execution.inspection.inspector import Inspector
+    from store.engines import Store
+
+OBSERVER = "observer"
+"""Host and machine from which the run observes the cluster. It is outside of the cluster, and no fault applies to
+it."""
+_COMMANDS = "client"
+"""Machine from which commands such as `get` reach a cluster that is up."""
+CLIENTS = "clients"
+"""Machine of the workload clients for which the scenario names no machine. No fault applies to it either."""
+API_TIMEOUT = 5.0
+"""Timeout, in seconds, of the run's own requests to apiservers."""
+TRACE_INTERVAL = 0.1
+"""Seconds between two journal records of the state of a store member's log."""
+
+
+@dataclass(frozen=True, slots=True)
+class RunEnvironment:
+    """Where a run takes place. `name`: "sim" or "proc". `spec`: of a cluster that is up already; None to boot one of
+    the scenario's shape. `folders`: for real kubelets. `subnet`: of the cluster's addresses. `schedule`: how the sim
+    delays messages (cluster/_world/sim/schedule.py). `replay`: the command that repeats the run, for reports."""
+
+    name: str = "sim"
+    spec: ClusterSpec | None = None
+    folders: ClusterPaths | None = None
+    subnet: int = 77
+    replay: str = ""
+    started_at: str = ""
+    """Wall time, ISO 8601."""
+    schedule: str = ""
+    runtime: str = "process"
+    """The runtime that kubelets get if they start real processes."""
+    dns: bool = False
+    """Whether the cluster gets kube-dns even if the scenario does not name that add-on."""
+    dns_upstream: str = ""
+    """The servers that kube-dns asks for names outside of the cluster."""
+    _members: Mapping[str, RunEnvironment] = field(default_factory=dict)
+    """The `subnet`, the `folders` and, if it is up already, the `spec` of each member of a federation."""
+
+
+SIM = RunEnvironment()
+
+
+def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec:
+    """The cluster that the scenario asks for. UsageError if there can be no such cluster."""
+    from cluster._experiments.scenario.federation import federation_of  # it loads YAML, which few commands need
+
+    shape = scenario.shape
+    if shape.profile not in PROFILES:
+        remedy = f"one of {', '.join(PROFILES)}"
+        raise UsageError(f"unknown profile {shape.profile!r}", place=scenario.place, remedy=remedy)
+    pack = default_pack(shape.workers) if shape.pack is None else shape.pack
+    try:
+        return ClusterSpec(
+            masters=shape.masters,
+            workers=0 if shape.only == "store" else shape.workers,
+            engine=shape.engine,
+            profile=shape.profile,
+            runtime=environment.runtime if environment.folders is not None and not pack else "simulated",
+            pack=pack,
+            timing=PROFILES[shape.profile],
+            zones=shape.zones,
+            subnet=environment.subnet,
+            dns=environment.dns or "dns" in shape.addons,
+            ingress="ingress" in shape.addons,
+            cloud="cloud" in shape.addons,
+            replace=shape.replace,
+            store_options=shape.options if shape.engine == "etcd" else {},
+            scheduler_config=shape.scheduler or {},
+            federation=federation_of(shape),
+        )
+    except UsageError as error:
+        raise UsageError(error.args[0], place=scenario.place, remedy=error.remedy) from None
+
+
+@dataclass(slots=True)
+class RunContext:
+    world: World
+    scenario: Scenario
+    spec: ClusterSpec
+    environment: RunEnvironment
+    seed: int
+    log: RunLog
+    deadline: float = 0.0
+    """World time at which every fault rule expires, even if this process has ended."""
+    initial_states: dict[Address, str] = field(default_factory=dict)
+    """Of a cluster that was up already: the state of each host before the run."""
+    skewed_machines: dict[str, None] = field(default_factory=dict)
+    """Machines whose clocks were changed."""
+    workers: dict[str, None] = field(default_factory=dict)
+    """Worker machines, as they are now."""
+    workers_ever: dict[str, None] = field(default_factory=dict)
+    """These and the workers that have left."""
+    _connections: dict[Address, Rpc] = field(default_factory=dict)
+    _member: int = -1
+    _store: Store | None = None
+    _client: Client | None = None
+    written: dict[str, int] = field(default_factory=dict)
+    """By kind: the revision of the run's latest own write. Conditions are not judged on an older view."""
+    _switched_off: set[str] = field(default_factory=set)
+    """Machines without power. The clients on them do not run."""
+    _joining: set[Address] = field(default_factory=set)
+    """New members of the store that an action is still adding."""
+    _holds: Holds = field(default_factory=Holds)
+    _on_power: list[Callable[[], None]] = field(default_factory=list)
+    _member_contexts: dict[str, RunContext] = field(default_factory=dict)
+    _inspector: Inspector | None = None
+    """It observes the store's members from inside, if the scenario needs that."""
+
+    @property
+    def _cluster(self) -> str:
+        """The member of a federation whose names this context has. It is `hub` in a single cluster too."""
+        return self.world.cluster if isinstance(self.world, MemberWorld) else HUB
+
+    @property
+    def _hub(self) -> RunContext:
+        """The context from which `_in` made this one, or else this one."""
+        return self
+
+    @property
+    def _member_names(self) -> tuple[str, ...]:
+        return tuple(self.spec.federation.members) if self.spec.federation else ()
+
+    def _in(self, cluster: str) -> RunContext:
+        """Returns the context of a member of this hub's federation. Without a name, or for `hub`, it is this one."""
+        if cluster in ("", self._cluster):
+            return self
+        if cluster not in self._member_names:
+            remedy = f"one of {', '.join((HUB, *self._member_names))}" if self.spec.federation else "leave it out"
+            raise UsageError(f"there is no member {cluster!r}", remedy=remedy)
+        from cluster._experiments.execution.member_context import MemberContext, environment_of
+
+        known = self._member_contexts.get(cluster)
+        if known is None or known.environment.spec != environment_of(self, cluster).spec:
+            known = self._member_contexts[cluster] = MemberContext(self, cluster)
+        return known
+
+    def _clusters(self) -> list[RunContext]:
+        """Returns this context, and then those of its members."""
+        return [self, *map(self._in, self._member_names)]
+
+    def _switch(self, machines: Iterable[str], *, on: bool) -> None:
+        """Tells the clients on these machines that their power comes or goes."""
+        machines = tuple(machines)
+        (self._switched_off.difference_update if on else self._switched_off.update)(machines)
+        for name, member in self._member_contexts.items():
+            RunContext._switch(member, (seen_from(name, machine) for machine in machines), on=on)
+        for callback in self._on_power:
+            callback()
+
+    def _for_this_run(self, placed: Placement) -> Placement:
+        """Returns the host as this run needs it: simulated proxies tell their rules only if requests will use them."""
+        http = self.environment.name == "sim" and self._may_get_requests()
+        if not http or placed.spec.target not in ("nodes._proxy.component:run", _LAB_TARGETS["proxy"]):
+            return placed
+        return replace(placed, spec=_configured(placed.spec, simulated_path=True))
+
+    def _may_get_requests(self) -> bool:
+        return any(each.type == "http" for each in self.scenario.workloads)
+
+    def wrote(self, kind: str, answer: Mapping[str, Any]) -> None:
+        self.written[kind] = max(self.written.get(kind, 0), revision_of(answer))
+
+    def rng(self, name: str) -> Random:
+        """The random numbers of one part of the run: the same for the same seed and name."""
+        return Random(f"{self.seed}/{name}")
+
+    @property
+    def has_apiservers(self) -> bool:
+        """False if the cluster consists of the store alone."""
+        return self.scenario.shape.only == "cluster"
+
+    @property
+    def members(self) -> tuple[Address, ...]:
+        """The members of the store, as they are now."""
+        return members(self.spec)
+
+    def store_options(self, base: Spec) -> Spec:
+        """The spec of a store member with the scenario's options, and with the trace that reports need."""
+        if self.spec.engine != "raft":
+            return base
+        if self._inspector is not None:
+            base = Spec("cluster._experiments.execution.inspection.member:run", base.config)
+        return _configured(base, **{"trace": TRACE_INTERVAL, **self.scenario.shape.options})
+
+    def __post_init__(self) -> None:
+        for machine in workers(self.spec):
+            self.add_worker(machine)
+
+    def add_worker(self, worker: str) -> None:
+        self.workers[worker] = self.workers_ever[worker] = None
+
+    def remove_worker(self, worker: str) -> None:
+        self.workers.pop(worker, None)
+
+    def next_member(self) -> int:
+        """N for a new member store-N. No earlier member had this number."""
+        self._member = max(self._member, *(int(name.rpartition("-")[2]) for name in self.members)) + 1
+        return self._member
+
+    def add_member(self, member: Address, machine: str) -> None:
+        self.spec = replace(self.spec, stores={**store_machines(self.spec), member: machine})
+
+    def remove_member(self, member: Address) -> None:
+        self.spec = replace(self.spec, stores={n: m for n, m in store_machines(self.spec).items() if n != member})
+
+    async def _save(self) -> None:
+        """Called after members or workers have changed. A cluster that outlasts this process writes them down."""
+
+    async def _boot_anew(self, placed: Placement) -> None:
+        """Replaces a host that keeps nothing on its disk by one with a new configuration."""
+        await self.world.remove(placed.name)
+        await self.world.start(placed.name, placed.machine, placed.spec)
+
+    async def _shape(self) -> ClusterShape:
+        """Returns the cluster as it is now, for the validation of single entries."""
+        spec, machines = self.spec, await self.machines()
+        hosts = (*machines, *(host for on_it in machines.values() for host in on_it))
+        workers = sum(machine.startswith("worker-") for machine in machines)
+        shape = ClusterShape(
+            "cluster", spec.masters, workers, spec.zones, spec.profile, spec.engine, addons=spec.addons, hosts=hosts
+        )
+        if spec.federation is None:
+            return shape
+        members = {}
+        for name, member in spec.federation.members.items():
+            count = sum(machine.startswith(f"{name}.worker-") for machine in machines)
+            members[name] = _MemberShape(replace(member, workers=count))
+        return replace(shape, members=members, failover=spec.federation.failover)
+
+    # ── clients ──────────────────────────────────────────────────────────────────────────────────────────────
+
+    async def connect(self, name: Address, machine: str) -> Rpc:
+        """Join the bus as host `name` on `machine`. A second call returns the same connection."""
+        if name not in self._connections:
+            host = as_member(await self.world.join(name, machine))
+            self._connections[name] = Rpc(host, keepalive=self.spec.timing.watch_keepalive)
+        return self._connections[name]
+
+    async def host(self, name: Address, machine: str) -> Host:
+        return (await self.connect(name, machine)).host
+
+    @property
+    def _etcd(self) -> Etcd | None:
+        return _etcd_of(self.spec, self.environment.folders.pki if self.environment.folders else "")
+
+    def store_client(self, rpc: Rpc, prefer: Address | None = None, timeout: float = 1.0) -> Store:
+        from store.engines import engine  # a slow import that few commands need
+
+        return engine(self.spec.engine, self._etcd).client(rpc, self.members, prefer, timeout)
+
+    def api_client(self, rpc: Rpc, servers: tuple[Address, ...] = (), timeout: float = API_TIMEOUT) -> Client:
+        return Client(rpc, servers or apiservers(self.spec), timeout=timeout, user=rpc.host.name)
+
+    async def store(self) -> Store:
+        """The observer's client of the store."""
+        if self._store is None:
+            self._store = self.store_client(await self.connect(OBSERVER, OBSERVER))
+        return self._store
+
+    async def client(self) -> Client:
+        """The observer's API client. UsageError if the cluster has no apiservers."""
+        if not self.has_apiservers:
+            raise UsageError(
+                "this cluster is the store alone and has no apiservers",
+                place=self.scenario.place,
+                remedy="cluster: {only: cluster}",
+            )
+        if self._client is None:
+            self._client = self.api_client(await self.connect(OBSERVER, OBSERVER))
+        return self._client
+
+    async def machines(self) -> dict[str, dict[Address, HostStatus]]:
+        """The hosts of each machine, as they are now."""
+        found: dict[str, dict[Address, HostStatus]] = {}
+        for name, status in (await self.world.host_statuses()).items():
+            found.setdefault(status.machine, {})[name] = status
+        return found
+
+    async def close(self) -> None:
+        """Leave the bus with all hosts that `connect` joined."""
+        for name in list(self._connections):
+            del self._connections[name]
+            await self.world.leave(name)
+
+
+async def gather_all(*coroutines: Any) -> None:
+    """Run all of these to their ends, even if some fail; then raise the first error."""
+    results = await asyncio.gather(*coroutines, return_exceptions=True)
+    for result in results:
+        if isinstance(result, BaseException):
+            raise result

@@ -1,0 +1,245 @@
+"""Decides whether each action of a run hit something, and says what.
+
+One definition serves all actions: an action hit if it changed at least one message, connection, request, sync, process,
+clock or object. Rules count what they change, the journal shows what happened to processes, other actions compare
+before and after. All of that becomes `LinkCount`s, and `proof_of` alone judges them.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from math import inf
+
+from cluster._base.cluster_names import split
+from cluster._experiments.checkers.fault_windows import merge_windows
+from cluster._experiments.checkers.numbers import counted
+from cluster._experiments.execution.context import OBSERVER
+from cluster._experiments.execution.nemesis.action import ActionResult
+from cluster._experiments.history.run import InjectedFault, LinkCount, Proof, TimelineEvent
+from cluster._experiments.scenario.actions import ACTIONS
+from cluster._world.container_rules import OUT_OF_REACH
+from cluster._world.faults import POD
+from cluster._world.journal import _JOURNAL, DELIVER, DROP, Record
+from cluster._world.ruleset import Count, is_traffic
+
+ENDS = ("crash", "exited", "poweroff")
+"""Journal events that end a host. In the world proc the supervisor records them, and a host that kills itself does
+too."""
+SLACK = 0.01
+"""Seconds that may pass between a signal, its effect and its record in the journal."""
+UNDELIVERED = ("host is down", "queue is full")
+"""Reasons of a dropped message that mean that its receiver was not running."""
+COUNTED = {
+    "disk": "sync",
+    "loseUnsynced": "sync",
+    "loseDisk": "sync",
+    "api": "request",
+    "cloud": "request",
+    "reset": "connection",
+    "halfOpen": "connection",
+    "dns": "lookup",
+    "http": "request",
+}
+"""What the rules of an action count, if not messages."""
+_NO_CONTAINER_HIT = {
+    "clock": "no container read a wrong time while it lasted",
+    "disk": "no container made a call that it applies to while it lasted",
+}
+"""Why an action on pods had nothing to hit, by the action's group."""
+MAX_NAMED = 6
+"""Things that an effect names; the links have all."""
+
+
+def proof_of(links: Iterable[LinkCount]) -> Proof:
+    links = list(links)
+    if _out_of_reach(links):
+        return "out of reach"
+    if any(link.hit for link in links):
+        return "confirmed"
+    return "not confirmed" if any(link.passed for link in links) else "nothing to hit"
+
+
+def _out_of_reach(links: Iterable[LinkCount]) -> list[LinkCount]:
+    return [link for link in links if link.dst.startswith(OUT_OF_REACH)]
+
+
+def describe_changes(links: Sequence[LinkCount]) -> str:
+    """Of links that are (thing, what happened to it): "store-0 ended". Without a hit: why there was none."""
+    if missed := _out_of_reach(links):
+        others = f" (and {len(missed) - 1} more)" if len(missed) > 1 else ""
+        return f"{missed[0].src}{others}: {missed[0].dst.removeprefix(OUT_OF_REACH)}"
+    shown = [link for link in links if link.hit] or links
+    words = [f"{link.src} {link.dst}" + (f" ({link.hit} times)" if link.hit > 1 else "") for link in shown]
+    more = f" and {len(words) - MAX_NAMED} more" if len(words) > MAX_NAMED else ""
+    return ", ".join(words[:MAX_NAMED]) + more
+
+
+def confirm_faults(
+    faults: Sequence[InjectedFault],
+    results: Mapping[int, ActionResult],
+    evidence: Mapping[str, Sequence[Count]],
+    records: Sequence[Record],
+) -> list[InjectedFault]:
+    """The faults with their links, proof and effect filled in. Times of `records`: seconds since the run began."""
+    rare = _JOURNAL.select(records, {*ENDS, "pause", "boot", "unreached", DROP})
+    host_events = [r for r in rare if r[4] != DROP]
+    drops = [r for r in rare if r[4] == DROP and r[8] in UNDELIVERED]
+    stops = [fault for number, fault in enumerate(faults) if number in results and results[number].evidence == "stops"]
+    deliveries = _deliveries_during(stops, records)
+    found = []
+    for number, fault in enumerate(faults):
+        result = results.get(number)
+        if result is None or fault.error:
+            found.append(fault)
+            continue
+        match result.evidence:
+            case "rules":
+                links = _rule_links(result, evidence)
+                effect = _describe_counts(fault, links)
+            case "ends":
+                ended = _hosts_with_event(fault, host_events, ENDS)
+                links = [LinkCount(host, "ended", _times_ended(fault, host, host_events), 0) for host in ended]
+                lost = _undelivered_links(replace(fault, targets=tuple(ended)), drops)
+                effect = describe_changes(links) or "no target was running"
+                effect += f"; {counted(sum(link.hit for link in lost), 'message')} not delivered" if lost else ""
+                links += lost
+            case "stops":
+                pauses = (r for r in host_events if r[4] == "pause" and r[2] in fault.targets and _during(fault, r[0]))
+                paused = {r[2]: r[0] for r in pauses}
+                links = _pause_links(fault, paused, deliveries)
+                effect = describe_changes(links) or "no target was running"
+                links += _undelivered_links(replace(fault, targets=tuple(paused)), drops)
+            case "boots":
+                booted = _hosts_with_event(fault, host_events, ("boot",))
+                links = [
+                    LinkCount(host, "booted", 1, 0) if host in booted else LinkCount(host, "did not boot", 0, 1)
+                    for host in fault.targets
+                ]
+                effect = describe_changes(links)
+            case "done":
+                links = [LinkCount(*row) for row in result.hits] or list(fault.links)
+                effect = describe_changes(links)
+        found.append(replace(fault, links=tuple(links), proof=proof_of(links), effect=effect))
+    unreached = {rule: r[5]["why"] for r in host_events if r[4] == "unreached" for rule in r[5]["rules"]}
+    return [_with_unreached(fault, unreached) for fault in found]
+
+
+def _with_unreached(fault: InjectedFault, unreached: Mapping[str, str]) -> InjectedFault:
+    """`unreached`: by rule, why pods' own connections passed by it. Then no hit confirms a fault of pods."""
+    why = next((unreached[rule] for rule in fault.rules if rule in unreached), "")
+    if not why:
+        return fault
+    proof = "out of reach" if _names_pods(fault) else fault.proof
+    return replace(fault, proof=proof, effect=f"{fault.effect}; it misses connections that pods open: {why}")
+
+
+def _names_pods(fault: InjectedFault) -> bool:
+    return any(name.startswith(POD) for name in fault.targets)
+
+
+def unexpected_ends(faults: Sequence[InjectedFault], records: Iterable[Record]) -> list[TimelineEvent]:
+    """Hosts that ended by themselves although no fault was injected into their disks. Each is a violation."""
+    with_disk_faults = _with_broken_disks(faults)
+    return [
+        TimelineEvent(r[0], f"{r[2]} ended by itself: {r[5].get('error') or 'it returned'}", "", "violated")
+        for r in records
+        if r[4] == "exit" and r[2] not in with_disk_faults
+    ]
+
+
+def _with_broken_disks(faults: Iterable[InjectedFault]) -> set[str]:
+    """Returns the hosts that have a reason to stop. A slow disk is none."""
+    broken = (f for f in faults if f.action in ("disk", "loseUnsynced", "loseDisk") and f.args.get("way") != "slow")
+    return {name for fault in broken for name in fault.targets}
+
+
+def _rule_links(result: ActionResult, evidence: Mapping[str, Sequence[Count]]) -> list[LinkCount]:
+    """Adds up, for each link, the counts of all rules of one fault and its own `hits`. What the run itself asked for is
+    no evidence."""
+    counts: dict[tuple[str, str], list[int]] = {}
+    for rows in (*(evidence.get(rule, ()) for rule in result.rules), result.hits):
+        for src, dst, hit, passed in rows:
+            pair = counts.setdefault((src, dst), [0, 0])
+            pair[0], pair[1] = pair[0] + hit, pair[1] + passed
+    return [LinkCount(src, dst, *pair) for (src, dst), pair in counts.items() if not _is_observer(src)]
+
+
+def _is_observer(name: str) -> bool:
+    return split(name)[1].partition("-")[0] == OBSERVER
+
+
+def _describe_counts(fault: InjectedFault, links: Sequence[LinkCount]) -> str:
+    if _out_of_reach(links) or (_names_pods(fault) and ACTIONS[fault.action].group != "network"):
+        return describe_changes(links) or _NO_CONTAINER_HIT.get(ACTIONS[fault.action].group, "no container was running")
+    what = "watch event" if fault.args.get("way") == "missed" else COUNTED.get(fault.action, "message")
+    hit, passed = sum(link.hit for link in links), sum(link.passed for link in links)
+    if all(is_traffic(link.dst) for link in links) and (links or (_names_pods(fault) and what == "message")):
+        what = "connection"
+    elif connections := sum(link.hit for link in links if is_traffic(link.dst)):
+        return f"{counted(hit - connections, what)} and {counted(connections, 'connection')} hit, {passed} let through"
+    if not hit and not passed:
+        return f"no {what} that it applies to came while it lasted"
+    return f"{counted(hit, what)} hit, {passed} let through"
+
+
+def _during(fault: InjectedFault, time: float) -> bool:
+    return fault.since <= time and (fault.until is None or time <= fault.until)
+
+
+def _hosts_with_event(fault: InjectedFault, records: Iterable[Record], events: Sequence[str]) -> list[str]:
+    """The targets of the fault that had one of these events while it lasted."""
+    return list(
+        dict.fromkeys(r[2] for r in records if r[4] in events and r[2] in fault.targets and _during(fault, r[0]))
+    )
+
+
+def _times_ended(fault: InjectedFault, host: str, records: Iterable[Record]) -> int:
+    """Each end in a crash loop is followed by one boot, while the journal may have the end itself twice."""
+    if fault.action != "crashLoop":
+        return 1
+    return max(1, sum(r[4] == "boot" and r[2] == host and _during(fault, r[0]) for r in records))
+
+
+def _undelivered_links(fault: InjectedFault, drops: Iterable[Record]) -> list[LinkCount]:
+    """Messages to targets that were not running. Such a drop is recorded by the receiver's host, or by the sender."""
+    counts: dict[tuple[str, str], int] = {}
+    for record in drops:
+        host, peer = record[2], record[6]
+        src, dst = (peer, host) if host in fault.targets else (host, peer)
+        if dst in fault.targets and _during(fault, record[0]):
+            counts[src, dst] = counts.get((src, dst), 0) + 1
+    return [LinkCount(src, dst, hit, 0) for (src, dst), hit in counts.items()]
+
+
+def _deliveries_during(faults: Iterable[InjectedFault], records: Sequence[Record]) -> list[Record]:
+    """Returns the deliveries to the targets of these faults while one of them lasted."""
+    windows: dict[str, list[tuple[float, float]]] = {}
+    for fault in faults:
+        for host in fault.targets:
+            windows.setdefault(host, []).append((fault.since - SLACK, inf if fault.until is None else fault.until))
+    edges = {host: [edge for window in merge_windows(own) for edge in window] for host, own in windows.items()}
+    deliveries = _JOURNAL.select(records, (DELIVER,)) if edges else ()
+    return [r for r in deliveries if r[2] in edges and bisect_right(edges[r[2]], r[0]) % 2]
+
+
+def _pause_links(fault: InjectedFault, paused: Mapping[str, float], deliveries: Iterable[Record]) -> list[LinkCount]:
+    """For each paused host, the messages that it took during the pause: there should be none. `paused`: host to the
+    time of its pause."""
+    counts = dict.fromkeys(paused, 0)
+    for record in deliveries:
+        if record[2] in counts and paused[record[2]] + SLACK < record[0] and _during(fault, record[0] + SLACK):
+            counts[record[2]] += 1
+    return [LinkCount(host, "paused", 1, passed) for host, passed in counts.items()]
+
+
+def _data_path_outages(records: Iterable[Record]) -> list[TimelineEvent]:
+    """Returns the times at which the data path was away. Each makes the verdict unknown, because what the run then saw
+    of pods' traffic was not the work of its faults."""
+    words = {"exited": "ended by itself", "standstill": "was stopped by a signal"}
+    return [
+        TimelineEvent(r[0], f"the data path {words[r[4]]}, and no traffic of pods passed meanwhile", "", "unknown")
+        for r in records
+        if r[4] in words and r[2] == "network"
+    ]

@@ -1,0 +1,96 @@
+"""Starts the members of a federation in the hub's world, and registers them with the hub."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+
+from cluster._base.addresses import BALANCER, machine_ip
+from cluster._base.config import ClusterSpec, _Member
+from cluster._base.errors import StatusError
+from cluster._experiments.execution.cluster_setup import READY_TIMEOUT, initial_placements, wait_nodes_ready
+from cluster._experiments.execution.context import RunContext, gather_all
+from cluster._kubernetes.addons.install import install
+from cluster._kubernetes.api.federation import names
+from cluster._kubernetes.api.meta import name_of
+from cluster._kubernetes.client.client import Client, Object
+from cluster._kubernetes.topology import API_PORT, ClusterPaths, Placement, _agent_hosts, placements, workers
+from cluster._world.interface import World
+from cluster._world.member_world import MemberWorld
+
+_POLL_INTERVAL = 0.1
+
+
+def hosts_of(
+    hub: ClusterSpec, member: _Member, spec: ClusterSpec, folders: ClusterPaths | None = None
+) -> list[Placement]:
+    """Returns all hosts of a member, under its own names."""
+    return [*placements(spec, folders), *_agents(hub, member, spec)]
+
+
+def _agents(hub: ClusterSpec, member: _Member, spec: ClusterSpec) -> list[Placement]:
+    return _agent_hosts(hub, spec) if member.pull else []
+
+
+async def start(world: World, name: str, hosts: Iterable[Placement]) -> None:
+    """Starts the hosts of a member in the hub's world, all at once."""
+    view = MemberWorld(world, name)
+    await gather_all(*(view.start(host.name, host.machine, host.spec) for host in hosts))
+
+
+async def admit(hub: Client, own: Client, name: str, member: _Member, spec: ClusterSpec) -> None:
+    """Registers a member once its nodes are Ready, so that the first status of its Cluster counts them all."""
+    try:
+        await wait_nodes_ready(own, workers(spec), READY_TIMEOUT)
+    except TimeoutError as error:
+        raise TimeoutError(f"{name}: {error}") from None
+    await register(hub, name, member, spec)
+
+
+async def wait_ready(hub: Client, members: Sequence[str], within: float = READY_TIMEOUT) -> None:
+    """Waits until the Clusters of these members are Ready, or gone. Raises TimeoutError with those that are not."""
+    loop = asyncio.get_running_loop()
+    end, missing = loop.time() + within, list(members)
+    while True:
+        with suppress(StatusError):
+            clusters = [each for each in (await hub.list(names.CLUSTER))["items"] if name_of(each) in members]
+            missing = [name_of(each) for each in clusters if not names.is_available(each)]
+        if not missing:
+            return
+        if loop.time() >= end:
+            raise TimeoutError(f"clusters not Ready within {within:g} s: {', '.join(missing)}")
+        await asyncio.sleep(_POLL_INTERVAL)
+
+
+async def boot_members(context: RunContext) -> None:
+    """Starts and registers the members of a run's hub, with the options that the run needs."""
+    assert context.spec.federation is not None
+    hub = await context.client()
+
+    async def boot(name: str, member: _Member) -> None:
+        own = context._in(name)
+        await start(context.world, name, [*initial_placements(own), *_agents(context.spec, member, own.spec)])
+        await admit(hub, await own.client(), name, member, own.spec)
+
+    await gather_all(*(boot(name, member) for name, member in context.spec.federation.members.items()))
+
+
+def cluster_object(name: str, member: _Member, spec: ClusterSpec) -> Object:
+    """Returns the Cluster that stands for a member in the hub."""
+    places = {"provider": member.provider, "region": member.region, "zones": list(member.zones)}
+    return {
+        "apiVersion": names.API_VERSIONS[names.CLUSTER],
+        "kind": "Cluster",
+        "metadata": {"name": name, "labels": dict(member.labels), "annotations": {names.APISERVERS: str(spec.masters)}},
+        "spec": {
+            "syncMode": "Pull" if member.pull else "Push",
+            "apiEndpoint": f"https://{machine_ip(spec.subnet, BALANCER)}:{API_PORT}",
+            **{field: value for field, value in places.items() if value},
+        },
+    }
+
+
+async def register(hub: Client, name: str, member: _Member, spec: ClusterSpec) -> None:
+    """Creates a member's Cluster as soon as the hub serves that kind. One that exists stays as it is."""
+    await install(hub, [cluster_object(name, member, spec)])

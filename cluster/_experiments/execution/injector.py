@@ -1,0 +1,181 @@
+"""The one way from an entry of a timeline to its effect: validate it, act, count the evidence, undo.
+
+Scenarios, the fault commands, `strike`, the live page, the gym and the Python API all come through here, so an entry
+means the same wherever it is given.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import Awaitable, Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from random import Random
+from typing import Any
+
+from cluster._base.cluster_names import in_world
+from cluster._base.errors import StatusError, UsageError
+from cluster._experiments.execution.cluster_setup import _RESHAPING_ACTIONS, check_supported
+from cluster._experiments.execution.context import RunContext
+from cluster._experiments.execution.evidence import _rule_links
+from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
+from cluster._experiments.execution.nemesis.containers import ON_PODS
+from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
+from cluster._experiments.execution.observer import Observer
+from cluster._experiments.execution.targets import TargetResolver
+from cluster._experiments.history.run import LinkCount
+from cluster._experiments.scenario import reader
+from cluster._experiments.scenario.actions import ACTIONS
+from cluster._experiments.scenario.model import ClusterShape, Scenario, Step
+from cluster._experiments.scenario.semantics import walk_steps
+from cluster._experiments.scenario.target import _names_machines_by_pods, _names_pods, parse
+from cluster._experiments.scenario.yaml_source import FileError
+from cluster._world.container_rules import OUT_OF_REACH
+from cluster._world.member_world import _renamed
+
+Entry = str | Mapping[str, Any]
+"""One entry of a timeline, as YAML text or as data: {"kill": "leader:store"}."""
+
+UNDO_TIMEOUT = 30.0
+"""Seconds that undoing one fault may take."""
+_GRACE = 5.0
+"""An interrupted fault on real processes has this many seconds to be put in force, so that it can be undone."""
+
+
+def read(entry: Entry, shape: ClusterShape, place: str = "entry") -> Scenario:
+    """Returns a scenario of this entry alone. Raises UsageError with all that is wrong with it in such a cluster."""
+    try:
+        text = entry if isinstance(entry, str) else json.dumps(dict(entry), ensure_ascii=False)
+    except (TypeError, ValueError) as error:
+        raise UsageError(str(error), place=place, remedy="give text, numbers, lists and dicts") from None
+    try:
+        scenario = reader.entry(text, shape, place)
+    except FileError as error:  # where the place is the action, its name would stand twice
+        said = error.args[0]
+        said = said.removeprefix(place).lstrip(".: ") if said.startswith((f"{place}:", f"{place}.")) else said
+        raise UsageError(said, place=error.place, remedy=error.remedy) from None
+    if len(scenario.timeline) != 1:
+        raise UsageError(f"{len(scenario.timeline)} entries", place=place, remedy="one, or `parallel`, or `sequence`")
+    return scenario
+
+
+async def act(action: ActionContext) -> ActionResult:
+    """Carries out an action. One that fails half way is undone; if that fails too, `_half_done` keeps its undo."""
+    if not (cluster := action.step.cluster):
+        return await _act(action)
+    action.observer = action.observer._in(cluster)
+    action.context, action.resolver = action.observer.context, TargetResolver(action.observer)
+    try:
+        return _in_world(await _act(action), cluster)
+    finally:
+        action._half_done = action._half_done and _in_world(action._half_done, cluster)
+
+
+def _in_world(own: ActionResult, cluster: str) -> ActionResult:
+    """Returns the result of an action in a member under the names of the world, as its journal and rules have them."""
+    rename = partial(in_world, cluster)
+
+    def hits() -> list[tuple[str, str, int, int]]:
+        return [(row[0] if " " in row[0] else rename(row[0]), *row[1:]) for row in own.hits]
+
+    async def undo_own() -> None:
+        await undo(own)
+        result.hits = hits()  # some actions count until they are undone
+
+    targets, groups = tuple(map(rename, own.targets)), tuple(tuple(map(rename, group)) for group in own.groups)
+    result = replace(own, name=f"{own.name} in {cluster}", targets=targets, groups=groups, hits=hits(), revision=0)
+    result.undo = undo_own if own.undo else None
+    result._installed = {id: _renamed(rule, rename) for id, rule in own._installed.items()}
+    return result
+
+
+async def _act(action: ActionContext) -> ActionResult:
+    name, targets = action.step.action, action.step.args.get("targets") or ()
+    try:
+        acting = (ON_PODS[name] if name in ON_PODS and _names_pods(targets) else ACTION_FUNCTIONS[name])(action)
+        outlives_us = action.context.environment.name == "proc" and ACTIONS[name].group not in ("objects", "control")
+        result = await (_finish_if_cancelled(action, acting) if outlives_us else acting)
+    except BaseException:
+        if action._half_done is not None:
+            with suppress(StatusError, UsageError, OSError):
+                await undo(action._half_done)
+        raise
+    result._installed = action._installed
+    result.hits += action._out_of_reach
+    if ACTIONS[name].group in ("clock", "disk") and _names_machines_by_pods(targets):
+        why = f"its containers have a {ACTIONS[name].group} of their own; name them with pod: or pods:"
+        result.hits.append((", ".join(target.text for target in targets), OUT_OF_REACH + why, 0, 1))
+    return result
+
+
+def out_of_reach(rows: Iterable[Sequence[Any]]) -> dict[str, str]:
+    """Returns the reason for each host or container that these rows of evidence show to be out of reach."""
+    return {src: dst.removeprefix(OUT_OF_REACH) for src, dst, *_ in rows if dst.startswith(OUT_OF_REACH)}
+
+
+def describe_missed(missed: Mapping[str, str]) -> list[str]:
+    return [f"{name} {OUT_OF_REACH}{why}" for name, why in missed.items()]
+
+
+async def _finish_if_cancelled(action: ActionContext, acting: Awaitable[ActionResult]) -> ActionResult:
+    """Awaits an action. The supervisor carries out a request even if Ctrl-C ends the wait for its answer, and only
+    that answer says what to undo."""
+    task = asyncio.ensure_future(acting)
+    try:
+        return await asyncio.shield(task)
+    except asyncio.CancelledError:
+        with suppress(StatusError, UsageError, OSError):  # TimeoutError is an OSError
+            action._half_done = await asyncio.wait_for(task, _GRACE)
+        raise
+
+
+async def undo(result: ActionResult) -> None:
+    """Undoes a fault, unless that has been done. If it fails, it can be tried again."""
+    if result.undo is not None:
+        async with asyncio.timeout(UNDO_TIMEOUT):
+            await result.undo()
+        result.undo = None
+
+
+class Injector:
+    """Carries out single entries on a cluster that is up, in either world. A fault stays until the caller undoes it."""
+
+    def __init__(self, context: RunContext) -> None:
+        self.context = context
+        self.observer = Observer(context)
+        self.resolver = TargetResolver(self.observer)
+        self._draws: dict[str, int] = {}
+
+    async def read(self, entry: Entry, place: str = "entry") -> Scenario:
+        """Validates an entry against the cluster as it is now. Raises UsageError, and changes nothing."""
+        scenario = read(entry, await self.context._shape(), place)
+        check_supported(scenario, self.context.environment.name)
+        for step in walk_steps(scenario.timeline):
+            if step.cluster and step.action in _RESHAPING_ACTIONS:
+                text = f"{step.action} changes what a running member consists of, which its hub does not keep"
+                raise UsageError(text, place=place, remedy=f"leave out `cluster`, and give it to {step.cluster} itself")
+        return scenario
+
+    async def inject(self, entry: Entry, place: str = "entry") -> ActionResult:
+        """Validates an entry that names one action, and carries it out."""
+        scenario = await self.read(entry, place)
+        return await self.act(scenario.timeline[0], self._rng(scenario.title))
+
+    async def act(self, step: Step, rng: Random) -> ActionResult:
+        """Carries out a step that `read` has returned."""
+        return await act(ActionContext(self.context, self.resolver, self.observer, step, rng))
+
+    async def links(self, result: ActionResult) -> list[LinkCount]:
+        """Returns the counts of the messages, requests, processes or objects that an action has met so far."""
+        return _rule_links(result, await self.context.world.fault_counts() if result.rules else {})
+
+    async def find(self, target: str) -> tuple[str, ...]:
+        """Returns the hosts, machines or pods that a target means now. Raises UsageError if it means none."""
+        return await self.resolver.resolve((parse(target),), self._rng(target), "ends")
+
+    def _rng(self, text: str) -> Random:
+        """Returns random numbers that follow from the seed and the text, and differ when the text is repeated."""
+        count = self._draws[text] = self._draws.get(text, -1) + 1
+        return self.context.rng(f"{text}#{count}" if count else text)

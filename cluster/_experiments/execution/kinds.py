@@ -1,0 +1,29 @@
+"""Finds the kind that a condition or an action names, which may be a custom resource of the cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from cluster._base.errors import UsageError
+from cluster._kubernetes.api.kinds import KINDS, Kind, index_by_name, lookup
+from cluster._kubernetes.client.client import Client, Object
+
+
+def custom_kinds(definitions: Sequence[Object]) -> list[Kind]:
+    """Returns the kinds that these CustomResourceDefinitions serve, in the order of discovery."""
+    from cluster._kubernetes.api.apiextensions.custom_kinds import (
+        kinds_of,  # reads schemas: loaded only for custom resources
+    )
+    from cluster._kubernetes.api.apiextensions.validation import established
+
+    found = sorted(filter(established, definitions), key=lambda o: (o["spec"]["group"], o["spec"]["names"]["plural"]))
+    return [kind for definition in found for kind in kinds_of(definition)]
+
+
+async def kind_named(client: Client, word: str) -> Kind:
+    """Asks the cluster only if no built-in kind has this name. Raises UsageError if it has none either."""
+    try:
+        return lookup(word)
+    except UsageError:
+        definitions = (await client.list("CustomResourceDefinition"))["items"]
+    return lookup(word, index_by_name([*KINDS.values(), *custom_kinds(definitions)]))

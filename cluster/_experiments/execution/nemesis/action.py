@@ -1,0 +1,175 @@
+"""The interface of actions: the context that each gets, and the result that it returns."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass, field, is_dataclass
+from random import Random
+from typing import Any, Literal, TypeVar
+
+from cluster._base.errors import UsageError
+from cluster._experiments.execution.context import _COMMANDS, RunContext
+from cluster._experiments.execution.nemesis.programs import Hit, Reach
+from cluster._experiments.execution.observer import Observer
+from cluster._experiments.execution.targets import TargetKind, TargetResolver, _Drawn
+from cluster._experiments.scenario.actions import ACTIONS
+from cluster._experiments.scenario.model import Condition, Step, Target
+from cluster._kubernetes.topology import _programs
+from cluster._world.faults import Rule
+
+Found = TypeVar("Found")
+Undo = Callable[[], Awaitable[None]]
+EvidenceKind = Literal["rules", "ends", "stops", "boots", "done"]
+"""What shows that a fault took effect. "rules": the messages that its rules hit; "ends", "stops", "boots": the journal
+says that its targets ended, were paused or booted; "done": the action's own `hits`."""
+
+
+@dataclass(slots=True)
+class ActionResult:
+    """`name`: a short description that includes the targets. `hits`: evidence that the action itself gathered, as
+    (target, effect, hit, passed). `undo`: None if there is nothing to undo. `revision`: of its last write."""
+
+    name: str
+    targets: tuple[str, ...] = ()
+    groups: tuple[tuple[str, ...], ...] = ()
+    args: Mapping[str, Any] = field(default_factory=dict)
+    rules: tuple[str, ...] = ()
+    hits: list[tuple[str, str, int, int]] = field(default_factory=list)
+    evidence: EvidenceKind = "rules"
+    undo: Undo | None = None
+    revision: int = 0
+    _installed: dict[str, Rule] = field(default_factory=dict, init=False, repr=False, compare=False)
+
+
+@dataclass(slots=True)
+class ActionContext:
+    """Given to the action for one execution of an entry of the timeline. `since`: when its targets were resolved, which
+    may take a while, in seconds since the run began; the fault counts from then on."""
+
+    context: RunContext
+    resolver: TargetResolver
+    observer: Observer
+    step: Step
+    rng: Random
+    since: float = 0.0
+    _installed: dict[str, Rule] = field(default_factory=dict, init=False)
+    _drawn: _Drawn = field(default_factory=dict, init=False)
+    _half_done: ActionResult | None = field(default=None, init=False)
+    """Undoes what the action has changed so far, in case it fails before it returns its result."""
+
+    _out_of_reach: dict[Hit, None] = field(default_factory=dict, init=False)
+    """The notes on hosts that the action names and cannot reach, which become part of its result."""
+
+    async def _reach(self) -> Reach:
+        statuses = await self.context.world.host_statuses()
+        return Reach(_programs(self.context.spec), {host: status.machine for host, status in statuses.items()})
+
+    def _if_it_fails(self, undo: Undo) -> None:
+        self._half_done = ActionResult(self.step.action, args=self.plain_args(), undo=undo)
+
+    def mark_resolved(self, found: Found) -> Found:
+        """Set `since` to now. Returns `found`, the resolved targets."""
+        self.since = self.context.log.now()
+        return found
+
+    def arg(self, name: str) -> Any:
+        """The argument's value in the scenario, or its default."""
+        default = ACTIONS[self.step.action].fields[name].default
+        return self.step.args.get(name, default)
+
+    async def targets(self, want: TargetKind, name: str = "targets") -> tuple[str, ...]:
+        given = _as_tuple(self.arg(name))
+        return self.mark_resolved(await self.resolver.resolve(given, self.rng, want, drawn=self._drawn))
+
+    async def optional_targets(self, name: str, near: Sequence[str] = ()) -> tuple[str, ...]:
+        """The hosts or machines of an argument; empty if the scenario does not give it. `near` is the other
+        end of the link, which a random choice avoids."""
+        given = _as_tuple(self.arg(name))
+        want: TargetKind = "ends" if ACTIONS[self.step.action].group == "network" else "any"
+        if not given:
+            return self.mark_resolved(())
+        found = await self.resolver.resolve(given, self.rng, want, drawn=self._drawn, avoid=near, far_end=bool(near))
+        return self.mark_resolved(found)
+
+    def _listed(self, names: Sequence[str]) -> str:
+        """Returns resolved targets as text, with a cluster of a federation in the place of all its parts."""
+        return join_names(self.resolver._shortened(names))
+
+    async def machines(self) -> tuple[str, ...]:
+        """All machines of the cluster, or of its whole federation."""
+        return tuple(await self.context.machines())
+
+    async def any_machine(self) -> tuple[str, ...]:
+        """Returns the default for `from` and `to`: the cluster's machines and, if it outlasts the run, the machine of
+        the user's commands. The observer and the run's own clients are not among them."""
+        environment = self.context.environment
+        has_commands = environment.name == "proc" and environment.spec is not None
+        return (*await self.machines(), *([_COMMANDS] if has_commands else []))
+
+    async def install_rules(self, rules: Sequence[Rule]) -> tuple[str, ...]:
+        """Install rules and return their ids. They expire after the entry's `for`, or at the run's deadline, even if
+        this process has ended."""
+        if _programs(self.context.spec):
+            reach = await self._reach()
+            narrowed = [reach.narrow(rule) for rule in rules]
+            rules = [rule for rule, _ in narrowed]
+            self._out_of_reach.update(dict.fromkeys(hit for _, missed in narrowed for hit in missed))
+        left = max(1.0, self.context.deadline - self.context.world.time())
+        duration = min(self.step.lasting, left) if self.step.lasting else left
+        ids = await self.context.world.faults(rules, duration=duration if duration < math.inf else 0.0)
+        self._installed.update(zip(ids, rules, strict=True))
+        return tuple(ids)
+
+    def undo_rules(self, rules: Sequence[str]) -> Undo:
+        async def undo() -> None:
+            for rule in rules:
+                await self.context.world.heal(rule)
+
+        return undo
+
+    async def hosts_in(
+        self, hosts: Sequence[str], states: Sequence[str], effect: str
+    ) -> list[tuple[str, str, int, int]]:
+        """The hits of an action that changes hosts in these states. Call it before acting."""
+        statuses = await self.context.world.host_statuses()
+        return [change(h, statuses[h].state in states, effect, f"was {statuses[h].state} already") for h in hosts]
+
+    def usage_error(self, text: str, remedy: str = "") -> UsageError:
+        """A UsageError whose place is this entry of the timeline."""
+        return UsageError(text, place=self.step.place, remedy=remedy)
+
+    def plain_args(self) -> dict[str, Any]:
+        """The arguments as plain data, for the report."""
+        return {name: _plain(value) for name, value in self.step.args.items()}
+
+
+ActionFunction = Callable[[ActionContext], Awaitable[ActionResult]]
+
+
+def _as_tuple(value: Any) -> tuple[Target, ...]:
+    return (value,) if isinstance(value, Target) else tuple(value or ())
+
+
+def _plain(value: Any) -> Any:
+    if isinstance(value, Target | Condition):
+        return value.text
+    if isinstance(value, Mapping):
+        return {str(k): _plain(v) for k, v in value.items()}
+    if isinstance(value, tuple | list):
+        return [_plain(item) for item in value]
+    return str(value) if is_dataclass(value) else value
+
+
+def change(thing: str, changed: bool, effect: str, otherwise: str) -> tuple[str, str, int, int]:
+    """One of `ActionResult.hits`: what happened to a thing, or why nothing did."""
+    return (thing, effect, 1, 0) if changed else (thing, otherwise, 0, 0)
+
+
+def join_names(words: Sequence[str]) -> str:
+    return ", ".join(abridged(list(words)))
+
+
+def abridged(names: Sequence[str]) -> Sequence[str]:
+    """For the name of a fault that strikes a crowd."""
+    return names if len(names) <= 24 else [*names[:2], f"{names[2]} and {len(names) - 3} more"]

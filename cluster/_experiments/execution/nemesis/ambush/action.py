@@ -1,0 +1,77 @@
+"""Carries out one way of an ambush, and gives its evidence."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Mapping
+from contextlib import nullcontext
+
+from cluster._experiments.execution.evidence import describe_changes, proof_of
+from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
+from cluster._experiments.execution.nemesis.ambush import elections, logs, members
+from cluster._experiments.execution.nemesis.ambush.scene import MissedError, Scene, Way
+from cluster._experiments.execution.nemesis.membership import _changing
+from cluster._experiments.execution.nemesis.store import inspector_of
+from cluster._experiments.history.run import InjectedFault, LinkCount
+
+OF_MEMBERS: Mapping[str, Way] = {
+    "joint": members.joint,
+    "old-majority": members.old_majority,
+    "two-changes": members.two_changes,
+}
+WAYS: Mapping[str, Way] = {
+    "vote": elections.vote,
+    "leader": elections.leader,
+    "rivals": elections.rivals,
+    "read": elections.read,
+    "lease": elections.lease,
+    "transfer": elections.transfer,
+    "append": logs.append,
+    "commit": logs.commit,
+    "overwrite": logs.overwrite,
+    "late-append": logs.late_append,
+    "older-term": logs.older_term,
+    "copies": logs.copies,
+    **OF_MEMBERS,
+}
+
+
+async def ambush(act: ActionContext) -> ActionResult:
+    way, scene = act.arg("way"), Scene(act, inspector_of(act))
+    name, missed = f"ambush: {way}", ""
+    act.mark_resolved(way)
+    try:
+        with _changing(act) if way in OF_MEMBERS else nullcontext():
+            await WAYS[way](scene)
+    except MissedError as error:
+        missed = str(error)
+    except asyncio.CancelledError:
+        _log_interrupted(act, name, scene)
+        raise
+    finally:
+        await scene.clear()
+    hits = scene.hits or [("the store", missed, 0, 0)]
+    return ActionResult(name, _targets(scene), (), act.plain_args(), hits=hits, evidence="done")
+
+
+def _targets(scene: Scene) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(member for member, *_ in scene.hits))
+
+
+def _log_interrupted(act: ActionContext, name: str, scene: Scene) -> None:
+    """The timeline logs a fault when its action returns. But an ambush that causes a violation ends the run before."""
+    log, links = act.context.log, tuple(LinkCount(*row) for row in scene.hits)
+    if links:
+        when = (act.step.place, act.since, log.now())
+        fault = InjectedFault(
+            "",
+            act.step.action,
+            act.step.name or name,
+            *when,
+            _targets(scene),
+            args=act.plain_args(),
+            links=links,
+            proof=proof_of(links),
+            effect=describe_changes(links),
+        )
+        log.add_fault(fault)

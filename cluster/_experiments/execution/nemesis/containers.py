@@ -1,0 +1,240 @@
+"""Faults on the containers of pods: kill, pause, restart, stress, clock and volumes.
+
+Each installs one rule for each pod (cluster/_world/container_rules.py), so that a single pod can be let go again.
+"""
+
+from __future__ import annotations
+
+import errno
+import posixpath
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from cluster._base.units import format_duration
+from cluster._experiments.execution.nemesis.action import (
+    ActionContext,
+    ActionFunction,
+    ActionResult,
+    change,
+    join_names,
+)
+from cluster._experiments.scenario.actions import _FIRST, _VOLUME_CALLS
+from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
+from cluster._world.container_rules import (
+    ContainerClock,
+    ContainerRule,
+    KillContainer,
+    PauseContainer,
+    StressContainer,
+    VolumeFault,
+    container_label,
+    describe_stress,
+)
+from cluster._world.faults import POD
+
+_WAYS: Mapping[str, tuple[tuple[str, ...], int]] = {
+    "full": (("write", "mkdir"), errno.ENOSPC),
+    "write-error": (("write",), errno.EIO),
+    "sync-error": (("sync",), errno.EIO),
+    "error": (_VOLUME_CALLS, errno.EIO),
+    "slow": (("read", "write", "sync"), 0),
+    "permissions": (("stat",), 0),
+}
+"""By way of the action `disk`: the calls that it acts on, and their error."""
+
+Chosen = Mapping[str, tuple[str, ...]]
+"""By pod, the names of the containers that a fault is for; none stands for all."""
+
+
+def _containers(act: ActionContext, pod: str) -> list[Mapping[str, Any]]:
+    spec = (act.observer.object("Pod", pod.removeprefix(POD)) or {}).get("spec", {})
+    return [each for kind in ("containers", "initContainers", "ephemeralContainers") for each in spec.get(kind) or ()]
+
+
+async def _choose(act: ActionContext, *, first: bool = False) -> Chosen:
+    """Resolves the targets. With `first`, a pod's first container is the default instead of all of them.
+
+    Raises UsageError if none of the pods has a container that the entry names."""
+    wanted = tuple(act.arg("containers"))
+    if wanted == (_FIRST,):
+        wanted, first = (), True
+    present = {pod: [each["name"] for each in _containers(act, pod)] for pod in await act.targets("ends")}
+    known = dict.fromkeys(name for names in present.values() for name in names)
+    for name in wanted:
+        if name not in known:
+            text = f"there is no container {name!r} in {join_names(list(present))}"
+            raise act.usage_error(text, f"one of {', '.join(known)}")
+    return {pod: wanted or (tuple(names[:1]) if first else ()) for pod, names in present.items()}
+
+
+def _mount_path(act: ActionContext, chosen: Chosen, volume: str) -> str:
+    """Returns the mountPath of the volume with this name, or else the text as it is."""
+    paths = dict.fromkeys(mount["mountPath"] for mount in _mounts(act, chosen) if mount["name"] == volume)
+    if len(paths) > 1:
+        raise act.usage_error(f"the volume {volume} is mounted at {join_names(list(paths))}", "name one mountPath")
+    return str(next(iter(paths), volume))
+
+
+def _mounts(act: ActionContext, chosen: Chosen) -> list[Mapping[str, Any]]:
+    return [
+        mount
+        for pod, names in chosen.items()
+        for container in _containers(act, pod)
+        if not names or container["name"] in names
+        for mount in container.get("volumeMounts") or ()
+    ]
+
+
+def _check_volume(act: ActionContext, chosen: Chosen, volume: str) -> list[str]:
+    """Returns the mountPaths that a fault is for: `volume`, or all of the chosen containers if that is empty. Raises
+    UsageError if they mount no such volume."""
+    paths = dict.fromkeys(mount["mountPath"].rstrip("/") for mount in _mounts(act, chosen))
+    wanted = volume.rstrip("/")
+    if wanted in paths:
+        return [wanted]
+    paths.pop(SERVICE_ACCOUNT, None)  # admission adds it to every container, so it counts only if it is named
+    if wanted or (chosen and not paths):
+        remedy = f"one of {', '.join(paths)}" if paths else "name a container that has `volumeMounts`"
+        place = f" at {volume}" if wanted else ""
+        raise act.usage_error(f"there is no volume{place} in {_describe(act, chosen)}", remedy)
+    return list(paths)
+
+
+def _check_files(act: ActionContext, mounts: Sequence[str]) -> None:
+    """Raises UsageError for a pattern that no file of these volumes can match."""
+    for given in act.arg("files"):
+        pattern = posixpath.normpath(given)
+        fixed = re.split(r"[*?[]", f"{pattern.rstrip('/')}/")[0]
+        meets = any(fixed.startswith(f"{mount}/") or f"{mount}/".startswith(fixed) for mount in mounts)
+        if fixed.startswith("../") or (fixed.startswith("/") and not meets):
+            remedy = f"a path below {' or '.join(mounts)}, or one that begins there, such as wal/*"
+            raise act.usage_error(f"files: {given} is in no volume that the fault is for", remedy)
+
+
+def _finished(act: ActionContext, chosen: Chosen) -> list[tuple[str, str, int, int]]:
+    """Returns evidence for each container that the entry names and that will not run again."""
+    found = []
+    for pod, names in chosen.items():
+        status = (act.observer.object("Pod", pod.removeprefix(POD)) or {}).get("status", {})
+        sidecars = [each["name"] for each in _containers(act, pod) if each.get("restartPolicy") == "Always"]
+        done = [
+            each["name"]
+            for each in status.get("initContainerStatuses") or ()
+            if each.get("state", {}).get("terminated", {}).get("exitCode") == 0 and each["name"] not in sidecars
+        ]
+        over = status.get("phase") in ("Succeeded", "Failed")
+        ended = [name for name in names if name in act.arg("containers") and (over or name in done)]
+        found += [(container_label(pod.removeprefix(POD), name), "has already ended", 0, 0) for name in ended]
+    return found
+
+
+def _describe(act: ActionContext, chosen: Chosen) -> str:
+    names = dict.fromkeys(name for each in chosen.values() for name in each) if act.arg("containers") else ()
+    return join_names(list(chosen)) + (f" [{', '.join(names)}]" if names else "")
+
+
+async def _install(
+    act: ActionContext, chosen: Chosen, rule: ContainerRule, before: str, after: str = ""
+) -> ActionResult:
+    """Installs the rule for each chosen pod. The fault is named by its containers between the texts `before` and
+    `after`, as in "clock of pod/default/web off by +5 s"."""
+    name = f"{before} {_describe(act, chosen)}{after}"
+    rules = await act.install_rules([replace(rule, src=(pod,), kinds=names) for pod, names in chosen.items()])
+    return ActionResult(
+        name, tuple(chosen), (), act.plain_args(), rules, _finished(act, chosen), undo=act.undo_rules(rules)
+    )
+
+
+async def _in_force(act: ActionContext, chosen: Chosen, kind: type[ContainerRule]) -> Sequence[ContainerRule]:
+    """Returns the rules of a kind on the chosen containers. Raises UsageError if one is on other containers too."""
+    rules = [
+        rule
+        for rule in await act.context.world._rules_in_force()
+        if isinstance(rule, kind) and rule.src[0] in chosen
+        if not chosen[rule.src[0]] or any(map(rule.matches_kind, chosen[rule.src[0]]))
+    ]
+    for rule in rules:
+        names = chosen[rule.src[0]]
+        if names and not (rule.kinds and set(rule.kinds) <= set(names)):
+            text = f"the fault {rule.id} is on other containers of {rule.src[0]} too"
+            raise act.usage_error(text, "name no container, or all that the fault names")
+    return rules
+
+
+async def kill(act: ActionContext) -> ActionResult:
+    return await _install(act, await _choose(act), KillContainer(), "kill")
+
+
+async def restart(act: ActionContext) -> ActionResult:
+    """Kills what runs, and ends a `kill`. The kubelet then does what the pod's restartPolicy says."""
+    chosen = await _choose(act)
+    kills = await _in_force(act, chosen, KillContainer)
+    result = await _install(act, chosen, KillContainer(keep_down=False), "restart")
+    await act.undo_rules([*result.rules, *(rule.id for rule in kills)])()
+    return replace(result, hits=[*result.hits, *((rule.src[0], "may start again", 1, 0) for rule in kills)], undo=None)
+
+
+async def pause(act: ActionContext) -> ActionResult:
+    return await _install(act, await _choose(act), PauseContainer(), "pause")
+
+
+async def resume(act: ActionContext) -> ActionResult:
+    chosen = await _choose(act)
+    pauses = await _in_force(act, chosen, PauseContainer)
+    await act.undo_rules([rule.id for rule in pauses])()
+    released = {rule.src[0] for rule in pauses}
+    hits = [change(pod, pod in released, "resumed", "was not paused") for pod in chosen]
+    name = f"resume {_describe(act, chosen)}"
+    return ActionResult(name, tuple(chosen), (), act.plain_args(), hits=hits, evidence="done")
+
+
+async def stress(act: ActionContext) -> ActionResult:
+    chosen, cpu, memory = await _choose(act, first=True), act.arg("cpu"), int(act.arg("memory"))
+    rule = StressContainer(cpu=cpu, memory=memory)
+    return await _install(act, chosen, rule, "stress", f" with {describe_stress(cpu, memory)}")
+
+
+async def jump(act: ActionContext) -> ActionResult:
+    chosen, by = await _choose(act), float(act.arg("by"))
+    return await _install(act, chosen, ContainerClock(offset=by), "clock of", f" off by {by:+g} s")
+
+
+async def strobe(act: ActionContext) -> ActionResult:
+    chosen, by = await _choose(act), float(act.arg("by"))
+    rule = ContainerClock(offset=by, period=float(act.arg("period")))
+    return await _install(act, chosen, rule, "clocks of", f" strobe by {by:+g} s")
+
+
+async def disk(act: ActionContext) -> ActionResult:
+    chosen, way = await _choose(act), act.arg("way")
+    volume = _mount_path(act, chosen, act.arg("volume"))
+    _check_files(act, _check_volume(act, chosen, volume))
+    calls, error = _WAYS[way]
+    rule = VolumeFault(
+        volume=volume,
+        files=tuple(act.arg("files")),
+        calls=tuple(act.arg("calls")) or calls,
+        error=act.arg("errno") or error,
+        seconds=act.arg("by") if way == "slow" else 0.0,
+        probability=act.arg("probability"),
+        spared=SERVICE_ACCOUNT,
+        way=way,
+        mode=int(act.arg("mode"), 8) if way == "permissions" else None,
+    )
+    how = f"slow by {format_duration(rule.seconds)}" if way == "slow" else f"{way} {act.arg('mode')}".rstrip()
+    return await _install(act, chosen, rule, f"{volume or 'volumes'} of", f": {how}")
+
+
+ON_PODS: Mapping[str, ActionFunction] = {
+    "kill": kill,
+    "restart": restart,
+    "pause": pause,
+    "resume": resume,
+    "stress": stress,
+    "clockJump": jump,
+    "clockStrobe": strobe,
+    "disk": disk,
+}
+"""What these actions do when their targets are pods."""

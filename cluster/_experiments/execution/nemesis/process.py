@@ -1,0 +1,147 @@
+"""Process faults: kill, pause, resume, restart, crash loop, and a kill right after a message. Undoing one starts or
+resumes its targets."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+
+from cluster._experiments.execution.context import RunContext
+from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, change, join_names
+from cluster._experiments.scenario.upstream import wipe_refusal
+from cluster._kubernetes.topology import _programs
+from cluster._world.faults import KillAfter
+
+
+async def _targets_and_wipe(act: ActionContext) -> tuple[tuple[str, ...], bool]:
+    """Returns the hosts, and whether their disks are to be wiped. Raises UsageError if one of those is etcd's."""
+    targets, wipe = await act.targets("hosts"), act.arg("disk") == "wipe"
+    for host in targets if wipe else ():
+        if _programs(act.context.spec).get(host) == "etcd":
+            raise wipe_refusal(host, act.step.place)
+    return targets, wipe
+
+
+async def kill(act: ActionContext) -> ActionResult:
+    targets, wipe = await _targets_and_wipe(act)
+    hits = await act.hosts_in(targets, ("running", "paused"), "ended")
+    act.context._holds.forget(host for host, _, was_up, _ in hits if was_up)
+    hold = act.context._holds.take(targets)
+    for host in targets:
+        await act.context.world.crash(host, lose_unsynced=act.arg("disk") == "synced")
+
+    async def undo() -> None:
+        act.context._holds.release(hold)
+        await restart_stopped(act.context, targets, wipe=wipe)
+
+    loss = {"keep": "", "synced": " (unsynced writes are lost)", "wipe": " (its disk is lost)"}[act.arg("disk")]
+    return ActionResult(
+        f"kill {act._listed(targets)}{loss}", targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo
+    )
+
+
+async def restart_stopped(context: RunContext, hosts: Sequence[str], *, wipe: bool = False) -> None:
+    """Boot those of the hosts that are down. Hosts that were removed meanwhile are left out, and those that another
+    fault holds stay down."""
+    statuses = await context.world.host_statuses()
+    for host in hosts:
+        if host in statuses and statuses[host].state == "down" and (wipe or host not in context._holds):
+            await context.world.restart(host, wipe=wipe)
+            if host in context._holds:  # only a boot can wipe its disk
+                await context.world.crash(host)
+
+
+async def pause(act: ActionContext) -> ActionResult:
+    targets = await act.targets("hosts")
+    hits = await act.hosts_in(targets, ("running",), "paused")
+    for host in targets:
+        await act.context.world.pause(host)
+
+    async def undo() -> None:
+        statuses = await act.context.world.host_statuses()
+        for host in targets:
+            if host in statuses:
+                await act.context.world.resume(host)
+
+    return ActionResult(
+        f"pause {act._listed(targets)}", targets, (), act.plain_args(), hits=hits, evidence="stops", undo=undo
+    )
+
+
+async def resume(act: ActionContext) -> ActionResult:
+    targets = await act.targets("hosts")
+    statuses = await act.context.world.host_statuses()
+    hits = [change(host, statuses[host].state == "paused", "resumed", "was not paused") for host in targets]
+    for host in targets:
+        await act.context.world.resume(host)
+    return ActionResult(f"resume {act._listed(targets)}", targets, (), act.plain_args(), hits=hits, evidence="done")
+
+
+async def restart(act: ActionContext) -> ActionResult:
+    targets, wipe = await _targets_and_wipe(act)
+    act.context._holds.forget(targets)
+    for host in targets:
+        await act.context.world.restart(host, wipe=wipe)
+    wiped = " with an empty disk" if wipe else ""
+    name, hits = f"restart {act._listed(targets)}{wiped}", [(host, "booted", 1, 0) for host in targets]
+    return ActionResult(name, targets, (), act.plain_args(), hits=hits, evidence="boots")
+
+
+async def crash_loop(act: ActionContext) -> ActionResult:
+    targets, up, world = await act.targets("hosts"), act.arg("up"), act.context.world
+
+    async def loop(host: str) -> None:
+        while True:
+            if host not in act.context._holds:
+                await world.crash(host)
+                await world.restart(host)
+            await asyncio.sleep(up)
+
+    hits = await act.hosts_in(targets, ("running", "paused"), "ended")
+    act.context._holds.forget(host for host, _, was_up, _ in hits if was_up)
+    for host in targets:
+        await world.crash(host)
+    tasks = [asyncio.get_running_loop().create_task(loop(host)) for host in targets]
+
+    async def undo() -> None:
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+        await restart_stopped(act.context, targets)
+
+    return ActionResult(
+        f"crash loop of {act._listed(targets)}", targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo
+    )
+
+
+async def kill_after(act: ActionContext) -> ActionResult:
+    """Kill each target once: the rule is removed when the target has ended, so that it can boot again."""
+    targets, kinds, n = await act.targets("hosts"), tuple(act.arg("kinds")), act.arg("n")
+    world, restart_delay = act.context.world, act.arg("restart")
+    if programs := _programs(act.context.spec):
+        act._out_of_reach.update(dict.fromkeys((await act._reach()).narrow(KillAfter(src=targets))[1]))
+        targets = tuple(host for host in targets if host not in programs)
+    rules = [(await act.install_rules([KillAfter(src=(host,), kinds=kinds, n=n)]))[0] for host in targets]
+
+    async def wait_and_restart(host: str, rule: str) -> None:
+        await world.wait_ended(host)
+        await world.heal(rule)
+        if restart_delay > 0:
+            await asyncio.sleep(restart_delay)
+            await restart_stopped(act.context, (host,))
+
+    tasks = [
+        asyncio.get_running_loop().create_task(wait_and_restart(host, rule))
+        for host, rule in zip(targets, rules, strict=True)
+    ]
+
+    async def undo() -> None:
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+        for rule in rules:
+            await world.heal(rule)
+        await restart_stopped(act.context, targets)
+
+    name = f"kill {act._listed(targets)} after message {n} of {join_names(kinds)}"
+    return ActionResult(name, targets, (), act.plain_args(), tuple(rules), undo=undo)

@@ -1,0 +1,90 @@
+"""Faults that only our store has: its alarm, a disk that is lost and replaced, and ambushes."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, cast
+
+from cluster._base.errors import StatusError
+from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, join_names
+from cluster._experiments.execution.nemesis.membership import _check_members, membership_admin
+from cluster._experiments.execution.nemesis.process import restart_stopped
+from cluster._world.faults import DiskFault
+
+if TYPE_CHECKING:
+    from cluster._experiments.execution.inspection.inspector import Inspector
+    from store.client.client import StoreClient
+
+RETRY_INTERVAL = 0.1
+TAKE_IN_WITHIN = 5.0
+"""A member with a new disk is taken in only after healing if other faults keep it out for this many seconds."""
+FLIPPED_SYNCS = 0.3
+"""The share of syncs in which a failing disk flips a bit."""
+
+
+def inspector_of(act: ActionContext) -> Inspector:
+    if act.context._inspector is None:
+        raise act.usage_error(f"{act.step.action} is for simulated runs only", "put it into a scenario's timeline")
+    return act.context._inspector
+
+
+async def ambush(act: ActionContext) -> ActionResult:
+    from cluster._experiments.execution.nemesis.ambush import action  # it imports the whole store
+
+    return await action.ambush(act)
+
+
+async def alarm(act: ActionContext) -> ActionResult:
+    await membership_admin(act)  # UsageError for other engines
+    store = cast("StoreClient", await act.context.store())
+
+    async def undo() -> None:
+        while True:
+            try:
+                await store.alarm("clear")
+                return
+            except StatusError as error:
+                if error.reason == "NoSpace":
+                    raise
+            await asyncio.sleep(RETRY_INTERVAL)
+
+    raised_before = await store.alarm()
+    act._if_it_fails(undo)  # a request without an answer may have raised it
+    await store.alarm("raise")
+    hits = [("the alarm", "was raised already", 0, 0) if raised_before else ("the alarm", "was raised", 1, 0)]
+    return ActionResult("alarm NOSPACE", (), (), act.plain_args(), hits=hits, evidence="done", undo=undo)
+
+
+async def lose_disk(act: ActionContext) -> ActionResult:
+    """Replaces a member's disk. It takes one at a time, and of three or more voters, so a majority keeps its data."""
+    inspector, targets, flips = inspector_of(act), await act.targets("hosts"), act.arg("way") == "flip"
+    _check_members(act, targets)
+    if len(targets) != 1:
+        raise act.usage_error(f"only one disk can be lost at a time, not those of {join_names(targets)}", "name one")
+    (name,), leader = targets, inspector.leader()
+    if inspector.lost or inspector.changes or leader is None or not leader.is_settled:
+        raise act.usage_error("the store has no leader now, or is changing its members", "a later time")
+    if len(leader.configuration.voters) < 3 or leader.configuration.founding:
+        raise act.usage_error("the store would lose its majority with this disk", "three or more members")
+    inspector.lost = name
+    rules = await act.install_rules([DiskFault(src=targets, way="flip", probability=FLIPPED_SYNCS)]) if flips else ()
+    wiped = not flips
+    if wiped:
+        await inspector.world.restart(name, wipe=True)
+
+    async def undo() -> None:
+        nonlocal wiped
+        if not wiped:
+            await act.undo_rules(rules)()
+            await inspector.world.restart(name)  # only a boot reads the damage
+            await asyncio.sleep(act.rng.uniform(0.02, 0.5))
+            await inspector.world.restart(name, wipe=True)
+            wiped = True
+        end = inspector.world.time() + TAKE_IN_WITHIN
+        while not inspector.take_in() and inspector.world.time() < end and not act.context.log.problem:
+            await asyncio.sleep(RETRY_INTERVAL)
+            await restart_stopped(act.context, targets)
+
+    hits = [] if flips else [(name, "booted with an empty disk", 1, 0)]
+    text = f"disk of {name} {'flips bits' if flips else 'is lost'}, and is replaced"
+    return ActionResult(text, targets, (), act.plain_args(), rules, hits, "rules" if flips else "done", undo)

@@ -1,0 +1,367 @@
+"""Writes a run to its folder and loads it again. The folder holds:
+
+    scenario.yaml        the scenario, as it was run
+    run.json             meta, faults, events of the timeline, final state, and the number of rows in each other file
+    history.msgpack      operations of the clients
+    journal.msgpack      messages and events of the hosts
+    events.msgpack       changes that the observers saw
+    verdict.json         results of the checks
+    log/pods/            NAMESPACE/POD/CONTAINER.log and CONTAINER.previous.log; a line begins with its time in the run
+    log/clients/         CLIENT.log, the standard error of each own client, in the same form
+    members/NAME/        events.msgpack and log/pods/ of each member of a federation
+    junit.xml, chaostoolkit.json, report.html
+
+`run.json` is written first, with `complete` false, so that a run that was interrupted or still goes on can be loaded. A
+msgpack file has one frame (cluster._world.journal.frame) for each row; an incomplete last frame is ignored.
+"""
+
+from __future__ import annotations
+
+import json
+import platform
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import asdict, fields, replace
+from functools import cache
+from itertools import chain
+from pathlib import Path
+from typing import IO, Any, Literal
+
+from cluster._base.cluster_names import check_member_name
+from cluster._base.errors import UsageError
+from cluster._base.state_folder import make_output_folder
+from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.execution.source import source
+from cluster._experiments.history.record import _OF_RUNS, NEVER, Operation, _read_turns, freeze
+from cluster._experiments.history.run import (
+    _EVENTS,
+    InjectedFault,
+    LinkCount,
+    Meta,
+    ObjectEvent,
+    Run,
+    StoreWatchEvent,
+    TimelineEvent,
+    _ContainerLog,
+    _Gap,
+    _MemberRecord,
+)
+from cluster._experiments.report.verdict import from_data, to_data
+from cluster._world.journal import _JOURNAL, Reader, frame
+
+FORMAT = 1
+CHUNK = 1 << 20
+SUMMARY, SCENARIO, VERDICT = "run.json", "scenario.yaml", "verdict.json"
+HISTORY, JOURNAL, EVENTS = "history.msgpack", "journal.msgpack", "events.msgpack"
+_POD_LOGS, _CLIENT_LOGS, _PREVIOUS = "log/pods", "log/clients", ".previous"
+_MEMBERS = "members"
+_this_source = cache(source)
+
+
+def create(directory: Path, meta: Meta, scenario: str, place: str = "") -> None:
+    """Create the folder before the run begins. `place`: the path of the scenario's file, since manifests are found
+    relative to it. UsageError if the folder holds a run already."""
+    if (directory / SUMMARY).exists():
+        remedy = "choose another folder with --out"
+        raise UsageError("there is a run in this folder already", place=str(directory), remedy=remedy)
+    try:
+        make_output_folder(directory)
+    except OSError as error:
+        remedy = "choose another folder with --out"
+        raise UsageError(f"cannot be created: {error.strerror}", place=str(directory), remedy=remedy) from None
+    (directory / SCENARIO).write_text(scenario)
+    _write_summary(directory, Run(replace(meta, complete=False), scenario), place)
+
+
+def scenario_path(directory: Path) -> str:
+    """The path of the scenario's file when it was run; "" if unknown."""
+    return str(_read_json(directory / SUMMARY).get("place") or "")
+
+
+def _recorded_by(directory: Path) -> Literal["this", "another", "earlier"]:
+    """Returns which version of Capstan has recorded the run. Early releases did not write their source's digest."""
+    recorded = _read_json(directory / SUMMARY).get("source")
+    return "earlier" if not recorded else "this" if recorded == _this_source() else "another"
+
+
+def write(run: Run, verdict: Verdict | None, directory: Path) -> None:
+    """Write the run, replacing what `create` wrote. `write_reports` adds the reports."""
+    make_output_folder(directory)
+    place = scenario_path(directory) if (directory / SUMMARY).exists() else ""
+    (directory / SCENARIO).write_text(run.scenario)
+    _write_summary(directory, replace(run, meta=replace(run.meta, complete=False)), place)
+    _write_rows(directory / HISTORY, (_operation_row(o) for o in run.operations))
+    _write_rows(directory / JOURNAL, run.records)
+    _write_observed(directory, run)
+    for name, member in run.members.items():
+        _write_observed(directory / _MEMBERS / name, member)
+    if verdict is not None:
+        _replace_text(directory / VERDICT, json.dumps(to_data(verdict), indent=1))
+    _write_summary(directory, run, place)
+
+
+def _write_observed(directory: Path, seen: Run | _MemberRecord) -> None:
+    directory.mkdir(parents=True, exist_ok=True)
+    objects = (("object", e.time, e.kind, e.type, e.object, e.observer) for e in seen.events)
+    watches = (("store", w.time, w.watcher, w.revision, w.key, w.type, w.value, w.mode) for w in seen.watches)
+    _write_rows(directory / EVENTS, chain(objects, watches))
+    _write_logs(directory, seen.logs)
+
+
+def load(directory: Path) -> tuple[Run, Verdict | None]:
+    """The run and its verdict (None: not judged yet). UsageError names the file that cannot be read."""
+    place = directory / SUMMARY
+    data = _read_json(place)
+    if data.get("format") != FORMAT:
+        text = f"this run has format {data.get('format')!r}, and this version reads format {FORMAT}"
+        raise UsageError(text, place=str(place), remedy="repeat the run with this version")
+    try:
+        meta = _meta(data["meta"])
+        strikes = tuple(_strike(row) for row in data["strikes"])
+        moments = tuple(TimelineEvent(**row) for row in data["moments"])
+        gaps = tuple(_Gap(**row) for row in data.get("gaps", ()))
+        members = {name: _member(directory, name, row) for name, row in data.get(_MEMBERS, {}).items()}
+    except (AttributeError, KeyError, TypeError) as error:
+        remedy = "repeat the run: the file is damaged"
+        raise UsageError(f"a field is missing or wrong: {error}", place=str(place), remedy=remedy) from None
+    events, watches = _events(directory / EVENTS)
+    run = Run(
+        meta,
+        (directory / SCENARIO).read_text() if (directory / SCENARIO).exists() else "",
+        tuple(_operation(row, directory / HISTORY) for row in _read_rows(directory / HISTORY)),
+        strikes,
+        moments,
+        _JOURNAL.collect(_read_rows(directory / JOURNAL)),
+        events,
+        watches,
+        data.get("finals") or {},
+        gaps,
+        _read_logs(directory),
+        members,
+    )
+    return run, _verdict(directory / VERDICT)
+
+
+def _member(directory: Path, name: str, row: dict[str, Any]) -> _MemberRecord:
+    check_member_name(name, str(directory / SUMMARY))
+    folder, gaps = directory / _MEMBERS / name, tuple(_Gap(**gap) for gap in row["gaps"])
+    return _MemberRecord(*_events(folder / EVENTS), row["finals"], gaps, _read_logs(folder))
+
+
+def missing_parts(directory: Path, run: Run) -> list[str]:
+    """One sentence for each file that holds fewer rows than `run.json` says were written."""
+    data = _read_json(directory / SUMMARY)
+    loaded = {
+        "operations": (len(run.operations), HISTORY),
+        "records": (len(run.records), JOURNAL),
+        "events": (len(run.events), EVENTS),
+        "watches": (len(run.watches), EVENTS),
+    }
+    missing = _short_files(loaded, data.get("counts") or {})
+    for name, member in run.members.items():
+        file = f"{_MEMBERS}/{name}/{EVENTS}"
+        loaded = {"events": (len(member.events), file), "watches": (len(member.watches), file)}
+        missing += _short_files(loaded, data.get(_MEMBERS, {}).get(name, {}).get("counts") or {})
+    return missing
+
+
+def _short_files(loaded: dict[str, tuple[int, str]], written: dict[str, int]) -> list[str]:
+    return [
+        f"{file} holds {count} of {written[name]} {name}"
+        for name, (count, file) in loaded.items()
+        if count < written.get(name, 0)
+    ]
+
+
+def _write_summary(directory: Path, run: Run, place: str) -> None:
+    counts = {"operations": len(run.operations), "records": len(run.records), "events": len(run.events)}
+    data = {
+        "format": FORMAT,
+        "place": place,
+        "source": _this_source(),
+        "meta": asdict(run.meta),
+        "strikes": [asdict(strike) for strike in run.strikes],
+        "moments": [asdict(moment) for moment in run.moments],
+        "finals": dict(run.finals),
+        "gaps": [asdict(gap) for gap in run.gaps],
+        "counts": {**counts, "watches": len(run.watches)},
+    }
+    if run.members:
+        data[_MEMBERS] = {name: _member_summary(member) for name, member in run.members.items()}
+    _replace_text(directory / SUMMARY, json.dumps(data, indent=1, default=_plain))
+
+
+def _member_summary(member: _MemberRecord) -> dict[str, Any]:
+    counts = {"events": len(member.events), "watches": len(member.watches)}
+    return {"finals": dict(member.finals), "gaps": [asdict(gap) for gap in member.gaps], "counts": counts}
+
+
+def _replace_text(path: Path, text: str) -> None:
+    """Write the file atomically."""
+    _write_text(path, text + "\n")
+
+
+@contextmanager
+def _replacing(path: Path) -> Iterator[IO[bytes]]:
+    """Yields a file that takes the place of `path` when it is complete. Raises UsageError if it cannot be written."""
+    temporary = path.with_name(path.name + ".aside")
+    try:
+        with open(temporary, "wb") as file:
+            yield file
+        temporary.replace(path)
+    except OSError as error:
+        remedy = "free some space there, or choose another folder with --out"
+        raise UsageError(f"cannot be written: {error.strerror}", place=str(path), remedy=remedy) from None
+    finally:
+        with suppress(OSError):
+            temporary.unlink()
+
+
+def _plain(value: Any) -> Any:
+    if isinstance(value, bytes):
+        return value.decode("utf-8", "backslashreplace")
+    raise TypeError(f"{type(value).__name__} is not plain data")
+
+
+def _read_json(path: Path) -> dict[str, Any]:
+    try:
+        data = json.loads(path.read_text())
+    except (FileNotFoundError, NotADirectoryError):
+        raise UsageError("there is no run here", place=str(path), remedy="name a folder that `run` made") from None
+    except (OSError, ValueError) as error:
+        raise UsageError(f"cannot be read: {error}", place=str(path), remedy="repeat the run") from None
+    if not isinstance(data, dict):
+        raise UsageError("not a JSON object", place=str(path), remedy="repeat the run")
+    return data
+
+
+def _meta(data: dict[str, Any]) -> Meta:
+    known = {field.name for field in fields(Meta)}
+    values = {name: value for name, value in data.items() if name in known}
+    values["phases"] = {name: tuple(span) for name, span in values.get("phases", {}).items()}
+    values |= {name: tuple(values.get(name, ())) for name in ("stand_ins", "own_images")}
+    return Meta(**values)
+
+
+def _strike(data: dict[str, Any]) -> InjectedFault:
+    rest = {name: tuple(data[name]) for name in ("targets", "rules")}
+    groups = tuple(tuple(group) for group in data["groups"])
+    return InjectedFault(
+        **{**data, **rest, "groups": groups, "links": tuple(LinkCount(**row) for row in data["links"])}
+    )
+
+
+# ── rows ─────────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _write_rows(path: Path, rows: Iterable[Any]) -> None:
+    with _replacing(path) as file:
+        for row in rows:
+            file.write(frame(tuple(row)))
+
+
+def _read_rows(path: Path) -> Iterator[tuple[Any, ...]]:
+    if not path.exists():
+        return
+    reader = Reader()
+    with open(path, "rb") as file:
+        while data := file.read(CHUNK):
+            yield from reader.feed(data)
+
+
+_OPERATION_FIELDS = tuple(field.name for field in fields(Operation))
+
+
+def _operation_row(operation: Operation) -> tuple[Any, ...]:
+    """The operation's fields in their order. An unknown end is nil."""
+    row = [getattr(operation, name) for name in _OPERATION_FIELDS]
+    row[_OPERATION_FIELDS.index("end")] = None if operation.end == NEVER else operation.end
+    row[_OPERATION_FIELDS.index("turns")] = operation.turns and tuple(operation.turns)
+    return tuple(row)
+
+
+def _operation(row: tuple[Any, ...], path: Path) -> Operation:
+    """Rows of earlier releases lack the last fields."""
+    if len(row) not in (len(_OPERATION_FIELDS) - lacking for lacking in (0, 1, len(_OF_RUNS))):
+        text = f"an operation has {len(row)} fields, and this version reads {len(_OPERATION_FIELDS)}"
+        raise UsageError(text, place=str(path), remedy="repeat the run with this version")
+    values = dict(zip(_OPERATION_FIELDS, row, strict=False))
+    values["turns"] = _read_turns(values.get("turns"), str(path))
+    values["end"] = NEVER if values["end"] is None else values["end"]
+    return Operation(**{**values, "value": freeze(values["value"]), "result": freeze(values["result"])})
+
+
+def _events(path: Path) -> tuple[Sequence[ObjectEvent], tuple[StoreWatchEvent, ...]]:
+    watches = []
+
+    def objects() -> Iterator[ObjectEvent]:
+        for row in _read_rows(path):
+            if row[0] == "object":
+                yield ObjectEvent(*row[1:])
+            else:
+                watches.append(StoreWatchEvent(*row[1:]))
+
+    return _EVENTS.collect(objects()), tuple(watches)
+
+
+def _verdict(path: Path) -> Verdict | None:
+    return from_data(_read_json(path), str(path)) if path.exists() else None
+
+
+# ── logs of containers ───────────────────────────────────────────────────────────────────────────────────────
+
+
+def _write_logs(directory: Path, logs: Iterable[_ContainerLog]) -> None:
+    for log in logs:
+        folder = directory / _POD_LOGS / log.pod if log.pod else directory / _CLIENT_LOGS
+        path = folder / f"{log.container}{_PREVIOUS * log.previous}.log"
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes("".join(f"{time:.3f} {text}\n" for time, text in log.lines).encode())
+
+
+def _read_logs(directory: Path) -> tuple[_ContainerLog, ...]:
+    logs, pods = [], directory / _POD_LOGS
+    for path in (*pods.glob("*/*/*.log"), *(directory / _CLIENT_LOGS).glob("*.log")):
+        lines = re.findall(r"^(-?\d+\.\d+) (.*)", path.read_bytes().decode(errors="replace"), re.MULTILINE)
+        pod = path.parent.relative_to(pods).as_posix() if path.is_relative_to(pods) else ""
+        container = path.stem.removesuffix(_PREVIOUS)
+        timed = tuple((float(time), text) for time, text in lines)
+        logs.append(_ContainerLog(pod, container, container != path.stem, timed))
+    return tuple(sorted(logs, key=lambda log: (log.pod, log.container, log.previous)))
+
+
+# ── reports ──────────────────────────────────────────────────────────────────────────────────────────────────
+
+JUNIT, TOOLKIT, REPORT = "junit.xml", "chaostoolkit.json", "report.html"
+
+
+def write_reports(run: Run, verdict: Verdict, directory: Path) -> None:
+    """Write junit.xml, the Chaos Toolkit journal and report.html."""
+    from cluster._experiments.report.chaostoolkit_journal import write_journal
+    from cluster._experiments.report.junit import junit
+    from cluster._experiments.report.page import _report_in_pieces
+
+    journal = write_journal(run, verdict, _experiment(run), platform.platform(), platform.node())
+    _write_text(directory / TOOLKIT, json.dumps(journal, indent=1, ensure_ascii=False, default=str))
+    _write_text(directory / JUNIT, junit(run, verdict))
+    pieces = _report_in_pieces(run, verdict)
+    with _replacing(directory / REPORT) as file:
+        file.writelines(piece.encode() for piece in pieces)
+
+
+def _write_text(path: Path, text: str) -> None:
+    with _replacing(path) as file:
+        file.write(text.encode())
+
+
+def _experiment(run: Run) -> dict[str, Any] | None:
+    """The scenario as a Chaos Toolkit experiment, without the parts that cannot be expressed there. None if the text
+    cannot be read by itself, for example because its manifests are in other files."""
+    from cluster._experiments.scenario import files
+    from cluster._experiments.scenario.chaostoolkit import writer
+
+    try:
+        return writer.experiment(files.parse(run.scenario, run.meta.scenario), omitted=[])
+    except UsageError:
+        return None

@@ -1,0 +1,106 @@
+"""The log of a run while it goes on: faults, events of the timeline, operations, and what observers saw. All times are
+seconds since the run began."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from typing import Any
+
+from cluster._base.spool import Spool
+from cluster._experiments.history.record import Recorder
+from cluster._experiments.history.run import _EVENTS, InjectedFault, ObjectEvent, StoreWatchEvent, TimelineEvent, _Gap
+
+ProgressCallback = Callable[[float, str], None]
+"""Called with the time and a line of text for each event of the run."""
+
+
+def ignore_progress(time: float, line: str) -> None:
+    """The default: progress is not shown."""
+
+
+class RunLog:
+    """`now` returns the seconds since the run began. `faults` and `timeline_events` become `strikes` and `moments` of
+    the `Run`."""
+
+    def __init__(self, now: Callable[[], float], on_progress: ProgressCallback = ignore_progress) -> None:
+        self.now = now
+        self.recorder = Recorder()
+        self.faults: list[InjectedFault] = []
+        self.timeline_events: list[TimelineEvent] = []
+        self.events = Spool(_EVENTS)
+        self.gaps: list[_Gap] = []
+        self.watches: list[StoreWatchEvent] = []
+        self.phases: dict[str, tuple[float, float]] = {}
+        self.finals: dict[str, Any] = {}
+        self.problem = ""
+        self._answered: list[tuple[str, bool]] = []
+        """The workload of each counted operation and whether it was answered, in the order of their ends."""
+        self._shared: dict[tuple[str, bool], tuple[str, bool]] = {}
+        """The distinct items of `_answered`, so that each operation takes only a reference."""
+        self.operation_counts: dict[str, dict[str, int]] = {}
+        """By workload and outcome: the number of operations since the timeline began."""
+        self.counting = False
+        """Whether the timeline has begun."""
+        self.on_operation: list[Callable[[], None]] = []
+        """Called when an operation ends."""
+        self._on_progress = on_progress
+        self._phase = ""
+
+    def report_progress(self, line: str) -> None:
+        self._on_progress(self.now(), line)
+
+    # ── phases, timeline, operations ─────────────────────────────────────────────────────────────────────────
+
+    def start_phase(self, phase: str) -> None:
+        """End the current phase and begin this one; "": only end it."""
+        now = self.now()
+        if self._phase:
+            self.phases[self._phase] = (self.phases[self._phase][0], now)
+        self._phase = phase
+        if phase:
+            self.phases[phase] = (now, now)
+            self.counting = self.counting or phase == "timeline"
+            self.report_progress(f"phase {phase}")
+
+    def add_timeline_event(
+        self, text: str, place: str = "", outcome: str = "", revision: int = 0, about: str = "", in_vain: float = 0.0
+    ) -> None:
+        self.timeline_events.append(TimelineEvent(self.now(), text, place, outcome, revision, about, in_vain))
+        seen = f" at revision {revision}" if revision else ""
+        self.report_progress(f"{text}{f': {outcome}' if outcome else ''}{seen}")
+
+    def count_operation(self, workload: str, outcome: str) -> None:
+        if self.counting:
+            counts = self.operation_counts.setdefault(workload, {})
+            counts[outcome] = counts.get(outcome, 0) + 1
+            answered = (workload, outcome == "ok")
+            self._answered.append(self._shared.setdefault(answered, answered))
+        for callback in list(self.on_operation):
+            callback()
+
+    # ── faults ───────────────────────────────────────────────────────────────────────────────────────────────
+
+    def add_fault(self, fault: InjectedFault) -> int:
+        """Log a fault. Returns its number, for `update_fault` and `end_fault`."""
+        number = len(self.faults)
+        self.faults.append(replace(fault, id=f"s{number + 1}"))
+        self.report_progress(f"strike s{number + 1}: {fault.name}" + (": not carried out" if fault.error else ""))
+        return number
+
+    def update_fault(self, number: int, **changes: Any) -> None:
+        self.faults[number] = replace(self.faults[number], **changes)
+
+    def end_fault(self, number: int) -> None:
+        """The fault has just been undone."""
+        if self.faults[number].until is None:
+            self.update_fault(number, until=self.now())
+            self.report_progress(f"undone s{number + 1}: {self.faults[number].name}")
+
+    # ── observers ────────────────────────────────────────────────────────────────────────────────────────────
+
+    def add_object_event(self, kind: str, type: str, obj: Mapping[str, Any], observer: str = "observer") -> None:
+        self.events.append(ObjectEvent(self.now(), kind, type, obj, observer))
+
+    def add_watch_event(self, event: StoreWatchEvent) -> None:
+        self.watches.append(event)

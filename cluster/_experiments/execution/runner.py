@@ -1,0 +1,357 @@
+"""Runs a scenario in any world: boot, steady state, workloads and timeline, healing, settling. However the run ends,
+its faults are undone.
+
+    run = await run_scenario(world, scenario, seed)     # in a world that is running
+    run = simulate(scenario, seed)                      # in a new simulated world; the same seed gives the same run
+"""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import asdict, replace
+from typing import Any
+
+from cluster._base.errors import StatusError, UsageError
+from cluster._base.spool import Spool
+from cluster._experiments.execution import cluster_setup, final_state
+from cluster._experiments.execution import container_logs as _container_logs
+from cluster._experiments.execution.context import SIM, RunContext, RunEnvironment, cluster_spec
+from cluster._experiments.execution.evidence import _data_path_outages, confirm_faults, unexpected_ends
+from cluster._experiments.execution.observer import Observer
+from cluster._experiments.execution.run_log import ProgressCallback, RunLog, ignore_progress
+from cluster._experiments.execution.timeline import Timeline
+from cluster._experiments.execution.workloads.runner import WorkloadRunner
+from cluster._experiments.history.record import Operation
+from cluster._experiments.history.run import _EVENTS, Meta, Run, _ContainerLog, _Marks, _MemberRecord
+from cluster._experiments.scenario import inspection as _inspection
+from cluster._experiments.scenario.model import Condition, Scenario, Step
+from cluster._kubernetes.topology import _programs
+from cluster._world.host import Address
+from cluster._world.interface import World
+from cluster._world.journal import _JOURNAL, Record
+from cluster._world.sim import SimWorld
+
+MARGIN = 120.0
+"""Seconds after the estimated end of a run at which fault rules that are still in force expire."""
+
+
+class Runner:
+    """`run` carries out the scenario. `result` gives what was recorded so far, also after an interruption."""
+
+    def __init__(
+        self,
+        world: World,
+        scenario: Scenario,
+        seed: int,
+        environment: RunEnvironment = SIM,
+        on_progress: ProgressCallback = ignore_progress,
+    ) -> None:
+        """UsageError if this world or cluster cannot run the scenario. Nothing has been started then."""
+        if scenario._nemesis is not None:
+            remedy = "use `capstan.run`, which draws them, or print one plan with `scenario show FILE --seed N`"
+            raise UsageError("the faults of its `nemesis` have not been drawn", place=scenario.place, remedy=remedy)
+        spec = environment.spec or cluster_spec(scenario, environment)
+        self.world = world
+        self.scenario = scenario
+        self._began = world.time()
+        self.log = RunLog(lambda: world.time() - self._began, on_progress)
+        self.context = RunContext(world, scenario, spec, environment, seed, self.log)
+        self.context.deadline = self._began + _estimated_duration(scenario) + MARGIN
+        self._observer = Observer(self.context)
+        self.workloads = WorkloadRunner(self.context, self._observer)
+        self._timeline = Timeline(self.context, self._observer)
+        self._timeline._before_first_fault = self.workloads._await_first_answers
+        self._timeline._abort = self.workloads._abort
+        self._machines: dict[Address, str] = {}
+        self._complete = False
+        self._container_logs: dict[str, list[_ContainerLog]] = {}
+        cluster_setup.check_supported(scenario, environment.name, environment.spec)
+
+    async def run(self) -> None:
+        """Run the scenario to its end. An unexpected error is raised again after healing; a StatusError or TimeoutError
+        is recorded as the run's problem."""
+        try:
+            await self._boot()
+            await self._wait_steady()
+            await self.workloads.start()
+            self.log.start_phase("timeline")
+            await self.workloads._unless_aborted(self._timeline.run())
+        except (StatusError, TimeoutError) as error:
+            self.log.problem = self.log.problem or str(error)
+        except BaseException as error:
+            self.log.problem = self.log.problem or _describe(error)
+            await self._end()
+            raise
+        await self._heal()
+        if not self.log.problem:
+            await self._settle()
+            self._complete = not self.log.problem
+        await self._end()
+
+    async def _boot(self) -> None:
+        self.log.start_phase("boot")
+        if any(_inspection.users(self.scenario)):
+            self._start_inspector()
+        if self.context.environment.spec is None:
+            await cluster_setup.boot(self.context)
+        else:
+            self.context.initial_states = {name: s.state for name, s in (await self.world.host_statuses()).items()}
+        await self._record_machines()
+        await self._observer.start(whole_history=True)
+        await cluster_setup.wait_ready(self.context, self._observer)
+        if self.context.environment.spec is not None:
+            await cluster_setup.delete_workload_data(self.context)
+        elif self.context.spec.replace and self.context.has_apiservers:
+            await cluster_setup._wait_controllers(await self.context.client(), self.context.spec)
+        await cluster_setup.start_addons(self.context, self._observer)
+        await cluster_setup.apply_objects(self.context)
+
+    def _start_inspector(self) -> None:
+        from cluster._experiments.execution.inspection.inspector import CURRENT, Inspector  # it imports the whole store
+
+        assert isinstance(self.world, SimWorld)
+        self.context._inspector = Inspector(self.world, self.scenario, self.log, self.workloads._abort)
+        CURRENT.set(self.context._inspector)
+
+    async def _wait_steady(self) -> None:
+        """TimeoutError for the first condition that does not hold in time."""
+        self.log.start_phase("steady")
+        loop = asyncio.get_running_loop()
+        within = self.scenario.steady.within
+        end = loop.time() + within
+        for condition in self.scenario.steady.conditions:
+            if await self._steady("steady state", condition, end - loop.time()) != "ok":
+                seen = self.log.timeline_events[-1].text.removeprefix("steady state: ")
+                raise TimeoutError(f"the steady state was not reached within {within:g} s: {seen}")
+
+    async def _steady(self, label: str, condition: Condition, within: float) -> str:
+        text, place = f"{label}: {condition.text}", condition.place or self.scenario.place
+        return await self._timeline.conditions._expect(condition, max(0.0, within), text, place)
+
+    async def _heal(self) -> None:
+        """Undo all faults, whatever happened before. Then check the steady state again, if the run had no problem."""
+        self.log.start_phase("healing")
+        await self._timeline.undo_all()
+        await cluster_setup.restore_cluster(self.context)
+        if self.context._inspector is not None:
+            from cluster._experiments.execution.inspection.recovery import recover
+
+            await recover(self.context, self.context._inspector)
+        if self.log.problem:
+            return
+        try:
+            await cluster_setup.wait_ready(self.context, self._observer)
+        except (StatusError, TimeoutError) as error:
+            self.log.add_timeline_event(f"after healing: {error}")
+        try:
+            await self._check_steady_again()
+        except (StatusError, TimeoutError) as error:
+            self.log.add_timeline_event(f"after healing: {error}", outcome="unknown")
+
+    async def _check_steady_again(self) -> None:
+        loop = asyncio.get_running_loop()
+        end = loop.time() + self.scenario.steady.after
+        for condition in self.scenario.steady.conditions:
+            await self._steady("steady state again", condition, end - loop.time())
+
+    async def _settle(self) -> None:
+        self.log.start_phase("settle")
+        await asyncio.sleep(self.scenario.settle)
+        if self.context._inspector is not None:
+            from cluster._experiments.execution.inspection.recovery import finish
+
+            await finish(self.context, self.context._inspector)
+        await self.workloads.stop()
+        await self.workloads._read_finally()
+        for cluster in self.context._clusters():
+            cluster.log.finals.update(await final_state.collect(cluster))
+
+    async def _end(self) -> None:
+        """Stop the workloads, undo what is still in force, keep the containers' logs, and delete the run's data from a
+        cluster that stays up."""
+        await self.workloads.stop()
+        if self.log.phases and "healing" not in self.log.phases:
+            self.log.start_phase("healing")
+            await self._timeline.undo_all()
+            await cluster_setup.restore_cluster(self.context)
+        self.log.start_phase("")
+        await self._keep_container_logs()
+        if self.context.environment.spec is not None:
+            try:
+                await cluster_setup.delete_workload_data(self.context)
+            except StatusError as error:
+                self.log.report_progress(f"the keys and objects of this run could not be deleted: {error}")
+        await self._observer.stop()
+        await self._record_machines()
+
+    async def _keep_container_logs(self) -> None:
+        """Keeps those of simulated containers only after a failure, or else a campaign would pay on every seed."""
+        log = self.log
+        failed = log.problem or any(moment.outcome in ("violated", "unknown") for moment in log.timeline_events)
+        refused = self.workloads.asks_pods and any(set(counts) - {"ok"} for counts in log.operation_counts.values())
+        if not (failed or refused or self.context.spec.runtime != "simulated"):
+            return
+        for cluster in self.context._clusters():
+            observer = self._observer._in(cluster._cluster)
+            if "Pod" in observer.cache.kinds():
+                self._container_logs[cluster._cluster] = await _container_logs.collect(cluster, observer.objects("Pod"))
+
+    async def _record_machines(self) -> None:
+        for name, status in (await self.world.host_statuses()).items():
+            self._machines[name] = status.machine
+
+    # ── the result ───────────────────────────────────────────────────────────────────────────────────────────
+
+    async def result(self, digest: str = "") -> Run:
+        """What was recorded so far. Call it after `run`: the journal is read now."""
+        return self.build_run(await self.world.journal(), await self.world.fault_counts(), digest)
+
+    def build_run(self, journal: Any, evidence: Mapping[str, Any], digest: str = "") -> Run:
+        return replace(self._without_operations(journal, evidence, digest), operations=self.log.recorder.history())
+
+    def _without_operations(self, journal: Any, evidence: Mapping[str, Any], digest: str) -> Run:
+        began = self._began
+        if began:
+            records = _JOURNAL.derive(journal, (_relative(r, began) for r in journal if r[0] >= began))
+        else:
+            records = journal.snapshot() if isinstance(journal, Spool) else tuple(journal)
+        ends = _JOURNAL.select(records, ("exit", "exited", "standstill"))
+        log = self.log
+        faults = confirm_faults(log.faults, self._timeline.results, evidence, records)
+        return Run(
+            meta=self._meta(digest),
+            scenario=self.scenario.text,
+            strikes=tuple(faults),
+            moments=(*log.timeline_events, *unexpected_ends(faults, ends), *_data_path_outages(ends)),
+            records=records,
+            events=log.events.snapshot(),
+            watches=tuple(log.watches),
+            finals=dict(log.finals),
+            gaps=tuple(log.gaps),
+            logs=(*self.workloads._logs(), *self._container_logs.get(self.context._cluster, ())),
+            members={name: self._member_record(name) for name in self.context._member_names},
+            marks=self._marks(),
+        )
+
+    def _marks(self) -> _Marks:
+        if not isinstance(self.world, SimWorld):
+            return _Marks()
+        marks = self.world.marks
+        times = {name: [time - self._began for time in each] for name, each in marks.times.items()}
+        return _Marks(dict(marks.counts), times, tuple(marks.successions))
+
+    def _member_record(self, name: str) -> _MemberRecord:
+        log, logs = self.context._in(name).log, self._container_logs.get(name, ())
+        return _MemberRecord(log.events.snapshot(), tuple(log.watches), dict(log.finals), tuple(log.gaps), tuple(logs))
+
+    def _spill(self) -> None:
+        self.log.recorder._spill()
+        for cluster in self.context._clusters():
+            cluster.log.events.in_memory = _EVENTS.block
+            cluster.log.events.spill()
+
+    def _federation(self) -> dict[str, Any]:
+        spec = self.context.spec
+        if spec.federation is None:
+            return {}
+        members = {name: asdict(each) | {"zones": list(each.zones)} for name, each in spec.federation.members.items()}
+        settings, clients = asdict(spec.federation.settings(spec.profile)), dict(self.workloads._members)
+        return {"members": members, "failover": spec.federation.failover, "settings": settings, "clients": clients}
+
+    def _meta(self, digest: str) -> Meta:
+        context, scenario = self.context, self.scenario
+        return Meta(
+            scenario=scenario.name,
+            title=scenario.title,
+            world=context.environment.name,
+            seed=context.seed,
+            engine=context.spec.engine,
+            seconds=self.log.now(),
+            began=context.environment.started_at,
+            replay=context.environment.replay,
+            digest=digest,
+            profile=context.spec.profile,
+            machines={**self._machines, **self.workloads.machines},
+            timing=asdict(context.spec.timing),
+            phases=dict(self.log.phases),
+            complete=self._complete,
+            problem=self.log.problem,
+            schedule=context.environment.schedule,
+            runtime="" if context.spec.runtime == "simulated" else context.spec.runtime,
+            asks_pods=self.workloads.asks_pods,
+            stand_ins=scenario.stand_ins,
+            own_images=scenario._own_images if context.environment.name == "sim" else (),
+            own_clients={each.name or each.type: each.type for each in scenario.workloads if each.client},
+            programs=_programs(context.spec),
+            scheduler_config=context.spec.scheduler_config,
+            federation=self._federation(),
+        )
+
+
+async def run_scenario(
+    world: World,
+    scenario: Scenario,
+    seed: int,
+    environment: RunEnvironment = SIM,
+    on_progress: ProgressCallback = ignore_progress,
+) -> Run:
+    """Run a scenario and return what was recorded, complete or not (`meta.complete`, `meta.problem`). UsageError if
+    this world or cluster cannot run it."""
+    runner = Runner(world, scenario, seed, environment, on_progress)
+    await runner.run()
+    return await runner.result()
+
+
+def simulate(
+    scenario: Scenario, seed: int, *, environment: RunEnvironment = SIM, on_progress: ProgressCallback = ignore_progress
+) -> Run:
+    """Run a scenario in a new simulated world. An error that a component raises in a callback ends the run, which is
+    then incomplete."""
+    run, load_operations = _simulate(scenario, seed, environment, on_progress)
+    if isinstance(run.records, Spool):
+        gc.collect()  # operations, checks and reports can then use the memory of the world, which consists of cycles
+    return replace(run, operations=load_operations())
+
+
+def _simulate(
+    scenario: Scenario, seed: int, environment: RunEnvironment, on_progress: ProgressCallback
+) -> tuple[Run, Callable[[], tuple[Operation, ...]]]:
+    with SimWorld(seed, tolerate_exits=True, schedule=environment.schedule) as world:
+        runner = Runner(world, scenario, seed, environment, on_progress)
+        world._spill_more = runner._spill
+        try:
+            world.run(runner.run())
+        except UsageError:
+            raise
+        except (Exception, KeyboardInterrupt) as error:  # a component may raise anything in a callback
+            runner.log.problem = _describe(error)
+        run = runner._without_operations(world.network.records, world.network.rules.counts(), world.digest())
+        return run, runner.log.recorder._history_for_later()
+
+
+def _relative(record: Record, began: float) -> Record:
+    return (record[0] - began, *record[1:])
+
+
+def _describe(error: BaseException) -> str:
+    name = type(error).__name__
+    if name in ("KeyboardInterrupt", "CancelledError"):
+        return "it was interrupted"
+    return f"{name}: {error}" if str(error) else name
+
+
+def _estimated_duration(scenario: Scenario) -> float:
+    """A rough upper limit, in seconds: the sum of what each part may wait."""
+
+    def total(steps: Sequence[Step]) -> float:
+        seconds = 0.0
+        for step in steps:
+            wait = step.within if step.when is not None or step.action == "await" else 0.0
+            seconds += wait + step.after + (step.at or 0.0) + step.lasting + float(step.args.get("for") or 0.0)
+            seconds += total(step.steps) + step.every * step.repeat + (step.within if step.until else 0.0)
+        return seconds
+
+    steady = scenario.steady
+    return 60.0 + steady.within + steady.after + scenario.settle + scenario.seconds + total(scenario.timeline)

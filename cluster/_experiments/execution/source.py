@@ -1,0 +1,18 @@
+"""Tells versions of Capstan apart. A seed gives the same run only with the same source."""
+
+from __future__ import annotations
+
+import hashlib
+from pathlib import Path
+
+
+def source() -> str:
+    """Returns a digest of every source file that can change a run, which a checkout and its wheel have in common."""
+    root = Path(__file__).parents[3]
+    digest = hashlib.blake2b(digest_size=8)
+    for package in ("cluster", "nodes", "store"):
+        for path in sorted((root / package).rglob("*.py")):
+            if not path.is_relative_to(root / "cluster/labs/course"):  # only a wheel has the labs there
+                digest.update(str(path.relative_to(root)).encode())
+                digest.update(path.read_bytes().replace(b"\r\n", b"\n"))  # Git for Windows changes line ends
+    return digest.hexdigest()

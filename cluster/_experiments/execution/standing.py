@@ -1,0 +1,28 @@
+"""The context of a cluster that stands by itself, without a scenario."""
+
+from __future__ import annotations
+
+import math
+
+from cluster._base.config import ClusterSpec
+from cluster._experiments.execution.context import SIM, RunContext, RunEnvironment
+from cluster._experiments.execution.run_log import RunLog
+from cluster._experiments.scenario.model import Scenario
+from cluster._world.interface import Spec, World
+
+
+class StandingContext(RunContext):
+    """Gives actions and conditions their world, spec and clients. Its faults have no end unless an entry gives one."""
+
+    def __init__(self, world: World, spec: ClusterSpec, seed: int, environment: RunEnvironment = SIM) -> None:
+        began = world.time()
+        log = RunLog(lambda: world.time() - began)
+        super().__init__(world, Scenario("", "", ""), spec, environment, seed, log, deadline=math.inf)
+
+    def _may_get_requests(self) -> bool:
+        """Any scenario may be run on it later."""
+        return True
+
+    def store_options(self, base: Spec) -> Spec:
+        """Leaves a member's options as they are: only the report of a run needs its trace."""
+        return base

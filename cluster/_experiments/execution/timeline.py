@@ -1,0 +1,318 @@
+"""Carries out the timeline of a scenario: begins each entry in time, repeats it, and undoes its fault when it ends.
+
+What an action does is in `cluster._experiments.execution.nemesis`. `undo_all` undoes every fault that is still in
+force.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from dataclasses import dataclass
+from typing import Any, Literal
+
+from cluster._base.errors import StatusError, UsageError
+from cluster._experiments.execution import injector as _injector
+from cluster._experiments.execution.conditions import ConditionEvaluator
+from cluster._experiments.execution.context import RunContext
+from cluster._experiments.execution.evidence import describe_changes, proof_of
+from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
+from cluster._experiments.execution.observer import Observer
+from cluster._experiments.execution.targets import TargetResolver, _Drawn
+from cluster._experiments.history.run import InjectedFault, LinkCount
+from cluster._experiments.scenario.actions import ACTIONS
+from cluster._experiments.scenario.model import Condition, Step
+from cluster._experiments.scenario.semantics import walk_steps
+
+NON_FAULT_GROUPS = ("objects", "control")
+"""Groups of actions that are not faults: the run records them as events of the timeline. `delete` is a fault."""
+BACKGROUND_ACTIONS = ("grow", "shrink", "replaceMember", "join", "leave", "drain", "alarm", "ambush")
+"""Slow actions: the next entry begins while they are still going on."""
+
+
+@dataclass(slots=True)
+class ActiveFault:
+    """A fault that is in force. `number`: in the run's log. `entry`: the name of its entry in the timeline, or ""."""
+
+    number: int
+    entry: str
+    result: ActionResult
+    expires: float = math.inf
+
+
+class Timeline:
+    def __init__(self, context: RunContext, observer: Observer) -> None:
+        self.context = context
+        self.observer = observer
+        self.resolver = TargetResolver(observer)
+        self.conditions = ConditionEvaluator(observer, self.resolver)
+        self.results: dict[int, ActionResult] = {}
+        """By the number of the fault in the run's log."""
+        self._log = context.log
+        self._active_faults: list[ActiveFault] = []
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._repeating: set[asyncio.Task[None]] = set()
+        self._began = 0.0
+        self._before_first_fault: Callable[[], Awaitable[None]] | None = None
+        self._abort: Callable[[], None] | None = None
+        """Ends the timeline of a run that could not start. It is None from the first fault on."""
+        self._drawn: dict[str, _Drawn] = {}
+        """The targets that each entry drew when it last acted, by the entry's path."""
+        outer = (step for step in walk_steps(context.scenario.timeline) if step._may_miss)
+        self._may_miss = {id(step) for step in walk_steps(outer)}
+        self._changes = [
+            c for c in _conditions(context.scenario.timeline) if c.predicate in ("changed", "changed hands")
+        ]
+
+    async def run(self) -> None:
+        """Carry out all entries. Returns when the last has ended, and not before the scenario's `seconds` are over. An
+        action that fails is logged with its error, and the timeline goes on."""
+        loop = asyncio.get_running_loop()
+        self._began = loop.time()
+        await self.conditions.record_baseline(self._changes)
+        await self._run_sequence(self.context.scenario.timeline, "")
+        while self._tasks:
+            await asyncio.wait(self._tasks)
+        left = self._began + self.context.scenario.seconds - loop.time()
+        if left > 0:
+            await asyncio.sleep(left)
+
+    # ── when ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+    async def _run_sequence(self, steps: Sequence[Step], path: str) -> None:
+        loop = asyncio.get_running_loop()
+        for number, step in enumerate(steps):
+            begin = loop.time() + step.after if step.at is None else self._began + step.at
+            await asyncio.sleep(max(0.0, begin - loop.time()))
+            await self._begin(step, f"{path}/{number}")
+
+    async def _begin(self, step: Step, path: str) -> None:
+        """Begin one entry. Returns when the next one may begin."""
+        if step.when is not None and not await self.conditions._wait_for_known(step.when, step.within):
+            text = f"{step.action} was left out: not within {step.within:g} s: {step.when.text}"
+            self.conditions.record(step.when, text, step.place, self._outcome_of_miss(step))
+            return
+        if step.blocking:
+            await self._run_to_end(step, path)
+        elif step.every > 0:
+            await self._run_once(step, f"{path}#0")
+            ends = step.repeat > 0 or step.until is not None
+            self._spawn(self._repeat(step, path), self._tasks if ends else self._repeating, path)
+        elif step.action in BACKGROUND_ACTIONS:
+            self._spawn(self._run_once(step, path), self._tasks, path)
+        else:
+            await self._run_once(step, path)
+
+    async def _run_to_end(self, step: Step, path: str) -> None:
+        """Returns when the last repetition is over, and every fault of the entry that has a `for` is undone."""
+        await self._run_once(step, f"{path}#0" if step.every else path)
+        if step.every:
+            await self._repeat(step, path)
+        inside = (f"{path}/", f"{path}#")
+        while own := [task for task in self._tasks if f"{task.get_name()}/".startswith(inside)]:
+            await asyncio.wait(own)
+
+    async def _repeat(self, step: Step, path: str) -> None:
+        """Repeat an entry `repeat` times or `until` its condition holds. After `within` seconds without that, the
+        outcome is unknown and it is no longer repeated."""
+        loop = asyncio.get_running_loop()
+        count, end = 1, loop.time() + step.within
+        while step.repeat == 0 or count < step.repeat:
+            if step.until is None:
+                await asyncio.sleep(step.every)
+            elif await self.conditions._wait_for_known(step.until, step.every):
+                return
+            elif loop.time() >= end:
+                text = f"{step.action} is no longer repeated: not within {step.within:g} s: {step.until.text}"
+                self.conditions.record(step.until, text, step.place, "unknown")
+                return
+            await self._run_once(step, f"{path}#{count}")
+            count += 1
+
+    def _spawn(self, coroutine: Coroutine[Any, Any, None], group: set[asyncio.Task[None]], path: str) -> None:
+        task = asyncio.get_running_loop().create_task(coroutine, name=path)
+        group.add(task)
+        task.add_done_callback(lambda done: self._on_done(done, group))
+
+    def _on_done(self, task: asyncio.Task[None], group: set[asyncio.Task[None]]) -> None:
+        group.discard(task)
+        if not task.cancelled() and (error := task.exception()) is not None:
+            self._log.problem = self._log.problem or f"{type(error).__name__}: {error}"
+
+    # ── what ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+    async def _run_once(self, step: Step, path: str) -> None:
+        """`path`: the entry's place in the timeline, from which its random numbers are derived."""
+        rng = self.context.rng(f"timeline{path}")
+        if step.chance < 1 and rng.random() >= step.chance:
+            self._log.add_timeline_event(f"{step.action} was left out by chance ({step.chance:g})", step.place)
+            return
+        match step.action:
+            case "wait":
+                await asyncio.sleep(float(step.args["for"]))
+            case "say":
+                self._log.add_timeline_event(str(step.args["text"]), step.place)
+            case "await":
+                await self._await(step)
+            case "heal":
+                await self._heal(step)
+            case "sequence":
+                await self._run_sequence(step.steps, path)
+            case "parallel":
+                await self._run_parallel(step.steps, path)
+            case _:
+                if _is_fault(step):
+                    await self._hold_first_fault()
+                    self._abort = None
+                act = ActionContext(self.context, self.resolver, self.observer, step, rng)
+                parent, _, last = path.rpartition("/")
+                number = int(last.partition("#")[0])
+                if step.same_targets:
+                    act._drawn.update(self._drawn.get(f"{parent}/{number - 1}", {}))
+                self._drawn[f"{parent}/{number}"] = act._drawn
+                await self._run_action(step, act, path)
+
+    async def _run_parallel(self, steps: Sequence[Step], path: str) -> None:
+        # A drawn fault is known by its time, so that it keeps its random targets when another one is taken away.
+        keys = (f"{s.action}@{s.at:.3f}" if s.at and id(s) in self._may_miss else i for i, s in enumerate(steps))
+        tasks = [
+            asyncio.ensure_future(self._run_sequence((s,), f"{path}/{k}")) for k, s in zip(keys, steps, strict=True)
+        ]
+        try:
+            await asyncio.gather(*tasks)
+        except asyncio.CancelledError:
+            await asyncio.wait(tasks)  # gather ends with the first of them, while others still undo their faults
+            raise
+
+    async def _hold_first_fault(self) -> None:
+        """Awaits what must precede the first fault. The timeline stands still meanwhile, so that no fault is shorter
+        than written."""
+        if self._before_first_fault is not None and not self._log.faults:
+            loop, began = asyncio.get_running_loop(), self._began
+            since = loop.time()
+            await self._before_first_fault()
+            self._began = max(self._began, began + (loop.time() - since))  # parallel entries wait at the same time
+
+    async def _await(self, step: Step) -> None:
+        condition: Condition = step.args["condition"]
+        never = step.args.get("expect", "yes") == "never"
+        text = f"await {condition.text} ({'never ' if never else ''}within {step.within:g} s)"
+        outcome = await self.conditions._expect(condition, step.within, text, step.place, never=never)
+        # In a timeline without faults, the condition is what the scenario tests, and its failure is a violation.
+        if outcome == "violated" and self._abort and any(map(_is_fault, walk_steps(self.context.scenario.timeline))):
+            self._log.problem = self._log.problem or f"{step.place}: {self._log.timeline_events[-1].text}"
+            self._abort()
+
+    async def _run_action(self, step: Step, act: ActionContext, path: str) -> None:
+        action = ACTIONS[step.action]
+        since, error = self._log.now(), ""
+        if action.group not in NON_FAULT_GROUPS:
+            await self.conditions.record_baseline(self._changes)
+        try:
+            result = await _injector.act(act)
+        except UsageError as problem:
+            place = "" if problem.place == step.place else problem.place
+            error = str(UsageError(problem.args[0], place=place, remedy=problem.remedy))
+        except (StatusError, OSError) as problem:
+            error = str(problem)
+        if error:
+            result = act._half_done or ActionResult(f"{step.action}", args=act.plain_args())
+        if not _is_fault(step):
+            self._log_write(step, result, error)
+            return
+        if error:
+            text = f"{step.action} could not be carried out: {error}"
+            self._log.add_timeline_event(text, step.place, self._outcome_of_miss(step))
+        lasts = result.undo is not None
+        number = self._log.add_fault(
+            InjectedFault(
+                id="",  # the log numbers them
+                action=step.action,
+                name=step.name or result.name,
+                place=step.place,
+                since=max(since, act.since),
+                until=None if lasts and not error else self._log.now(),
+                targets=result.targets,
+                groups=result.groups,
+                args=result.args,
+                rules=result.rules,
+                installing=self._log.now() - max(since, act.since) if result.rules else 0.0,
+                links=tuple(LinkCount(*row) for row in result.hits),
+                error=error,
+                may_miss=id(step) in self._may_miss,
+            )
+        )
+        self.results[number] = result
+        if result.undo is not None:
+            fault = ActiveFault(number, step.name, result)
+            self._active_faults.append(fault)
+            if step.lasting > 0:
+                fault.expires = max(since, act.since) + step.lasting
+                self._spawn(self._undo_at(fault, fault.expires), self._tasks, path)
+
+    def _log_write(self, step: Step, result: ActionResult, error: str) -> None:
+        """A write that changed nothing leaves the run unknown, as a fault that hit nothing does."""
+        links = [LinkCount(*row) for row in result.hits]
+        if not error and (proof := proof_of(links)) != "confirmed":
+            error = f"{proof}: {describe_changes(links)}"
+        text = f"{result.name}: {error}" if error else result.name
+        self._log.add_timeline_event(text, step.place, self._outcome_of_miss(step) if error else "", result.revision)
+
+    def _outcome_of_miss(self, step: Step) -> Literal["", "unknown"]:
+        return "" if id(step) in self._may_miss else "unknown"
+
+    async def _undo_at(self, fault: ActiveFault, time: float) -> None:
+        await asyncio.sleep(max(0.0, time - self._log.now()))
+        await self._undo(fault)
+
+    # ── undoing ──────────────────────────────────────────────────────────────────────────────────────────────
+
+    async def _heal(self, step: Step) -> None:
+        name = str(step.args.get("name") or "")
+        chosen = [fault for fault in self._active_faults if not name or name == fault.entry]
+        if name and not chosen:
+            known = ", ".join(dict.fromkeys(fault.entry for fault in self._active_faults if fault.entry)) or "none"
+            text = f"heal {name}: no fault of this name is in force (named faults in force: {known})"
+            self._log.add_timeline_event(text, step.place, "unknown")
+        for fault in reversed(chosen):
+            await self._undo(fault)
+
+    async def _undo(self, fault: ActiveFault, last_try: bool = False) -> None:
+        """Undoes a fault. If another fault prevents that, as a dead apiserver does an uncordon, it stays in force."""
+        if fault not in self._active_faults:
+            return
+        self._active_faults.remove(fault)
+        began = min(self._log.now(), fault.expires)
+        try:
+            await _injector.undo(fault.result)
+        except (StatusError, UsageError, OSError) as error:  # TimeoutError is an OSError
+            self._log.report_progress(f"undoing {fault.result.name}: {type(error).__name__}: {error}")
+            if not last_try:
+                self._active_faults.append(fault)
+                return
+            self._log.problem = self._log.problem or f"{fault.result.name} could not be undone: {error}"
+        self._log.end_fault(fault.number)
+        if fault.result.rules:
+            self._log.update_fault(fault.number, healing=self._log.now() - began)
+
+    async def undo_all(self) -> None:
+        """Stop all entries that are going on, then undo all faults, the latest first."""
+        for task in [*self._repeating, *self._tasks]:
+            task.cancel()
+        await asyncio.gather(*self._repeating, *self._tasks, return_exceptions=True)
+        for last_try in (False, True):
+            for fault in reversed(list(self._active_faults)):
+                await self._undo(fault, last_try)
+
+
+def _is_fault(step: Step) -> bool:
+    return ACTIONS[step.action].group not in NON_FAULT_GROUPS or step.action == "delete"
+
+
+def _conditions(steps: Sequence[Step]) -> list[Condition]:
+    found: list[Condition] = []
+    for step in steps:
+        found += [c for c in (step.when, step.until, step.args.get("condition")) if isinstance(c, Condition)]
+        found += _conditions(step.steps)
+    return found

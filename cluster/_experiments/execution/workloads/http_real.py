@@ -1,0 +1,103 @@
+"""HTTP requests on real sockets, over the data path. aiohttp's parser says when an answer is whole."""
+
+from __future__ import annotations
+
+import asyncio
+import errno
+import socket
+from dataclasses import replace
+from pathlib import Path
+
+from aiohttp import ClientError, ServerDisconnectedError
+from aiohttp.client_proto import ResponseHandler
+from aiohttp.http import HttpProcessingError
+
+from cluster._base.addresses import machine_ip
+from cluster._experiments.execution.workloads.http_request import (
+    INCOMPLETE,
+    NOT_HTTP,
+    RESET,
+    HttpAnswer,
+    HttpRequest,
+    failure,
+    refused,
+)
+from cluster._world.proc.network.client import ask, connect
+
+OUR_LIMITS = (errno.EMFILE, errno.ENFILE, errno.EADDRNOTAVAIL, errno.ENOBUFS)
+"""Errors that say that the client has run out of sockets. They end the run, as they are not the service's failures."""
+
+
+class RealNetwork:
+    """Sends requests over real connections. `data_path` is the socket at which connections to pods' own addresses are
+    announced. Services need none. In a federation, `members_at` is the same socket, and says which member has
+    answered."""
+
+    def __init__(self, subnet: int, data_path: Path | None, longest_line: int, members_at: Path | None = None) -> None:
+        self._members_at = members_at
+        self._longest_line = longest_line
+        self._subnet = subnet
+        self._data_path = data_path
+
+    async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
+        source = machine_ip(self._subnet, site) if site else ""
+        try:
+            sock = await connect(*address, source, self._data_path)
+            connection = {"from": sock.getsockname(), "to": address[0]}
+            answer = await exchange(sock, address[0], request, self._longest_line)
+        except ConnectionRefusedError:
+            raise refused() from None
+        except OSError as error:
+            if error.errno in OUR_LIMITS:
+                raise
+            raise failure(RESET if isinstance(error, ConnectionError) else error.strerror or RESET) from None
+        if self._members_at is None:
+            return answer
+        return replace(answer, member=(await ask(self._members_at, "member", connection)).get("member", ""))
+
+    async def probe(self, site: str, address: tuple[str, int]) -> None:
+        (await connect(*address, machine_ip(self._subnet, site) if site else "", self._data_path)).close()
+
+
+class _Reader(ResponseHandler):
+    """Remembers a reset, which aiohttp takes for the regular end of a body without a length."""
+
+    was_reset = False
+
+    def connection_lost(self, exc: BaseException | None) -> None:
+        self.was_reset = exc is not None
+        super().connection_lost(exc)
+
+
+async def exchange(sock: socket.socket, host: str, request: HttpRequest, longest_line: int) -> HttpAnswer:
+    """Sends the request on a connected socket, reads the whole answer and closes the socket."""
+    loop = asyncio.get_running_loop()
+    reader = _Reader(loop)
+    reader.set_response_params(
+        skip_payload=request.method == "HEAD",
+        read_until_eof=True,
+        max_line_size=longest_line,
+        max_field_size=longest_line,
+    )
+    transport, _ = await loop.create_connection(lambda: reader, sock=sock)
+    head = None
+    try:
+        transport.write(request.encode(host))
+        while head is None or (head.code < 200 and head.code != 101):
+            head, body = await reader.read()
+        found, tail = not request.text, b""
+        async for chunk in body.iter_any():
+            if not found:
+                tail = tail[-len(request.text) :] + chunk
+                found = request.text in tail
+        if reader.was_reset and not head.chunked and "Content-Length" not in head.headers:
+            raise failure(INCOMPLETE)
+        return HttpAnswer(head.code, found, head.headers.get("Capstan-Guess", "")[:80])
+    except HttpProcessingError:
+        raise failure(NOT_HTTP if head is None else INCOMPLETE) from None
+    except ServerDisconnectedError:
+        raise failure("connection closed without an answer" if head is None else INCOMPLETE) from None
+    except ClientError:
+        raise failure(RESET if head is None else INCOMPLETE) from None
+    finally:
+        transport.abort()

@@ -1,0 +1,80 @@
+"""What the clients of an `http` workload ask for, and which answers count."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any, Protocol
+
+from cluster._base.errors import StatusError
+from cluster._experiments.scenario.http_options import expected_statuses, guessed
+
+REFUSED, RESET, INCOMPLETE, NOT_HTTP = "connection refused", "connection reset", "incomplete answer", "not HTTP"
+"""Causes of failed requests, as `Operation.error` has them."""
+
+
+def failure(cause: str, reason: str = "StreamBroken", *, definite: bool = False) -> StatusError:
+    """Returns the error of a request. `definite`: it was refused, or its whole answer was not the expected one."""
+    return StatusError(reason, cause, {"seen": cause}, definite=definite)
+
+
+def refused() -> StatusError:
+    return failure(REFUSED, "ServiceUnavailable", definite=True)
+
+
+@dataclass(frozen=True, slots=True)
+class HttpRequest:
+    """The request of a workload. `statuses` and `text` are what an answer has to have."""
+
+    method: str
+    path: str
+    headers: Mapping[str, Any]
+    body: bytes
+    statuses: frozenset[int]
+    text: bytes
+    is_plain: bool = True
+    """Whether the answer of a stock web server is known without running it."""
+
+    @classmethod
+    def of(cls, options: Mapping[str, Any]) -> HttpRequest:
+        headers = dict(options.get("headers") or {})
+        if options.get("host"):
+            headers["Host"] = options["host"]
+        body, text = (str(options.get(name, "")).encode() for name in ("body", "text"))
+        statuses = expected_statuses(options.get("status") or ())
+        method, path = options.get("method", "GET"), options.get("path", "/")
+        return cls(method, path, headers, body, statuses, text, not guessed(options))
+
+    def encode(self, address: str) -> bytes:
+        """Returns the request as it is sent. It names `address` as its host unless it has a header for that."""
+        headers = {"host": address, "connection": "close"}
+        if self.body or self.method in ("POST", "PUT", "PATCH"):
+            headers["content-length"] = str(len(self.body))
+        headers |= {name.lower(): str(value) for name, value in self.headers.items()}
+        lines = [
+            f"{self.method} {self.path} HTTP/1.1",
+            *(f"{name.title()}: {value}" for name, value in headers.items()),
+        ]
+        return "\r\n".join([*lines, "", ""]).encode() + self.body
+
+
+@dataclass(frozen=True, slots=True)
+class HttpAnswer:
+    """An answer that has arrived whole. `has_text`: its body contains the expected text. `guessed_by` names a built-in
+    image that has answered where the real one would not. `member` is the answering pod's cluster in a federation."""
+
+    status: int
+    has_text: bool = True
+    guessed_by: str = ""
+    member: str = ""
+
+
+class Network(Protocol):
+    """Carries requests in one world."""
+
+    async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
+        """Sends a request from the machine `site` on a new connection. Raises a `failure` if no whole answer comes.
+        The caller limits the time."""
+
+    async def probe(self, site: str, address: tuple[str, int]) -> None:
+        """Opens a connection and closes it without a request. Raises OSError if that fails."""

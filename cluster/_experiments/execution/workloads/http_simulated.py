@@ -1,0 +1,149 @@
+"""HTTP requests in the simulator. The simulated data path carries them, and this module says what a pod answers.
+
+That is known only for a stock web server that is asked for its front page. For everything else it is a guess, which
+goes into the journal and makes the verdict unknown unless the scenario accepts it with `standIns`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import replace
+from pkgutil import resolve_name
+from typing import Any, Protocol
+
+from cluster._base.addresses import machine_ip
+from cluster._base.cluster_names import in_world
+from cluster._containers.simulated.manifest import Handler, manifest_of
+from cluster._containers.simulated.model import Model, model_of
+from cluster._experiments.execution.context import RunContext
+from cluster._experiments.execution.workloads.http_request import (
+    NOT_HTTP,
+    RESET,
+    HttpAnswer,
+    HttpRequest,
+    failure,
+    refused,
+)
+from cluster._kubernetes.api import meta, views
+from cluster._world.host import Host
+from cluster._world.sim import SimWorld
+
+DATA_PATH = "nodes._network.datapath.simulated:SimulatedDataPath"
+"""It is named and not imported, as every part of a node is (cluster/_kubernetes/topology.py)."""
+ANSWER_BYTES = 600
+"""The size of a stock server's answer, for faults that limit the bandwidth."""
+
+Object = Mapping[str, Any]
+Listens = Callable[[str, str, int], bool]
+"""Says whether a container listens on a port. Its arguments are the pod's uid, the container's name and the port."""
+
+
+class DataPath(Protocol):
+    async def exchange(
+        self, source: tuple[str, str], to: tuple[str, int], sizes: tuple[int, int], listens: Listens
+    ) -> tuple[str, str, int, str]: ...
+
+    def power_off(self, machines: Collection[str]) -> None: ...
+
+
+class SimulatedNetwork:
+    """Sends requests to simulated containers. `host` is one of the run's own, in whose journal the guesses are
+    noted."""
+
+    def __init__(self, context: RunContext, host: Host) -> None:
+        whole = context._hub
+        assert isinstance(whole.world, SimWorld)
+        network = whole.world.network
+        self._clusters = whole._clusters()
+        """The clusters whose pods may answer."""
+        rng = context.rng(f"data-path/{host.name}")
+        self._path: DataPath = resolve_name(DATA_PATH)(network.rules, network.records, rng, host.links, host.bus)
+        whole._on_power.append(lambda: self._path.power_off(whole._switched_off))
+        self._context = context
+        self._host = host
+        self._pods: dict[str, Object] = {}
+        self._names: dict[str, str] = {}
+        self._models: dict[tuple[str, str], Model] = {}
+        self._events_read = [0] * len(self._clusters)
+        self._guessed: set[str] = set()
+        self._unseen: dict[str, tuple[str, str, int, HttpRequest]] = {}
+        """Answers that were assumed because the observer had not seen their pod yet, by the id of their guess."""
+
+    async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
+        self._confirm_answers()
+        sizes = len(request.encode(address[0])), ANSWER_BYTES
+        try:
+            uid, name, port, member = await self._path.exchange(self._source(site), address, sizes, self._listens)
+        except ConnectionRefusedError:
+            raise refused() from None
+        except ConnectionResetError:
+            raise failure(RESET) from None
+        return replace(self._answer(uid, name, port, request), member=member)
+
+    def _answer(self, uid: str, name: str, port: int, request: HttpRequest) -> HttpAnswer:
+        if not self._container(uid, name):
+            return self._assume_answer(uid, name, port, request)
+        answers = self._model(uid, name).answers(Handler("", "httpGet", port=port, path=request.path))
+        if answers is False:  # a database
+            raise failure(NOT_HTTP)
+        if answers and request.is_plain:
+            return HttpAnswer(200)
+        self._guess(uid, name, f"answers {request.method} {request.path} as the workload expects")
+        return HttpAnswer(min(request.statuses))
+
+    async def probe(self, site: str, address: tuple[str, int]) -> None:
+        await self._path.exchange(self._source(site), address, (0, 0), lambda *_: True)
+
+    def _source(self, site: str) -> tuple[str, str]:
+        if not site:
+            return "127.0.0.1", ""
+        return machine_ip(self._context.spec.subnet, site), in_world(self._context._cluster, site)
+
+    def _assume_answer(self, uid: str, name: str, port: int, request: HttpRequest) -> HttpAnswer:
+        """Answers for a pod that the observer has not seen, as behind a stale apiserver. That counts as a guess unless
+        the pod's manifest confirms it later."""
+        if (id := f"{uid}/{name}:{port}") not in self._unseen:
+            self._unseen[id] = uid, name, port, request
+            text = f"container {name} of a pod that the run had not seen yet was asked, and its answer is a guess"
+            self._host.note("guess", {"image": "unknown", "text": text, "id": id})
+        return HttpAnswer(min(request.statuses))
+
+    def _confirm_answers(self) -> None:
+        for id, (uid, name, port, request) in list(self._unseen.items()):
+            if self._container(uid, name):
+                del self._unseen[id]
+                if request.is_plain and self._model(uid, name).answers(
+                    Handler("", "httpGet", port=port, path=request.path)
+                ):
+                    self._host.note("guess-confirmed", {"id": id})
+
+    def _listens(self, uid: str, name: str, port: int) -> bool:
+        if not self._container(uid, name):
+            return True
+        model = self._model(uid, name)
+        if model.is_opaque:
+            self._guess(uid, name, f"answers on port {port}")
+        return model.is_opaque or (model.server is not None and model.server.port == port)
+
+    def _model(self, uid: str, name: str) -> Model:
+        if (uid, name) not in self._models:
+            container = self._container(uid, name)
+            self._models[uid, name] = model_of(manifest_of(self._pods[uid]["spec"], container, of_job=False))
+        return self._models[uid, name]
+
+    def _container(self, uid: str, name: str) -> Object:
+        for at, context in enumerate(self._clusters):
+            events = context.log.events
+            for pod in (event.object for event in events[self._events_read[at] :] if event.kind == "Pod"):
+                self._pods[meta.uid_of(pod)] = pod
+                self._names[meta.uid_of(pod)] = in_world(context._cluster, meta.key_of(pod))
+            self._events_read[at] = len(events)
+        pod = self._pods.get(uid, {"spec": {}})
+        return next((c for c in (*views.containers(pod), *views.init_containers(pod)) if c["name"] == name), {})
+
+    def _guess(self, uid: str, name: str, what: str) -> None:
+        image = self._container(uid, name)["image"]
+        if image not in self._guessed:
+            self._guessed.add(image)
+            text = f"pod {self._names[uid]}: the simulator runs no program, and guesses that {image} {what}"
+            self._host.note("guess", {"image": image, "text": text})

@@ -1,0 +1,345 @@
+"""Workloads with the field `client`: Capstan generates, schedules and records the operations, and a program of the user
+performs them on the system under test.
+
+Each client has one process at a time. A process that does not answer in time is killed, and the next operation starts a
+new one. After healing, one more process reads every key that was written.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import zlib
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from cluster._base.cluster_names import in_world
+from cluster._base.errors import StatusError, UsageError
+from cluster._experiments.execution.container_logs import clipped
+from cluster._experiments.execution.context import RunContext, gather_all
+from cluster._experiments.execution.observer import Observer
+from cluster._experiments.execution.targets import TargetResolver
+from cluster._experiments.execution.workloads import append, register
+from cluster._experiments.execution.workloads.client import OperationResult, WorkloadClient, object_name, plain_name
+from cluster._experiments.execution.workloads.own_process import (
+    ClientProcess,
+    ErrorLog,
+    NoAnswer,
+    containers_of,
+    on_machine,
+)
+from cluster._experiments.execution.workloads.own_protocol import ProtocolError, request_for
+from cluster._experiments.history.record import _FINAL, Kind
+from cluster._experiments.history.run import _ContainerLog
+from cluster._experiments.scenario.model import Workload
+from cluster._kubernetes.api import meta, views
+from cluster._world.faults import POD
+from cluster._world.proc.supervisor.strays import MARK
+
+PAUSE = 0.25
+"""Seconds between two attempts at `open` before the timeline, and at a final read."""
+FIRST_STARTS = 3
+"""Processes that may end before the timeline until the run gives up. The first may have come a moment before a route to
+its Service."""
+FINAL_TIMEOUT = 5.0
+"""Seconds for one attempt at a final read, unless the workload's timeout is longer."""
+LOOK_ALIKES = tuple(f"nodes._runtime.programs.{name}:main" for name in ("redis", "mysql", "postgres"))
+"""The built-in programs that speak the protocol of a database without being it."""
+
+
+class _NoContainerYet(NoAnswer):
+    """The container in which a client is to run does not exist, or does not run."""
+
+
+class OwnClients:
+    """The clients of one workload. `report` is the workload's row in the run's final state.
+
+    `abort` is called when a client cannot go on."""
+
+    def __init__(self, context: RunContext, workload: Workload, observer: Observer, abort: Callable[[], None]) -> None:
+        assert workload.client is not None
+        assert context.environment.folders is not None
+        self.context, self.workload, self.program, self.observer = context, workload, workload.client, observer
+        self.socket = context.environment.folders.container_socket
+        self._abort = abort
+        self.label = workload.name or workload.type
+        self.report: dict[str, Any] = {"names": [], "restarts": 0, "starting": 0.0, "problem": ""}
+        # A database that outlasts the run, as with --on, still has the keys of earlier runs.
+        self._tag = f"{zlib.crc32(f'{context.environment.started_at} {context.deadline}'.encode()):08x}"
+        self.prefix = f"{object_name(self.label)}-{self._tag}"
+        self.marks = (f"{self.socket}/{self.prefix}/{number}" for number in itertools.count())
+        self._drivers: dict[str, _Driver] = {}
+        self._written: dict[str, None] = {}
+        self._wants_witnesses = any(check.check == "lost-writes" for check in context.scenario.checks)
+        self._witness_turns = itertools.cycle((True, False))
+
+    async def start(self, clients: Sequence[WorkloadClient]) -> None:
+        """Starts and opens a process for each client whose machine is on. Raises StatusError if one cannot."""
+        for context in (self.context, self.context._hub):  # checks read it from the whole run, and from one member's
+            context.log.finals.setdefault("clients", {})[self.label] = self.report
+        for client in clients:
+            client._key_tag = self._tag
+            self._add_driver(client)
+        await self._note_look_alikes()
+        drivers = [each for each in self._drivers.values() if each.client.site not in self.context._switched_off]
+        for together in (drivers[:1], drivers[1:]):  # the first one creates the tables alone
+            await gather_all(*map(self._start_one, together))
+
+    def _add_driver(self, client: WorkloadClient) -> _Driver:
+        self.report["names"].append(client.name)
+        return self._drivers.setdefault(client.name, _Driver(self, client))
+
+    async def _start_one(self, driver: _Driver) -> None:
+        try:
+            await driver.open_first()
+        except (NoAnswer, ProtocolError) as error:
+            self._give_up(driver, str(error))
+            raise StatusError("ServiceUnavailable", self.report["problem"]) from None
+
+    def _give_up(self, driver: _Driver, why: str) -> None:
+        self.report["problem"] = self.report["problem"] or f"{self.workload.place}: {driver.client.name}: {why}"
+        self.context.log.problem = self.context.log.problem or self.report["problem"]
+        self._abort()
+
+    async def run_client(self, client: WorkloadClient) -> None:
+        driver = self._drivers[client.name]
+        generate = register._generate if self.workload.type == "register" else append._generate
+        try:
+            await generate(client, partial(self._perform, driver))
+        except ProtocolError as error:
+            self._give_up(driver, str(error))
+        finally:
+            await driver.end()
+
+    async def _perform(self, driver: _Driver, kind: Kind, key: str, value: Any, mode: str) -> OperationResult | None:
+        if kind == "write" and self._wants_witnesses and next(self._witness_turns):
+            key = f"{self.prefix}-once-{value}"  # the loss of a write that is overwritten leaves no trace
+        if kind == "txn":
+            self._written.update((name, None) for step, name, _ in value if step == "append")
+        elif kind != "read":
+            self._written[key] = None
+        return await driver.perform(kind, key, value, mode and self.workload.reads)
+
+    async def read_finally(self) -> None:
+        """Reads every key that a client tried to write. It gives up when one read has failed for `within`."""
+        await self._note_look_alikes()
+        clients = (each.client for each in self._drivers.values())
+        if (first := next((c for c in clients if c.site not in self.context._switched_off), None)) is None:
+            return
+        workload = replace(self.workload, reads="linearizable", timeout=max(self.workload.timeout, FINAL_TIMEOUT))
+        name = f"{plain_name(self.label)}-final-reads"
+        client = replace(first, workload=workload, name=name, _schedule=None, _taken=None)
+        driver = self._add_driver(client)
+        try:
+            for key in self._written:
+                if not await self._read_until_answered(driver, key):
+                    return
+        except ProtocolError as error:
+            self._give_up(driver, str(error))
+        finally:
+            await driver.end()
+
+    async def _read_until_answered(self, driver: _Driver, key: str) -> bool:
+        now = self.context.log.now
+        end = now() + self.program.within
+        read: tuple[Kind, str, Any] = ("read", key, None)
+        if self.workload.type == "append":
+            read = ("txn", "", (("r", key, None),))
+        while await driver.perform(*read, _FINAL) is None:
+            if now() >= end:
+                return False
+            await asyncio.sleep(PAUSE)
+        return True
+
+    async def _note_look_alikes(self) -> None:
+        """Notes the containers in which a built-in program answers in place of a database."""
+        try:
+            containers = await containers_of(self.socket)
+        except NoAnswer as error:
+            self.report["problem"] = self.report["problem"] or str(error)
+            return
+        ids = {each["id"].rpartition("/")[0] for each in containers if set(each.get("builtin", ())) & set(LOOK_ALIKES)}
+        for pod in self.observer.objects("Pod"):
+            for each in (*views.containers(pod), *views.init_containers(pod)):
+                if f"{meta.uid_of(pod)}/{each['name']}" in ids:
+                    self.report.setdefault("lookAlikes", {}).setdefault(each["image"], meta.key_of(pod))
+
+    async def end(self) -> None:
+        await gather_all(*(driver.end() for driver in self._drivers.values()))
+
+    def logs(self) -> Iterator[_ContainerLog]:
+        for name, driver in self._drivers.items():
+            if driver.errors.lines:
+                yield _ContainerLog("", name, False, clipped(driver.errors.lines))
+
+
+class _Driver:
+    """Performs the operations of one client, with one process after another."""
+
+    def __init__(self, owner: OwnClients, client: WorkloadClient) -> None:
+        self.client = client
+        self.errors = ErrorLog(client.context.log.now)
+        self._owner = owner
+        self._within = owner.program.within
+        self._process: ClientProcess | None = None
+        self._is_open = False
+        self._starts = 0
+        self._usual_start = 0.0
+        """Seconds until the first process, before any fault, had read its first request."""
+        self._pod = ""
+
+    # ── operations ───────────────────────────────────────────────────────────────────────────────────────────
+
+    async def perform(self, kind: Kind, key: str, value: Any, mode: str) -> OperationResult | None:
+        """Performs and records one operation. Raises ProtocolError."""
+        operation = partial(self._ask, request_for(kind, key, value))
+        try:
+            if not self._is_open:
+                await self._reopen()
+        except NoAnswer as error:  # the operation is never sent, so it certainly has no effect
+            operation = partial(_raise, _failure(str(error), definite=True))
+        except asyncio.CancelledError as error:  # the turns that have passed still count
+            operation = partial(_raise, error)
+        return await self.client.perform(kind, key, value, operation, mode)
+
+    async def _ask(self, request: dict[str, Any]) -> OperationResult:
+        process, timeout = self._process, self.client.workload.timeout
+        assert process is not None
+        process.send(request)
+        try:
+            answer = await process.answer(timeout)
+        except (TimeoutError, NoAnswer) as error:
+            why = str(error) or f"no answer within {timeout:g} s{process.unfinished_line()}"
+            await self.end()
+            raise _failure(why, definite=False) from None
+        if answer.outcome != "ok":
+            raise _failure(answer.error, definite=answer.outcome == "fail")
+        return OperationResult(answer.value)
+
+    # ── processes ────────────────────────────────────────────────────────────────────────────────────────────
+
+    async def open_first(self) -> None:
+        """Repeats `open` until it succeeds. Raises NoAnswer with the last failure, or ProtocolError."""
+        now = self.client.context.log.now
+        began, end = now(), None
+        while True:
+            try:
+                if self._process is None:
+                    await self._start_measured()
+                end = end or now() + self._within
+                return await self._open(self._within)
+            except _NoContainerYet:
+                if now() >= began + self._within:
+                    raise
+            except NoAnswer:
+                if end is None or now() >= end or (self._process is None and self._starts >= FIRST_STARTS):
+                    raise
+            await asyncio.sleep(PAUSE)
+
+    async def _start_measured(self) -> None:
+        now = self.client.context.log.now
+        began, process = now(), await self._start()
+        try:
+            await process.until_reading(self._within)
+        except TimeoutError:
+            await self.end()
+            raise NoAnswer(f"the client did not read its standard input within {self._within:g} s") from None
+        self._usual_start = now() - began
+
+    async def _reopen(self) -> None:
+        """Makes one attempt at `open`, with a new process if there is none. Raises NoAnswer.
+
+        If it succeeds, the system was not to blame for the time that the program needs to start, so no request was due
+        in that time. If it fails, the outage has gone on, and those requests count."""
+        now, report = self.client.context.log.now, self._owner.report
+        began, allowance, excused = now(), 0.0, 0.0
+        try:
+            if self._process is None:
+                is_restart, allowance = self._starts > 0, self._usual_start
+                await self._start()
+                report["restarts"] += is_restart
+            await self._open(allowance + self.client.workload.timeout)
+            excused = min(now() - began, allowance)
+            report["starting"] += excused
+        finally:
+            self.client._catch_up(excused)
+
+    async def _start(self) -> ClientProcess:
+        """Starts a process, and sends it the request `open`. Raises NoAnswer."""
+        owner, client = self._owner, self.client
+        env = {
+            **owner.program.env,
+            "CAPSTAN_CLIENT": str(client.number),
+            "CAPSTAN_TIMEOUT": f"{client.workload.timeout:g}",
+            "CAPSTAN_READS": client.workload.reads,
+            MARK: next(owner.marks),
+        }
+        if owner.program.pod is None:
+            request = on_machine(owner.program, client.context.spec, client.site, env)
+        else:
+            request = {"id": await self._container(), "argv": list(owner.program.command), "env": env}
+        process = self._process = await ClientProcess.start(owner.socket, request, self.errors)
+        self._starts += 1
+        process.send(request_for("open"))
+        return process
+
+    async def _open(self, timeout: float) -> None:
+        """Waits for the answer to one `open`. A late answer is taken by the next call, as connecting may be slower than
+        an operation. Raises NoAnswer."""
+        process = self._process
+        assert process is not None
+        if process.request is None:
+            process.send(request_for("open"))
+        try:
+            answer = await process.answer(timeout)
+        except NoAnswer:
+            await self.end()
+            raise
+        except TimeoutError:
+            if timeout < self._within and asyncio.get_running_loop().time() - process.asked_at < self._within:
+                raise NoAnswer("open: no answer yet") from None
+            remark = process.unfinished_line() or "; it may be unable to connect, or may not flush its output"
+            await self.end()
+            raise NoAnswer(f"open: no answer within {self._within:g} s{remark}") from None
+        if answer.outcome != "ok":
+            raise NoAnswer(f"open: {answer.error}")
+        self._is_open = True
+
+    async def _container(self) -> str:
+        """Returns the id of the container in which the next process runs. A client stays with its pod while the target
+        names it. Raises NoAnswer."""
+        owner, client = self._owner, self.client
+        assert owner.program.pod is not None
+        try:
+            rng = client.context.rng("sites")
+            names = sorted(await TargetResolver(owner.observer).resolve([owner.program.pod], rng, "ends"))
+        except UsageError as error:
+            raise _NoContainerYet(f"the client has no pod: {owner.program.pod.text}: {error.args[0]}") from None
+        self._pod = self._pod if self._pod in names else names[client.number % len(names)]
+        namespace, _, name = self._pod.removeprefix(POD).partition("/")
+        pod = owner.observer.object("Pod", name, namespace) or {}
+        known = [each["name"] for each in views.containers(pod)]
+        wanted = owner.program.container or next(iter(known), "")
+        if pod and wanted not in known:
+            raise NoAnswer(f"pod {namespace}/{name} has no container {wanted}; it has {', '.join(known)}")
+        machine = in_world(client.context._cluster, views.pod_node(pod)) if pod else ""
+        for each in await containers_of(owner.socket, machine) if pod else ():
+            if each["id"].startswith(f"{meta.uid_of(pod)}/{wanted}/") and each["exit"] is None:
+                client.site = views.pod_node(pod)
+                return str(each["id"])
+        raise _NoContainerYet(f"the client's container does not run in pod {namespace}/{name}")
+
+    async def end(self) -> None:
+        process, self._process, self._is_open = self._process, None, False
+        if process is not None:
+            await process.end()
+
+
+def _failure(seen: str, *, definite: bool) -> StatusError:
+    return StatusError("ServiceUnavailable", seen, {"seen": seen}, definite=definite)
+
+
+async def _raise(error: BaseException) -> OperationResult:
+    raise error

@@ -1,0 +1,96 @@
+"""The types of workload by name."""
+
+from __future__ import annotations
+
+import difflib
+from collections.abc import Mapping
+from dataclasses import replace
+
+from cluster._base.errors import UsageError
+from cluster._base.program import _install_command
+from cluster._experiments.execution.workloads import past as _past
+from cluster._experiments.execution.workloads.append import APPEND
+from cluster._experiments.execution.workloads.client import WorkloadClient, WorkloadType
+from cluster._experiments.execution.workloads.http import HTTP
+from cluster._experiments.execution.workloads.keyspace import KEYSPACE
+from cluster._experiments.execution.workloads.lease import LEASE
+from cluster._experiments.execution.workloads.lock import LOCK
+from cluster._experiments.execution.workloads.objects import OBJECTS
+from cluster._experiments.execution.workloads.register import REGISTER
+from cluster._experiments.execution.workloads.watch import WATCH
+from cluster._experiments.scenario import own_client as _own_client
+from cluster._experiments.scenario.model import Scenario, Workload
+
+
+async def _run_mixed(client: WorkloadClient) -> None:
+    from cluster._experiments.execution.workloads.mixed import run_client  # it imports the whole store
+
+    await run_client(client)
+
+
+WORKLOADS: Mapping[str, WorkloadType] = {
+    "register": REGISTER,
+    "append": APPEND,
+    "lock": LOCK,
+    "lease": LEASE,
+    "keyspace": KEYSPACE,
+    "watch": WATCH,
+    "mixed": WorkloadType(
+        _run_mixed,
+        "all requests of the store at once",
+        {"watchers": 1, "readers": 0},
+        worlds=("sim",),
+        world_reason="it looks inside the store's members",
+    ),
+    "objects": OBJECTS,
+    "http": HTTP,
+}
+
+
+def find_workload(workload: Workload, scenario: Scenario, world: str) -> WorkloadType:
+    """The type of a scenario's workload. UsageError for an unknown type or option, and for a type that this cluster or
+    world cannot run."""
+    found = WORKLOADS.get(workload.type)
+    if found is None:
+        near = difflib.get_close_matches(workload.type, WORKLOADS, n=1)
+        remedy = f"did you mean {near[0]!r}?" if near else f"one of {', '.join(WORKLOADS)}"
+        raise UsageError(f"no workload {workload.type!r}", place=workload.place, remedy=remedy)
+    for name, value in workload.options.items():
+        if name not in found.options:
+            remedy = f"one of {', '.join(found.options)}" if found.options else "leave it out: there are no options"
+            raise UsageError(f"{workload.type} has no option {name!r}", place=workload.place, remedy=remedy)
+        default = found.options[name]
+        fits = isinstance(value, int | float) if isinstance(default, int | float) else isinstance(value, type(default))
+        if not fits or isinstance(value, bool) is not isinstance(default, bool):
+            remedy = f"a value such as {default!r}"
+            raise UsageError(f"{name} cannot be {value!r}", place=workload.place, remedy=remedy)
+        if value and name in _past.OPTIONS and scenario.shape.engine not in ("raft", "etcd"):
+            text = f"{name} needs one history of revisions, and engine {scenario.shape.engine} has none"
+            raise UsageError(text, place=workload.place, remedy="the engine raft or etcd")
+    if found.needs == "cluster" and scenario.shape.only == "store":
+        remedy = "cluster: {only: cluster}"
+        text = f"{workload.type} needs apiservers, and this cluster has none"
+        raise UsageError(text, place=workload.place, remedy=remedy)
+    if world not in found.worlds:
+        remedy = f"run it with --world {found.worlds[0]}"
+        text = f"{workload.type} cannot run in {world}: {found.world_reason}"
+        raise UsageError(text, place=workload.place, remedy=remedy)
+    if workload.client is not None:
+        _check_own_client(workload, scenario, world)
+        return replace(found, asks_pods=True)
+    return found
+
+
+def _check_own_client(workload: Workload, scenario: Scenario, world: str) -> None:
+    if world != "proc":
+        raise UsageError(_own_client.NOT_SIMULATED, place=workload.place, remedy="run it with --world proc")
+    for text, remedy in _own_client.problems(workload, scenario):
+        raise UsageError(text, place=workload.place, remedy=remedy)
+    if extras := _own_client.missing_extras(scenario):
+        remedy = _install_command(extras)
+        raise UsageError("the library of a ready client is not installed", place=workload.place, remedy=remedy)
+    from cluster._world.proc.network import seccomp
+
+    if workload.client is not None and workload.client.pod is None and (why := seccomp.unavailable()):
+        text = f"names and faults cannot reach a client on a machine here: {why}"
+        raise UsageError(text, place=workload.place, remedy="see docs/faults.md")

@@ -1,0 +1,243 @@
+"""Everything that one run of a scenario recorded, as values: the input of checkers and reports.
+
+All times are seconds on one true clock since the start of the first host: 0.0 to `Meta.seconds`. Folders of runs are
+read and written by `cluster._experiments.execution.run_directory`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from operator import attrgetter
+from typing import Any, Literal
+
+from cluster._base.spool import Spooling
+from cluster._experiments.history.record import Operation
+from cluster._world.journal import Record
+
+Proof = Literal["confirmed", "not confirmed", "nothing to hit", "out of reach"]
+"""Whether a fault took effect. "confirmed": it hit messages, requests or processes; "not confirmed": it let them all
+pass; "nothing to hit": there were none; "out of reach": this machine cannot apply it to all that it names."""
+
+
+@dataclass(frozen=True, slots=True)
+class Meta:
+    """`replay`: the command that repeats this run (in the sim byte by byte). `digest`: of the journal, in the sim.
+    `machines`: host to machine, hosts that joined later included. `timing`: `cluster._base.config.Timing` as data, for
+    predictions. `phases`: "boot", "steady", "timeline", "healing" and "settle" to (from, to). `complete`: False for a
+    run that was interrupted or is still running; `problem` says why in one sentence."""
+
+    scenario: str
+    title: str
+    world: str
+    seed: int
+    engine: str
+    seconds: float
+    began: str
+    """Wall time, ISO 8601."""
+    replay: str
+    digest: str = ""
+    profile: str = "fast"
+    machines: Mapping[str, str] = field(default_factory=dict)
+    timing: Mapping[str, Any] = field(default_factory=dict)
+    phases: Mapping[str, tuple[float, float]] = field(default_factory=dict)
+    complete: bool = True
+    problem: str = ""
+    schedule: str = ""
+    """The sim's message latencies: "" random, "pct:3" by priority (`cluster._world.sim.schedule`)."""
+    runtime: str = ""
+    """The kubelets' runtime, `container` or `process`. It is empty if their containers are simulated."""
+    asks_pods: bool = False
+    """Whether clients sent their operations to pods, so that the answers are those of the user's application."""
+    stand_ins: tuple[str, ...] = ()
+    """Patterns of the images for which the scenario accepts a placeholder or a guess of the simulator."""
+    own_images: tuple[str, ...] = ()
+    """The names of built-in images under which the user had an image of their own. Only a simulated run has any."""
+    own_clients: Mapping[str, str] = field(default_factory=dict)
+    """The type of each workload whose operations a program of the user performed, by the workload's name."""
+    programs: Mapping[str, str] = field(default_factory=dict)
+    """The hosts that ran one of Kubernetes' own programs, each with the name of that program."""
+    scheduler_config: Mapping[str, Any] = field(default_factory=dict)
+    """The cluster's KubeSchedulerConfiguration as plain data. It is empty for the default profile."""
+    federation: Mapping[str, Any] = field(default_factory=dict)
+    """It is empty for a single cluster. A federation has its "members" by name, "failover", its controllers'
+    "settings", and as "clients" the member of each workload client that is not the hub's."""
+
+
+@dataclass(frozen=True, slots=True)
+class LinkCount:
+    """Messages that a fault hit and let pass on one link between hosts. For disk faults `src` and `dst` are host and
+    folder, for API faults user and verb."""
+
+    src: str
+    dst: str
+    hit: int
+    passed: int
+
+
+@dataclass(frozen=True, slots=True)
+class InjectedFault:
+    """One fault of the timeline. `id`: unique in the run ("s3"). `until`: None if it lasted to the end. `targets`:
+    hosts or machines, resolved. `groups`: the sides of a partition. `args`: the action's resolved arguments. `rules`:
+    ids of its rules, as the journal's `drop` records name them. `error`: why it could not be injected.
+    `effect`: what it hit, or why it hit nothing, in words."""
+
+    id: str
+    action: str
+    name: str
+    """The entry's own name, or a short description: "partition master-0 | master-1,master-2"."""
+    place: str
+    since: float
+    until: float | None
+    targets: tuple[str, ...] = ()
+    groups: tuple[tuple[str, ...], ...] = ()
+    args: Mapping[str, Any] = field(default_factory=dict)
+    rules: tuple[str, ...] = ()
+    links: tuple[LinkCount, ...] = ()
+    proof: Proof = "nothing to hit"
+    error: str = ""
+    effect: str = ""
+    installing: float = 0.0
+    healing: float = 0.0
+    """Seconds after `since` and before `until` in which its rules were in force in some processes only."""
+    may_miss: bool = False
+    """Its entry has `mayMiss`, so that a miss leaves the run unknown only if no fault has hit."""
+
+
+@dataclass(frozen=True, slots=True)
+class TimelineEvent:
+    """An event of the timeline besides faults: an `await`, a `say`, an `apply`, a condition of the steady state.
+
+    `outcome`: "ok", "violated", "unknown" (the condition could not be evaluated), or "" if nothing was expected.
+    `revision`: of the store, at which a condition was judged or an object written; 0 if it has none."""
+
+    time: float
+    text: str
+    place: str = ""
+    outcome: str = ""
+    revision: int = 0
+    about: str = ""
+    """The kind of objects on which a condition was judged, or "operations". It is empty for everything else."""
+    in_vain: float = 0.0
+    """Seconds for which a condition was looked for and never held."""
+    cluster: str = ""
+    """The member of a federation in which a condition was judged, or "members" for all. It is empty for the hub."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Gap:
+    """A time in which the run's observer did not see the changes of one kind of objects as they happened."""
+
+    kind: str
+    since: float
+    until: float
+    why: str
+    made_up: bool = False
+    """It has read them from the store's history afterwards."""
+
+
+@dataclass(frozen=True, slots=True)
+class _ContainerLog:
+    """The last lines that a container wrote, each with its time. `pod` is NAMESPACE/NAME.
+
+    Without a pod it is the standard error of a workload's own client, whose name is `container`."""
+
+    pod: str
+    container: str
+    previous: bool
+    """It is the log of the attempt before the last restart."""
+    lines: tuple[tuple[float, str], ...]
+
+
+@dataclass(frozen=True, slots=True)
+class ObjectEvent:
+    """One change of an API object as an observer saw it, in its order. `type`: ADDED, MODIFIED or DELETED. `observer`:
+    "observer" is the run's own; others are clients of a watch workload ("watcher-1")."""
+
+    time: float
+    kind: str
+    type: str
+    object: Mapping[str, Any]
+    observer: str = "observer"
+
+
+_EVENTS: Spooling[ObjectEvent] = Spooling(attrgetter("kind"), in_memory=4096, block=512)
+"""The events of a long run are kept in a temporary file, by kind. That of a Lease takes about 2 KB in memory."""
+
+
+@dataclass(frozen=True, slots=True)
+class StoreWatchEvent:
+    """One event of a watch of the store, as a client of a watch workload got it."""
+
+    time: float
+    watcher: str
+    revision: int
+    key: str
+    type: str
+    """ "put" or "delete"."""
+    value: Any = None
+    mode: str = ""
+    """ "": an event; "began": the watch starts after `revision`; "lost": it had to restart after `revision`, because
+    the store had compacted the events before."""
+
+
+@dataclass(frozen=True, slots=True)
+class _MemberRecord:
+    """The record of one member of a federation. The fields are those of `Run`, with the member's own names."""
+
+    events: Sequence[ObjectEvent] = ()
+    watches: tuple[StoreWatchEvent, ...] = ()
+    finals: Mapping[str, Any] = field(default_factory=dict)
+    gaps: tuple[_Gap, ...] = ()
+    logs: tuple[_ContainerLog, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class _Marks:
+    """The rare states that the components of a simulated run have reached (`Host.mark`)."""
+
+    counts: Mapping[str, int] = field(default_factory=dict)
+    times: Mapping[str, Sequence[float]] = field(default_factory=dict)
+    """The times of each mark in ascending order, without those that follow another closely."""
+    successions: tuple[tuple[str, str], ...] = ()
+    """The pairs of marks that followed each other on one host."""
+
+
+@dataclass(frozen=True, slots=True)
+class Run:
+    """`records`: the journals of all hosts merged by Lamport time (`cluster._world.journal` has their shapes). Events
+    that checkers use:
+
+    - boot, crash, pause, resume, exit, fault, heal - role {term, role, leader}: a member of the store changed its role
+    - log {term, last, commit, applied, snapshot}: the log of a store member, a few times a second while it changes -
+    write {kind, key, revision, verb, user, message}: an apiserver wrote an object; `message` is the [host, boot, id] of
+    the request - cached {revision}: an apiserver's watch cache has all changes up to that revision"""
+
+    meta: Meta
+    scenario: str
+    """The scenario file's text."""
+    operations: tuple[Operation, ...] = ()
+    strikes: tuple[InjectedFault, ...] = ()
+    moments: tuple[TimelineEvent, ...] = ()
+    records: Sequence[Record] = ()
+    events: Sequence[ObjectEvent] = ()
+    """Like `records`, it is a tuple if it is short. A long one reads its items from a temporary file."""
+    watches: tuple[StoreWatchEvent, ...] = ()
+    finals: Mapping[str, Any] = field(default_factory=dict)
+    """The state after healing: "store": {member: {"revision", "hash"}}, "unanswered": {member: error}, "conflicts":
+    writes that an eventual store reports as dropped, "keys": {key: value} as finally read. "clients" has for each
+    workload with an own client: the "names" of its clients, the "restarts" of their processes, the seconds of
+    "starting" these, its "problem", and as "lookAlikes" a pod for each image that only resembled a database."""
+    gaps: tuple[_Gap, ...] = ()
+    """The gaps that the observer has noticed itself."""
+    logs: tuple[_ContainerLog, ...] = ()
+    """The ends of the logs of the containers that existed when the run ended."""
+    members: Mapping[str, _MemberRecord] = field(default_factory=dict)
+    """The members of a federation, by name. The fields above are then the hub's, but the journal, the faults and the
+    operations are those of all clusters."""
+    marks: _Marks = field(default_factory=_Marks, compare=False)
+    """The rare states that the run reached. Only campaigns use them, so a run's folder does not keep them."""
+
+    def __repr__(self) -> str:
+        """Returns a short text, because `asyncio.run` of Python 3.11 formats its result twice and discards that."""
+        return f"<Run of {self.meta.scenario!r} with seed {self.meta.seed}: {len(self.records)} records>"

@@ -1,0 +1,183 @@
+"""Declares what can be drawn for one kind of system: its faults, its themes, its settings and its checks.
+
+All of it is written as in a scenario file, as plain data. Times are numbers of seconds.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from itertools import accumulate
+from random import Random
+from typing import Any
+
+from cluster._base.units import parse_duration
+from cluster._experiments.scenario.actions import ACTIONS
+from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.sections import CLUSTER, TOP
+from cluster._experiments.scenario.timeline import NESTS
+from cluster._experiments.scenario.writer import scenario_to_dict
+
+Entry = dict[str, Any]
+"""An entry of a timeline, such as {"kill": "leader:store", "for": 1.5}."""
+
+
+class Stage:
+    """A scenario as plain data, with drawn settings wherever the file leaves them open.
+
+    `stage["cluster.masters"]` gives a value by its path. A path that no file has, such as "opening", is a note of a
+    catalogue's settings for its faults and checks."""
+
+    def __init__(self, scenario: Scenario, world: str, theme: str = "") -> None:
+        self.world, self.theme = world, theme
+        self._data = scenario_to_dict(scenario)
+        self._data["nemesis"] = dict(scenario._nemesis.fields) if scenario._nemesis else {}
+        if self.has("duration"):
+            self.fill({"nemesis.for": scenario.seconds})
+
+    def get(self, path: str, default: Any = None) -> Any:
+        value: Any = self._data
+        for name in path.split("."):
+            if not isinstance(value, dict) or name not in value:
+                return default
+            value = value[name]
+        return value
+
+    def has(self, path: str) -> bool:
+        """Returns whether the file states the path, or a setting has filled it."""
+        return self.get(path) is not None
+
+    def __getitem__(self, path: str) -> Any:
+        """Returns the value, or else the default of a field of `cluster`. Raises KeyError if there is neither."""
+        if (value := self.get(path)) is not None:
+            return value
+        return CLUSTER[path.removeprefix("cluster.")].default
+
+    def allows(self, *names: str) -> bool:
+        """Returns whether `without` has none of these faults and actions."""
+        return not any(name in self.get("nemesis.without", ()) for name in names)
+
+    def adds_checks(self) -> bool:
+        """Returns whether a plan gets the checks that fit it."""
+        return bool(self.get("nemesis.addChecks", not self.get("checks")))
+
+    def seconds(self, path: str) -> float:
+        """Returns a duration, which the file may have written as "1m30s"."""
+        value = self[path]
+        return parse_duration(value) if isinstance(value, str) else float(value)
+
+    def fill(self, settings: Mapping[str, Any]) -> dict[str, Any]:
+        """Sets the paths that are still open, and returns those with their values."""
+        filled = {path: value for path, value in settings.items() if not self.has(path)}
+        for path, value in filled.items():
+            *parents, name = path.split(".")
+            inner = self._data
+            for parent in parents:
+                inner[parent] = dict(inner.get(parent) or {})  # a copy, since a plan may own the mapping
+                inner = inner[parent]
+            inner[name] = value
+        return filled
+
+    def document(self) -> dict[str, Any]:
+        """Returns the fields of an ordinary scenario file."""
+        return {name: self._data[name] for name in TOP if name in self._data and name != "nemesis"}
+
+
+@dataclass(frozen=True, slots=True)
+class Fault:
+    """A kind of move. `entries` returns those of one move, or none if the fault does not fit the stage.
+
+    They begin side by side, each `at` seconds after the move, which is 0 if it has no `at`. Entries inside a `sequence`
+    use `after`. The next move of the lane follows the last `for`, and at least `seconds` after this one began. These
+    may depend on the stage."""
+
+    doc: str
+    entries: Callable[[Random, Stage], Sequence[Entry]]
+    seconds: float | Callable[[Stage], float] = 0.0
+
+
+@dataclass(frozen=True, slots=True)
+class Theme:
+    """Faults that belong together, with their relative frequencies. `share` is the theme's weight among the themes.
+
+    In the share `with_first` of its plans, one of the faults in `first` comes before the others and alone. It begins
+    after `quiet` seconds, and twice as many follow it."""
+
+    doc: str
+    faults: Mapping[str, float]
+    share: float = 1.0
+    first: Sequence[str] = ()
+    with_first: float = 0.5
+    quiet: float = 1.0
+
+
+@dataclass(frozen=True, slots=True)
+class Scope:
+    """The limits of a hunt on the user's objects, which follow from the file alone."""
+
+    notes: Sequence[str] = ()
+    """Sentences on what no run will look at, each with a remedy."""
+    due: Mapping[str, str] = field(default_factory=dict)
+    """Maps the checks without which the hunt does not hold to the reason why no plan may have had them."""
+
+
+@dataclass(frozen=True, slots=True)
+class Catalogue:
+    """The themes of stores, of clusters or of federations."""
+
+    name: str
+    faults: Mapping[str, Fault]
+    themes: Mapping[str, Theme]
+    settings: Callable[[Random, Stage], Mapping[str, Any]]
+    """Returns values by their paths, for a stage that has the file and the theme. Those that the file states are
+    dropped. It has to give "nemesis.for", "nemesis.lanes" and "nemesis.calm", and may give any field of a file, such as
+    "workloads" or "cluster.options.heartbeat". The entries of "opening" come before the lanes, and those of "closing"
+    after all faults are healed. "rest" is the least time between two moves of a lane."""
+    checks: Callable[[Stage, Sequence[Entry]], Sequence[str | Entry]]
+    """Returns the checks that fit a stage with these drawn entries."""
+    scope: Callable[[Stage], Scope] = lambda stage: Scope()
+    """Returns the limits of a hunt, for a stage that has only the file."""
+    opening_faults: Mapping[str, str] = field(default_factory=dict)
+    """Maps the actions of "opening" that are faults to a sentence about each."""
+
+
+def lasting(doc: str, seconds: tuple[float, float], entries: Callable[[Random, Stage], Sequence[Entry]]) -> Fault:
+    """Returns a fault whose entries are all undone after a time between these two."""
+
+    def timed(rng: Random, stage: Stage) -> list[Entry]:
+        drawn = round(rng.uniform(*seconds), 2)
+        return [{**entry, "for": drawn} for entry in entries(rng, stage)]
+
+    return Fault(doc, timed)
+
+
+def has_own_raft(stage: Stage) -> bool:
+    """Returns whether the store's members run our own Raft."""
+    replaced = any(name.startswith("store") for name in stage["cluster.replace"])
+    return stage["cluster.engine"] == "raft" and not replaced
+
+
+def walk(entries: Sequence[Entry]) -> Iterator[Entry]:
+    """Yields the entries, and those inside of them."""
+    for entry in entries:
+        yield entry
+        for nest in NESTS:
+            yield from walk(entry.get(nest, ()))
+
+
+def action_of(entry: Entry) -> str:
+    """Returns the entry's action, which has to be its first key that names one."""
+    return next(key for key in entry if key in ACTIONS)
+
+
+def length(entry: Entry) -> float:
+    """Returns the seconds from an entry's begin to its end, as far as they are written in it."""
+    inner = [each.get("after", 0.0) + length(each) for each in entry.get("parallel", ())]
+    own: float = entry.get("for", entry.get("wait", 0.0)) + entry.get("every", 0.0) * (entry.get("repeat", 1) - 1)
+    return own + (_of_sequence(entry["sequence"]) if "sequence" in entry else max(inner, default=0.0))
+
+
+def _of_sequence(entries: Sequence[Entry]) -> float:
+    """Returns the length of a sequence without waiting entries, in which `after` counts from the last one's begin."""
+    begins = accumulate(each.get("after", 0.0) for each in entries)
+    return max((begin + length(each) for begin, each in zip(begins, entries, strict=True)), default=0.0)

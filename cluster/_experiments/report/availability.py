@@ -1,0 +1,202 @@
+"""The ledger: availability and staleness on each side of a partition, for the page of a run and for that of `cap`.
+
+A read is stale if its value had certainly been overwritten before the read began: the read returned the value of write
+W1, write W2 began after W1 had returned, and W2 returned before the read began. Concurrent operations never make a read
+stale. The staleness is the time since the first such W2 returned. Whether a history is linearizable is up to the
+checkers.
+"""
+
+from __future__ import annotations
+
+import bisect
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, Literal
+
+from cluster._base.quantiles import quantile
+from cluster._experiments.checkers.clients.requests import Request, interrupted, requests_of
+from cluster._experiments.history.record import Operation, freeze
+from cluster._experiments.history.run import Run
+from cluster._experiments.report.fault_bands import Band, fault_bands
+from cluster._experiments.report.federation import clusters_of
+from cluster._experiments.report.templates import some_of
+
+NO_PARTITION = "no partition"
+ALL_CLIENTS = "all clients"
+OperationFate = Literal["fresh", "stale", "written", "lost", "refused", "unanswered"]
+"""The result of one operation. A read was "fresh" or "stale"; an acknowledged write was kept ("written") or "lost";
+"refused": it had no effect; "unanswered": its outcome is unknown."""
+
+
+@dataclass(frozen=True, slots=True)
+class AvailabilityRow:
+    """Counts of one kind of operation (`what`) on one side. `period`: the partition's name, or "no partition";
+    `strike`: its id. `refused`: failed without effect; `unanswered`: of unknown outcome. `staleness`: seconds for each
+    stale read, sorted. `lost`: acknowledged writes that were missing afterwards."""
+
+    period: str
+    strike: str
+    side: str
+    what: str
+    tried: int
+    answered: int
+    refused: int
+    unanswered: int
+    staleness: tuple[float, ...] = ()
+    lost: int = 0
+
+    @property
+    def stale(self) -> int:
+        return len(self.staleness)
+
+    @property
+    def quantiles(self) -> dict[str, float]:
+        """p50, p95 and max of the staleness; empty if nothing was stale."""
+        shares = (("p50", 0.5), ("p95", 0.95), ("max", 1.0))
+        return {name: quantile(self.staleness, share) for name, share in shares} if self.staleness else {}
+
+
+def operation_label(operation: Operation) -> str:
+    """The kind of an operation with its consistency: "write", "cas", "linearizable read", ..."""
+    if operation._is_http:
+        return f"HTTP {str(operation.value or 'GET').partition(' ')[0]}"
+    return f"{operation.mode} {operation.kind}".strip()
+
+
+class StalenessIndex:
+    """Finds the staleness of reads from the acknowledged writes of a history."""
+
+    def __init__(self, history: Iterable[Operation]) -> None:
+        self._ends: dict[tuple[str, Any], float] = {}
+        self._starts: dict[str, list[float]] = {}
+        self._earliest: dict[str, list[float]] = {}
+        """By key: for each start of a write, the earliest end of this and all later writes."""
+        written: dict[str, list[tuple[float, float]]] = {}
+        for operation in history:
+            value = _value(operation)
+            if value is None:
+                continue
+            end = operation.end if operation.outcome == "ok" else float("inf")
+            place = (operation.key, value[0])
+            self._ends[place] = max(self._ends.get(place, float("-inf")), end)
+            if operation.outcome == "ok":
+                written.setdefault(operation.key, []).append((operation.start, operation.end))
+        for key, spans in written.items():
+            spans.sort()
+            self._starts[key] = [start for start, _ in spans]
+            earliest, first = [], float("inf")
+            for _, end in reversed(spans):
+                first = min(first, end)
+                earliest.append(first)
+            self._earliest[key] = earliest[::-1]
+
+    def staleness(self, read: Operation) -> float:
+        """Seconds for which the value had certainly been overwritten when the read began; 0 for a read that is not
+        stale."""
+        if read.kind != "read" or read.outcome != "ok" or read.key not in self._starts:
+            return 0.0
+        if read.result is None:
+            known = self._ends.get((read.key, None), float("-inf"))
+        else:
+            found = self._ends.get((read.key, freeze(read.result)))
+            if found is None:
+                return 0.0
+            known = found
+        place = bisect.bisect_right(self._starts[read.key], known)
+        if place == len(self._starts[read.key]):
+            return 0.0
+        overwritten = self._earliest[read.key][place]
+        return max(0.0, read.start - overwritten) if overwritten < read.start else 0.0
+
+
+class Ledger(StalenessIndex):
+    """What became of the operations of a history. `lost`: the values of lost writes."""
+
+    def __init__(self, history: Iterable[Operation], lost: Collection[Any] = ()) -> None:
+        super().__init__(history)
+        self._lost = lost
+
+    def fate(self, operation: Operation) -> OperationFate:
+        if operation.outcome != "ok":
+            return "refused" if operation.outcome == "fail" else "unanswered"
+        if operation.kind != "read":
+            return "lost" if operation.value in self._lost else "written"
+        return "stale" if self.staleness(operation) else "fresh"
+
+    def row(self, operations: Sequence[Operation], side: str, period: str = "", strike: str = "") -> AvailabilityRow:
+        """Of operations of one kind."""
+        return self._row(list(requests_of(operations)), side, period, strike)
+
+    def _row(self, requests: Sequence[Request], side: str, period: str, strike: str) -> AvailabilityRow:
+        """Outcomes are counted for all requests that were due. Only one that was sent can be stale or lost."""
+        outcomes, sent = Counter(r.outcome for r in requests), {r.number: r.operation for r in requests}.values()
+        counts = (len(requests), outcomes["ok"], outcomes["fail"], outcomes["unknown"])
+        ages = tuple(sorted(filter(None, map(self.staleness, sent))))
+        lost = sum(self.fate(operation) == "lost" for operation in sent)
+        return AvailabilityRow(period, strike, side, operation_label(requests[0].operation), *counts, ages, lost)
+
+
+def _value(operation: Operation) -> tuple[Any] | None:
+    """The value that it may have written, in a tuple; None if it wrote nothing."""
+    if operation.outcome == "fail":
+        return None
+    if operation.kind == "delete" and operation.result is not False:
+        return (None,)
+    if operation.kind == "write":
+        return (freeze(operation.value),)
+    if operation.kind == "cas" and (operation.outcome == "unknown" or operation.result):
+        return (freeze(operation.value[1]),)
+    return None
+
+
+def availability_rows(run: Run) -> list[AvailabilityRow]:
+    """Rows for each partition, then for the time without one. A request counts in the period in which it was due.
+
+    In a federation each cluster's clients have rows of their own, and the majority is that of their own store."""
+    if run.members:
+        parts = clusters_of(run, journal=False).items()
+        return [replace(row, side=f"{name}, {row.side}") for name, part in parts for row in availability_rows(part)]
+    cuts = [
+        band for band in fault_bands(run) if band.strike.action in ("partition", "isolate") and not band.strike.error
+    ]
+    ledger = Ledger(run.operations)
+    rows: dict[tuple[str, str, str, str], list[Request]] = {}
+    layouts = [(band, layout(band, run)) for band in cuts]
+    for request in requests_of(run.operations, interrupted(run)):
+        operation, in_partition = request.operation, False
+        for band, groups in layouts:
+            if band.since <= request.due < band.until:
+                in_partition = True
+                side = _side(operation.site, groups, run.meta.machines)
+                place = (band.strike.id, band.strike.name or band.strike.action, side, operation_label(operation))
+                rows.setdefault(place, []).append(request)
+        if not in_partition:
+            rows.setdefault(("", NO_PARTITION, ALL_CLIENTS, operation_label(operation)), []).append(request)
+    order = {band.strike.id: number for number, band in enumerate(cuts)}
+    keys = sorted(rows, key=lambda key: (order.get(key[0], len(order)), key[2], "read" in key[3], key[3]))
+    return [ledger._row(rows[strike, period, side, what], side, period, strike) for strike, period, side, what in keys]
+
+
+def layout(band: Band, run: Run) -> dict[str, tuple[str, ...]]:
+    """The sides of a partition by name, such as "majority: master-1, master-2". The majority is that of the store's
+    members."""
+    groups = [tuple(group) for group in band.strike.groups]
+    if not groups and band.strike.targets:
+        machines = sorted(set(run.meta.machines.values()))
+        isolated = {run.meta.machines.get(target, target) for target in band.strike.targets}
+        groups = [tuple(band.strike.targets), tuple(m for m in machines if m not in isolated)]
+    members = [name for name in run.meta.machines if name.rpartition("-")[0] == "store"]
+    counts = [sum(m in group or run.meta.machines[m] in group for m in members) for group in groups]
+    named: dict[str, tuple[str, ...]] = {}
+    for group, count in zip(groups, counts, strict=True):
+        word = "majority" if 2 * count > len(members) > 0 else "minority" if count else "without the store"
+        named[f"{word}: {some_of(group)}"] = group
+    return named
+
+
+def _side(site: str, groups: Mapping[str, Sequence[str]], machines: Mapping[str, str]) -> str:
+    for name, group in groups.items():
+        if site in group or machines.get(site) in group or (site in ("majority", "minority") and name.startswith(site)):
+            return name
+    return f"{site}, on neither side" if site else "on neither side"

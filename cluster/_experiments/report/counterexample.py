@@ -1,0 +1,85 @@
+"""Diagrams and tables for a violation, made from the evidence of its check. Evidence that is not in the run is
+ignored."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from cluster._experiments.checkers.checker import Finding
+from cluster._experiments.history.run import Run
+from cluster._experiments.report.graph import Graph, layout_cycle
+from cluster._experiments.report.lanes import Lanes, interval_lanes, object_lanes, operation_lanes
+from cluster._experiments.report.page_data import text_of
+
+
+@dataclass(frozen=True, slots=True)
+class Limits:
+    """The largest number of operations, of nodes in a cycle, of rows (`lanes`) for objects, and of table rows.
+
+    The page of a long simulated run draws at most so many `messages`."""
+
+    operations: int = 40
+    nodes: int = 16
+    lanes: int = 12
+    rows: int = 40
+    messages: int = 200_000
+
+
+@dataclass(slots=True)
+class Table:
+    """Records of the journal, or events of a watch: (time, host or watcher, event)."""
+
+    rows: list[tuple[float, str, str]]
+    caption: str = ""
+    skipped: int = 0
+    shape: str = "table"
+
+
+Drawing = Lanes | Graph | Table
+
+
+def drawings(finding: Finding, run: Run, limits: Limits) -> list[Drawing]:
+    """The diagrams and tables for the evidence; empty if it has nothing to show."""
+    evidence = finding.evidence
+    found: list[Drawing] = []
+    if evidence.get("cycle"):
+        cycle = layout_cycle(evidence["cycle"], run, limits.nodes)
+        if cycle.nodes:
+            found.append(cycle)
+    numbers = _numbers(evidence.get("operations"), run.operations)
+    order = _numbers(evidence.get("order"), run.operations)
+    if numbers or order:
+        found.append(operation_lanes(numbers, order, run, limits.operations))
+    if evidence.get("intervals"):
+        found.append(interval_lanes(evidence["intervals"], run))
+    elif evidence.get("objects"):
+        objects = object_lanes(evidence["objects"], run, limits.lanes)
+        if objects.lanes:
+            found.append(objects)
+    found.extend(_tables(finding, run, limits.rows))
+    return found
+
+
+def _numbers(named: Any, things: Sequence[Any]) -> list[int]:
+    """The entries of `named` that are indexes of `things`."""
+    listed = named if isinstance(named, list | tuple) else ()
+    return [n for n in listed if type(n) is int and 0 <= n < len(things)]
+
+
+def _tables(finding: Finding, run: Run, most: int) -> list[Table]:
+    found = []
+    records = [run.records[n] for n in _numbers(finding.evidence.get("records"), run.records)]
+    if records:
+        rows = [(r[0], f"{r[2]} (boot {r[3]})", f"{r[4]} {_rest(r)}".strip()) for r in records[:most]]
+        found.append(Table(rows, "Journal records", max(0, len(records) - most)))
+    watches = [run.watches[n] for n in _numbers(finding.evidence.get("watches"), run.watches)]
+    if watches:
+        rows = [(w.time, w.watcher, f"{w.mode or w.type} {w.key}, revision {w.revision}") for w in watches[:most]]
+        found.append(Table(rows, "Watch events", max(0, len(watches) - most)))
+    return found
+
+
+def _rest(record: tuple[Any, ...]) -> str:
+    return text_of(record[5]) if len(record) == 6 else " ".join(str(part) for part in record[5:])

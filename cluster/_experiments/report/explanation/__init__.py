@@ -1,0 +1,62 @@
+"""Says why a run failed, from nothing but its record, so that a run's folder gives the same explanation again.
+
+section     a part of the explanation, and its form for the terminal
+scenes      what was seen when a condition failed
+outages     when an application did not answer, which clients got what, and what was behind it
+own_clients why a client of the user could not work, and what happened around a violation that it saw
+pods        the pods that were not well, Warning Events, and the ends of logs
+services    the history of each Service's endpoints, and mistakes in a Service
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+
+from cluster._base.cluster_names import HUB, MEMBERS
+from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.history.members import cluster_of_client
+from cluster._experiments.history.run import Run
+from cluster._experiments.report.explanation.outages import outages
+from cluster._experiments.report.explanation.own_clients import client_problems, violations
+from cluster._experiments.report.explanation.scenes import last_scene, scenes
+from cluster._experiments.report.explanation.section import Section, as_lines
+from cluster._experiments.report.federation import clusters_of
+
+__all__ = ["Section", "explain", "explanation_lines"]
+
+
+def explain(run: Run, verdict: Verdict) -> list[Section]:
+    """Returns the parts of the explanation. A run that holds has only its expected violations and its outages."""
+    holds = verdict.outcome == "holds"
+    parts = _parts(run, holds) if run.members else {HUB: run}
+
+    def each(find: Callable[[Run], Iterable[Section]]) -> list[Section]:
+        found = ((name, section) for name, part in parts.items() for section in find(part))
+        return [
+            section if name == HUB else replace(section, title=f"{section.title} in {name}") for name, section in found
+        ]
+
+    if holds:
+        return [*violations(run, verdict), *each(outages)]
+    return [*each(client_problems), *violations(run, verdict), *([*each(scenes), *each(outages)] or each(last_scene))]
+
+
+def _parts(run: Run, holds: bool) -> dict[str, Run]:
+    """Returns the run of each cluster of a federation, with the conditions and the own clients that belong to it."""
+    found = {}
+    for name, part in clusters_of(run, journal=not holds or bool(run.operations)).items():
+        moments = tuple(m for m in run.moments if m.cluster in (("", HUB) if name == HUB else (name, MEMBERS)))
+        reports = {**run.finals.get("clients", {}), **part.finals.get("clients", {})}
+        here = {w for w, own in reports.items() if cluster_of_client(run, next(iter(own.get("names", ())), "")) == name}
+        meta = replace(part.meta, own_clients={w: type for w, type in run.meta.own_clients.items() if w in here})
+        logs = (*part.logs, *(log for log in run.logs if not log.pod and name != HUB))
+        found[name] = replace(part, meta=meta, moments=moments, finals={**part.finals, "clients": reports}, logs=logs)
+    return found
+
+
+def explanation_lines(run: Run, verdict: Verdict) -> list[str]:
+    """Returns the explanation for the terminal. It is empty if the run holds and no violation was expected."""
+    if verdict.outcome == "holds" and all(result.finding.outcome == "ok" for result in verdict.results):
+        return []
+    return as_lines(explain(run, verdict))

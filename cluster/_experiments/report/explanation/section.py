@@ -1,0 +1,53 @@
+"""One part of an explanation, and its form for the terminal."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+
+from cluster._experiments.report.printable import printable
+from cluster._experiments.report.templates import shorten
+
+MAX_SENTENCE = 400
+"""Characters of one sentence or line of a log."""
+SECTIONS, SENTENCES, LOGS, LINES = 4, 16, 3, 8
+"""What the terminal shows at most: sections, sentences and logs of a section, and lines of a log."""
+
+
+@dataclass(frozen=True, slots=True)
+class Excerpt:
+    """Some lines of a container's log."""
+
+    title: str
+    lines: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Section:
+    """What was seen from `since` to `until`. All of its texts are single lines without control characters."""
+
+    title: str
+    since: float
+    until: float
+    sentences: tuple[str, ...]
+    logs: tuple[Excerpt, ...]
+
+
+def section(title: str, since: float, until: float, sentences: Iterable[str], logs: Iterable[Excerpt]) -> Section:
+    """Makes a section of texts that may hold anything."""
+    excerpts = tuple(Excerpt(_line(log.title), tuple(map(_line, log.lines))) for log in logs)
+    return Section(_line(title), since, until, tuple(dict.fromkeys(map(_line, sentences))), excerpts)
+
+
+def _line(text: str) -> str:
+    return printable(shorten(text.rstrip(), MAX_SENTENCE)).replace("\n", " ")
+
+
+def as_lines(sections: Sequence[Section]) -> list[str]:
+    lines, left_out = [], len(sections) > SECTIONS
+    for part in sections[:SECTIONS]:
+        lines += [f"{part.title}:", *(f"  {sentence}" for sentence in part.sentences[:SENTENCES])]
+        for log in part.logs[:LOGS]:
+            lines += [f"  {log.title}:", *(f"    | {line}".rstrip() for line in log.lines[-LINES:])]
+        left_out |= len(part.sentences) > SENTENCES or len(part.logs) > LOGS
+    return [*lines, "The report has more of this explanation."] if left_out else lines

@@ -1,0 +1,212 @@
+"""Failover of pods: for each fault that disconnected or stopped a node, the measured and the predicted time of each
+step.
+
+Finds the nodes and workloads; `cluster._experiments.checkers.failover_timeline` measures and predicts.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, fields, replace
+from typing import Any
+
+from cluster._base.cluster_names import in_world, seen_from
+from cluster._base.config import Timing
+from cluster._base.spool import Spool
+from cluster._experiments.checkers.failover_timeline import STEPS, FailoverStep, FailoverTimeline
+from cluster._experiments.history.run import _EVENTS, Run
+from cluster._experiments.report.fault_bands import Band, fault_bands
+from cluster._experiments.report.federation import clusters_of
+from cluster._experiments.report.messages import Message
+from cluster._kubernetes.api.meta import condition, controller_of, key_of, labels_of, name_of, uid_of
+from cluster._kubernetes.api.views import pod_node, pod_terminal
+
+NODE_LOSS_ACTIONS = ("poweroff", "kill", "pause", "isolate", "partition", "crashLoop")
+"""Actions that can stop a node or disconnect it from the apiservers."""
+RENEWALS = ("lease.renew", "lease.update", "lease.patch")
+_Objects = dict[str, dict[str, Mapping[str, Any]]]
+_ENDPOINT = "endpoint"
+_REPLACING = STEPS[STEPS.index("evicted") + 1 :]
+"""Steps that follow an eviction, also if the node is back."""
+
+
+@dataclass(frozen=True, slots=True)
+class NodeFailover:
+    """The failover of one workload from one node. `strike`: name of the fault. `since`: start of the measurement, the
+    last renewal of the node's Lease; `how`: what this time is taken from. `victims`: the workload's pods on the node.
+    `staying`: pods of DaemonSets, which tolerate a lost node and are not evicted. `not_due`: steps that did not
+    happen because the node was back, or the run over, before their time."""
+
+    node: str
+    workload: str
+    strike: str
+    since: float
+    how: str
+    steps: tuple[FailoverStep, ...]
+    victims: tuple[str, ...]
+    staying: tuple[str, ...]
+    not_due: tuple[str, ...] = ()
+
+
+def compare_to_prediction(step: FailoverStep) -> str:
+    """ "not observed", "as predicted", "0.310 s earlier than predicted" or "1.200 s later than predicted"."""
+    if step.seconds is None:
+        return "not observed"
+    earliest, latest = step.predicted
+    if step.seconds < earliest - 1e-9:
+        return f"{earliest - step.seconds:.3f} s earlier than predicted"
+    if step.seconds > latest + 1e-9:
+        return f"{step.seconds - latest:.3f} s later than predicted"
+    return "as predicted"
+
+
+def timing_of(run: Run) -> Timing | None:
+    """The intervals that the run was configured with; None if they were not recorded."""
+    known = {f.name for f in fields(Timing)}
+    values = {name: value for name, value in run.meta.timing.items() if name in known}
+    return Timing(**values) if values else None
+
+
+def node_failovers(run: Run, messages: Sequence[Message] = ()) -> list[NodeFailover]:
+    """One for each workload with pods on a node that a fault made NotReady."""
+    if run.members:
+        return [
+            clock
+            for name, part in clusters_of(run, journal=False).items()
+            for clock in _of_member(name, part, messages)
+        ]
+    timing = timing_of(run)
+    if timing is None or not run.events:
+        return []
+    found: list[NodeFailover] = []
+    for band in fault_bands(run):
+        if band.strike.action in NODE_LOSS_ACTIONS and not band.strike.error:
+            objects = _as_of(run, band.since)
+            for node in _nodes(band, run):
+                found.extend(_of_node(node, objects, band, run, timing, messages))
+    return found
+
+
+def _of_member(name: str, run: Run, messages: Sequence[Message]) -> list[NodeFailover]:
+    """Leaves out the faults that stop all masters of the member, since nothing is left to move its pods."""
+    masters = {machine for machine in run.meta.machines.values() if machine.startswith("master-")}
+    strikes = tuple(fault for fault in run.strikes if fault.action != "poweroff" or not masters <= set(fault.targets))
+    renewals = [m._replace(src=seen_from(name, m.src)) for m in messages if m.kind in RENEWALS]
+    found = node_failovers(replace(run, strikes=strikes), renewals)
+    return [replace(clock, node=in_world(name, clock.node)) for clock in found]
+
+
+def _nodes(band: Band, run: Run) -> list[str]:
+    """Nodes among the targets of the fault; for a partition, nodes on a side without a majority of the store."""
+    machines = run.meta.machines
+    nodes = {name_of(e.object) for e in _EVENTS.select(run.events, ("Node",))}
+    named = set(band.strike.targets)
+    if band.strike.groups:
+        members = [host for host in machines if host.rpartition("-")[0] == "store"]
+        named = set()
+        for group in band.strike.groups:
+            if 2 * sum(m in group or machines[m] in group for m in members) <= len(members):
+                named.update(group)
+    # A node becomes NotReady when its kubelet stops; other processes of the machine do not matter.
+    return sorted({machines.get(t, t) for t in named if t in nodes or t.startswith("kubelet-")} & nodes)
+
+
+def _of_node(
+    node: str, objects: _Objects, band: Band, run: Run, timing: Timing, messages: Sequence[Message]
+) -> Iterable[NodeFailover]:
+    pods = [pod for pod in objects["Pod"].values() if pod_node(pod) == node and not pod_terminal(pod)]
+    staying = [pod for pod in pods if (controller_of(pod) or {}).get("kind") == "DaemonSet"]
+    leaving = [pod for pod in pods if pod not in staying]
+    for workload, labels, service in _workloads(leaving, objects["Service"].values()):
+        clock = FailoverTimeline(node, labels, service)
+        clock.start([pod for pod in objects["Pod"].values() if labels.items() <= labels_of(pod).items()])
+        _follow(clock, band, run, timing)
+        detected = clock.seen.get("detected")
+        if detected is None and band.until - band.since < timing.node_monitor_grace:
+            continue
+        renewed, how = _renewed(node, band, run, messages, detected[0] if detected else band.since)
+        steps = [s for s in clock.steps(renewed, timing) if service or not s.name.startswith(_ENDPOINT)]
+        ends = dict.fromkeys(_REPLACING, run.meta.seconds) if "evicted" in clock.seen else {}
+        not_due = [
+            s.name for s in steps if s.seconds is None and renewed + s.predicted[1] > ends.get(s.name, band.until)
+        ]
+        victims = tuple(sorted(clock.victims.values()))
+        yield NodeFailover(
+            node, workload, band.strike.name or band.strike.action, renewed, how, tuple(steps), victims,
+            tuple(sorted(map(name_of, staying))), tuple(not_due),
+        )  # fmt: skip
+
+
+def _follow(clock: FailoverTimeline, band: Band, run: Run, timing: Timing) -> None:
+    """Until the node is back with its pods: what happens then belongs to a later fault."""
+    first = bisect_left(run.events, band.since, key=lambda e: e.time) if isinstance(run.events, Spool) else 0
+    for event in map(run.events.__getitem__, range(first, len(run.events))):
+        if event.time < band.since:
+            continue
+        if event.time > band.until and "evicted" not in clock.seen:
+            if "detected" not in clock.seen and event.time > band.until + timing.node_monitor_grace:
+                return
+            if event.kind == "Node" and name_of(event.object) == clock.node and _is_back(event.object):
+                return
+        clock.feed(event.kind, event.type, event.object, event.time)
+        if clock.done():
+            return
+
+
+def _is_back(node: Mapping[str, Any]) -> bool:
+    evicting = any(taint.get("effect") == "NoExecute" for taint in node.get("spec", {}).get("taints") or ())
+    return not evicting and (condition(node, "Ready") or {}).get("status") == "True"
+
+
+def _as_of(run: Run, time: float) -> _Objects:
+    """Pods by uid and Services by key, as observed until `time`."""
+    found: _Objects = {"Pod": {}, "Service": {}}
+    for event in _EVENTS.select(run.events, found):
+        if event.time > time:
+            continue
+        key = uid_of(event.object) if event.kind == "Pod" else key_of(event.object)
+        if event.type == "DELETED":
+            found[event.kind].pop(key, None)
+        else:
+            found[event.kind][key] = event.object
+    return found
+
+
+def _workloads(
+    pods: Sequence[Mapping[str, Any]], services: Iterable[Mapping[str, Any]]
+) -> list[tuple[str, dict[str, str], str]]:
+    """Services and workloads with at least one of `pods`: (name to show, labels of the pods, name of the Service or
+    "")."""
+    found: list[tuple[str, dict[str, str], str]] = []
+    covered: set[str] = set()
+    for service in services:
+        selector = dict((service.get("spec") or {}).get("selector") or {})
+        selected = [pod for pod in pods if selector and selector.items() <= labels_of(pod).items()]
+        if selected:
+            covered.update(map(uid_of, selected))
+            found.append((f"Service {name_of(service)}", selector, name_of(service)))
+    for pod in pods:
+        owner = controller_of(pod)
+        if uid_of(pod) in covered or owner is None:
+            continue
+        labels = {k: v for k, v in labels_of(pod).items() if k != "pod-template-hash"}
+        if labels and not any(labels == other for _, other, _ in found):
+            found.append((f"{owner['kind']} {owner['name']}", labels, ""))
+    return found
+
+
+def _renewed(node: str, band: Band, run: Run, messages: Sequence[Message], before: float) -> tuple[float, str]:
+    """The time of the last renewal of the node's Lease before `before`, and what this time is taken from."""
+    leases = [e.time for e in run.events if e.kind == "Lease" and name_of(e.object) == node and e.time <= before]
+    if leases:
+        return leases[-1], "the last renewal in the node's Lease"
+    kubelets = {host for host, machine in run.meta.machines.items() if machine == node and host.startswith("kubelet-")}
+    renewals = [
+        m.arrived
+        for m in messages
+        if m.src in kubelets and m.kind in RENEWALS and not m.fate and m.arrived is not None and m.arrived <= before
+    ]
+    if renewals:
+        return max(renewals), "the last renewal that reached an apiserver"
+    return band.since, "the start of the fault, because no renewal of the node's Lease is in the journal"

@@ -1,0 +1,95 @@
+"""The faults of a run as bands over diagrams and plots: when each was in force, and whether it took effect."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from cluster._experiments.history.run import InjectedFault, Run
+
+FAMILIES: Mapping[str, tuple[str, ...]] = {
+    "network": (
+        "partition",
+        "isolate",
+        "delay",
+        "loss",
+        "duplicate",
+        "reorder",
+        "corrupt",
+        "bandwidth",
+        "dropNth",
+        "reset",
+        "halfOpen",
+        "dns",
+        "http",
+    ),
+    "process": ("kill", "pause", "resume", "restart", "crashLoop", "killAfter", "stress", "ambush"),
+    "machine": ("poweroff", "poweron", "join", "leave", "cordon", "drain"),
+    "clock": ("clockJump", "clockDrift", "clockStrobe"),
+    "disk": ("disk", "loseUnsynced", "loseDisk", "alarm"),
+    "membership": ("grow", "shrink", "replaceMember", "moveLeader"),
+    "api": ("api", "cloud"),
+}
+"""Actions by family; each family has a colour (assets/page.css). All other actions are in the family "other"."""
+_FAMILY = {action: family for family, actions in FAMILIES.items() for action in actions}
+CUTS = ("partition", "isolate")
+
+
+@dataclass(frozen=True, slots=True)
+class Band:
+    """One fault from `since` to `until`, in seconds. `open`: it lasted to the end of the run. `hit`, `passed`: messages
+    or requests that it affected and let through, on all links together."""
+
+    strike: InjectedFault
+    family: str
+    since: float
+    until: float
+    open: bool
+    hit: int
+    passed: int
+
+    @property
+    def sentence(self) -> str:
+        """Whether the fault took effect, with the counts."""
+        strike = self.strike
+        if strike.error:
+            return f"could not be injected: {strike.error}"
+        if strike.effect:
+            return f"{strike.proof}: {strike.effect}"
+        counted = f"{self.hit} hit, {self.passed} let through"
+        if strike.proof == "confirmed":
+            return f"confirmed: {counted}" if self.hit or self.passed else "confirmed"
+        if strike.proof == "not confirmed":
+            return f"not confirmed: {counted}"
+        return "nothing to hit: there was no message, request or process that it applies to"
+
+    def data(self) -> dict[str, Any]:
+        strike = self.strike
+        return {
+            "id": strike.id,
+            "name": strike.name or strike.action,
+            "action": strike.action,
+            "family": self.family,
+            "since": self.since,
+            "until": self.until,
+            "open": self.open,
+            "proof": "failed" if strike.error else strike.proof,
+            "sentence": self.sentence,
+            "targets": list(strike.targets),
+            "groups": [list(group) for group in strike.groups],
+            "rules": list(strike.rules),
+            "cut": strike.action in CUTS and not strike.error,
+            "oneWay": bool(strike.args.get("oneWay")) or strike.args.get("direction") in ("in", "out"),
+        }
+
+
+def fault_bands(run: Run) -> list[Band]:
+    """A band for each fault, in the order of their start."""
+    found = []
+    for strike in sorted(run.strikes, key=lambda s: (s.since, s.id)):
+        end = run.meta.seconds if strike.until is None else strike.until
+        hit, passed = sum(c.hit for c in strike.links), sum(c.passed for c in strike.links)
+        family = _FAMILY.get(strike.action, "other")
+        found.append(Band(strike, family, strike.since, max(end, strike.since), strike.until is None, hit, passed))
+    return found

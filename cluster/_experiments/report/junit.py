@@ -1,0 +1,102 @@
+"""A verdict as JUnit XML for build servers such as Jenkins and GitLab: a test case for each check, and one for the
+run."""
+
+from __future__ import annotations
+
+import re
+from xml.etree import ElementTree
+
+from cluster._experiments.checkers.checker import CheckResult, Verdict
+from cluster._experiments.checkers.registry import _grounds_of
+from cluster._experiments.history.run import Run
+from cluster._experiments.report.explanation import explanation_lines
+from cluster._experiments.report.verdict import _could_not_start, _outcome_word
+
+_NOT_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+"""Characters that XML 1.0 cannot contain, not even as references."""
+
+
+def junit(run: Run, verdict: Verdict) -> str:
+    """The document. A check with an unexpected outcome is a failure. An unknown outcome and a run that did not finish
+    are errors, so that a build never passes without a verdict."""
+    meta = run.meta
+    suite = ElementTree.Element("testsuite", name=_clean(meta.scenario), timestamp=_clean(meta.began.split("+")[0]))
+    properties = ElementTree.SubElement(suite, "properties")
+    for name, value in _properties(run, verdict).items():
+        ElementTree.SubElement(properties, "property", name=name, value=_clean(value))
+    cases = [_case(suite, meta.scenario, judged) for judged in verdict.results]
+    cases.append(_whole(suite, run, verdict))
+    counts = {
+        "tests": len(cases),
+        "failures": sum(case.find("failure") is not None for case in cases),
+        "errors": sum(case.find("error") is not None for case in cases),
+        "skipped": 0,
+    }
+    for name, count in counts.items():
+        suite.set(name, str(count))
+    suite.set("time", f"{meta.seconds:.3f}")
+    root = ElementTree.Element("testsuites")
+    root.append(suite)
+    ElementTree.indent(root)
+    return '<?xml version="1.0" encoding="UTF-8"?>\n' + ElementTree.tostring(root, encoding="unicode") + "\n"
+
+
+def _properties(run: Run, verdict: Verdict) -> dict[str, str]:
+    meta = run.meta
+    found = {
+        "title": meta.title,
+        "world": meta.world,
+        "seed": str(meta.seed),
+        "engine": meta.engine,
+        "profile": meta.profile,
+        "replay": meta.replay,
+        "digest": meta.digest,
+        "outcome": verdict.outcome,
+        "reason": verdict.reason,
+        "complete": "true" if meta.complete else "false",
+    } | ({"runtime": verdict.runtime} if verdict.runtime else {})
+    for judged in verdict.results:
+        for name, value in judged.finding.figures.items():
+            found[f"{judged.finding.check}.{name}"] = f"{value:g}"
+    return found
+
+
+def _case(suite: ElementTree.Element, scenario: str, judged: CheckResult) -> ElementTree.Element:
+    finding = judged.finding
+    case = ElementTree.SubElement(suite, "testcase", classname=_clean(scenario), name=_clean(finding.check), time="0")
+    text = "\n".join([finding.summary, *map(str, finding.because), f"examined: {finding.looked_at}"])
+    expected = "" if judged.expected == "ok" else f" (expected: {judged.expected})"
+    if judged.as_expected:
+        out = ElementTree.SubElement(case, "system-out")
+        out.text = _clean(f"{finding.outcome}{expected}: {text}")
+        return case
+    tag = "error" if finding.outcome == "unknown" else "failure"
+    wrong = ElementTree.SubElement(case, tag, type=finding.outcome, message=_clean(f"{finding.summary}{expected}"))
+    wrong.text = _clean(text)
+    return case
+
+
+def _whole(suite: ElementTree.Element, run: Run, verdict: Verdict) -> ElementTree.Element:
+    """The case for what no check covers: the steady state, awaited conditions, and whether the run finished."""
+    case = ElementTree.SubElement(
+        suite, "testcase", classname=_clean(run.meta.scenario), name="the run", time=f"{run.meta.seconds:.3f}"
+    )
+    conditions = _grounds_of(run, verdict.results).run.moments
+    moments = [f"{m.time:.3f} s {m.place} {m.text}: {m.outcome}" for m in conditions if m.outcome not in ("", "ok")]
+    if _could_not_start(verdict):
+        moments.insert(0, verdict.reason)
+    elif not run.meta.complete:
+        moments.insert(0, f"the run did not finish: {run.meta.problem or 'it was interrupted'}")
+    explanation = explanation_lines(run, verdict)
+    by_checks = any(not judged.as_expected for judged in verdict.results)
+    if moments or (verdict.outcome != "holds" and not by_checks):
+        tag = "failure" if verdict.outcome == "violated" else "error"
+        wrong = ElementTree.SubElement(case, tag, type=_outcome_word(verdict), message=_clean(verdict.reason))
+        wrong.text = _clean("\n".join([*(moments or [verdict.reason]), *explanation]))
+    elif explanation:
+        ElementTree.SubElement(case, "system-out").text = _clean("\n".join(explanation))
+    return case
+
+
+def _clean(text: str) -> str:
+    return _NOT_XML.sub("\ufffd", text)

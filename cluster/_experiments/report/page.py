@@ -1,0 +1,266 @@
+"""report.html: a run and its verdict as one page that loads nothing.
+
+Texts and tables are HTML. The browser draws the diagrams from data in the page (`page_data`, `column_codec`), which
+contains all operations of the run, and all its messages unless they are too many (`_excerpt`).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import astuple, replace
+from itertools import chain
+from operator import add
+from typing import Any
+
+from cluster._base.cluster_names import HUB, cluster_of, split
+from cluster._base.documents import reader
+from cluster._base.documents.composer import Rules
+from cluster._base.errors import UsageError
+from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.checkers.clients.requests import EXPIRED, interrupted, requests_of
+from cluster._experiments.checkers.registry import _grounds_of
+from cluster._experiments.history.run import Run
+from cluster._experiments.report import (
+    availability,
+    column_codec,
+    counterexample,
+    failover_clocks,
+    hosts,
+    latency,
+    page_data,
+    paths,
+    templates,
+    traffic,
+)
+from cluster._experiments.report import fault_bands as faults
+from cluster._experiments.report import federation as _federation
+from cluster._experiments.report.counterexample import Limits
+from cluster._experiments.report.excerpt import excerpt_of, without_routine
+from cluster._experiments.report.explanation import Section, explain
+from cluster._experiments.report.verdict import _could_not_start, _outcome_word, _reason, _runtime_text
+
+__all__ = ["Limits", "render_report"]
+
+SECTIONS = (
+    ("verdict", "Verdict"),
+    ("checks", "Checks"),
+    ("operations", "Operations"),
+    ("latency", "Latency"),
+    ("sides", "Availability"),
+    ("failover", "Failover"),
+    ("messages", "Messages"),
+    ("raft", "Raft"),
+    ("spacetime", "Space-time"),
+    ("state", "Cluster state"),
+    ("counterexample", "Counter-examples"),
+)
+
+
+def render_report(run: Run, verdict: Verdict, limits: Limits | None = None, *, around: float | None = None) -> str:
+    """Returns the page. If a simulated run has more messages than the `limits` allow, it draws those `around` a time,
+    or else those closest to violations and faults."""
+    return "".join(_report_in_pieces(run, verdict, limits, around))
+
+
+def _report_in_pieces(
+    run: Run, verdict: Verdict, limits: Limits | None = None, around: float | None = None
+) -> Iterator[str]:
+    """Returns the page in pieces, because a long run's page takes several times its size as one text."""
+    verdict, limits = downgrade_incomplete(run, verdict), limits or Limits()
+    bands, explanation = faults.fault_bands(run), explain(run, verdict)
+    if around is None:
+        excerpt = excerpt_of(run, limits.messages, _troubles(run, verdict, explanation), [b.since for b in bands])
+    else:
+        excerpt = excerpt_of(run, limits.messages, [around])
+    shown = without_routine(run, excerpt.periods)
+    timelines = hosts.host_timelines(shown, _peers={host for link in excerpt.traffic.links for host in link})
+    plots = latency.series(run.operations, run.meta.seconds)
+    header, tables = page_data.build_page_data(shown, excerpt.drawn, timelines, bands, plots)
+    del shown  # the parts of a long run's page are large, so each gives its memory to the next
+    drawn = _counterexample_drawings(run, verdict, limits)
+    header["opens"] = _opening_time(run, explanation, bands) if around is None else around
+    if excerpt.periods:
+        edges = [0.0, *chain.from_iterable(excerpt.periods), run.meta.seconds]
+        header["omitted"] = [gap for gap in zip(edges[::2], edges[1::2], strict=True) if gap[0] < gap[1]]
+    sections = [SECTIONS[0], *([("why", "Why")] if explanation else []), *SECTIONS[1:]]
+    federation = _federation.history_of(run) if run.members else None
+    if federation:
+        header["federation"] = federation.data()
+        sections.insert(sections.index(SECTIONS[2]), ("clusters", "Clusters"))
+    data = column_codec._pack_in_pieces(header, tables)
+    del header, tables
+    values: dict[str, Any] = {
+        "sections": sections,
+        "federation": federation,
+        "explanation": explanation,
+        "kept_logs": len(run.logs),
+        "word": _outcome_word(verdict),
+        "unfinished": not run.meta.complete and not _could_not_start(verdict),
+        "meta": run.meta,
+        "outcome": verdict.outcome,
+        "reason": _reason(verdict),
+        "teaches": scenario_description(run),
+        "facts": [
+            *run_facts(run),
+            *([("Runtime", _runtime_text(verdict))] if verdict.runtime else []),
+            *(("Not real", sentence) for sentence in verdict.caveats),
+        ],
+        "judged": verdict.results,
+        "violated": any(j.finding.outcome == "violated" for j in verdict.results),
+        "drawn": drawn,
+        "moments": _grounds_of(run, verdict.results).run.moments,
+        "text": run.scenario,
+        "operations": run.operations,
+        "errors": Counter(
+            r.error if r.error == EXPIRED else page_data.explain_error(r.operation)
+            for r in requests_of(run.operations, interrupted(run))
+            if r.error
+        ).most_common(10),
+        "bands": bands,
+        "paths": paths.hit_paths(run),
+        "plots": plots,
+        "overall": latency.overall(run.operations),
+        "ledger": availability.availability_rows(run),
+        "clocks": [layout_failover(clock) for clock in failover_clocks.node_failovers(run, excerpt.renewals)],
+        "traffic": _traffic(excerpt.traffic, timelines, bool(federation)),
+        "members": [host for host in timelines if host.member and (host.roles or host.life)],
+        "roles": any(host.roles for host in timelines),
+        "logs": any(host.logs for host in timelines),
+        "terms": hosts.leaders_by_term(timelines),
+        "records": len(run.records),
+        "sent": excerpt.traffic.total.sent,
+        "excerpt": excerpt,
+        "count": len(run.operations),
+        "data": data,
+        "script": templates.script(*templates.SCRIPTS),
+        "css": templates.style(),
+    }
+    return templates._render_in_pieces("page.html.j2", values)
+
+
+def _troubles(run: Run, verdict: Verdict, explanation: Sequence[Section]) -> list[float]:
+    """Returns the times of violations and outages."""
+    times = [time for section in explanation for time in (section.since, section.until)]
+    times += [moment.time for moment in run.moments if moment.outcome == "violated"]
+    for finding in (judged.finding for judged in verdict.results if judged.finding.outcome == "violated"):
+        operations = counterexample._numbers(finding.evidence.get("operations"), run.operations)
+        records = counterexample._numbers(finding.evidence.get("records"), run.records)
+        times += [*(run.operations[n].start for n in operations[-1:]), *(run.records[n][0] for n in records[-1:])]
+    return times
+
+
+def _opening_time(run: Run, explanation: Sequence[Section], bands: Sequence[faults.Band]) -> float:
+    """Returns the time that the map shows first. At 0 s no machine has booted yet."""
+    if explanation:
+        return (explanation[0].since + explanation[0].until) / 2
+    if bands:
+        return (bands[0].since + bands[0].until) / 2
+    return run.meta.phases.get("timeline", (0.0, run.meta.seconds))[1]
+
+
+def downgrade_incomplete(run: Run, verdict: Verdict) -> Verdict:
+    """The verdict, but "unknown" instead of "holds" for a run that did not finish."""
+    if run.meta.complete or verdict.outcome != "holds":
+        return verdict
+    why = run.meta.problem or "it was interrupted, or is still running"
+    return replace(verdict, outcome="unknown", reason=f"the run did not finish: {why}")
+
+
+def scenario_description(run: Run) -> str:
+    """The field `teaches` of the scenario file; "" if it has none or is not YAML."""
+    try:
+        data = reader.load(run.scenario, "scenario", Rules(as_written=True))
+    except UsageError:
+        return ""
+    return str(data.get("teaches") or "").strip() if isinstance(data, Mapping) else ""
+
+
+def run_facts(run: Run) -> list[tuple[str, str]]:
+    """(name, value) of what describes the run, without empty values."""
+    meta = run.meta
+    steps = [f"{name} {since:.1f} to {until:.1f} s" for name, (since, until) in meta.phases.items()]
+    found = [
+        ("Scenario", meta.scenario),
+        ("World", {"sim": "sim (virtual time)", "proc": "proc (real processes)"}.get(meta.world, meta.world)),
+        ("Seed", str(meta.seed)),
+        ("Engine", meta.engine),
+        *([("Kubernetes' programs", ", ".join(dict.fromkeys(meta.programs.values())))] if meta.programs else []),
+        ("Timing", meta.profile),
+        ("Duration", f"{meta.seconds:.3f} s"),
+        *(_clusters(run) if run.members else [("Machines", _machines(run))]),
+        ("Operations", f"{len(run.operations):,}"),
+        ("Phases", ", ".join(steps)),
+    ]
+    return [(name, value) for name, value in found if value]
+
+
+def _clusters(run: Run) -> list[tuple[str, str]]:
+    federation = run.meta.federation
+    modes = {name: "pull" if member.get("pull") else "push" for name, member in federation["members"].items()}
+    members = [(f"Member {name}", f"{mode}, {_machines(run, name)}") for name, mode in modes.items()]
+    return [("Hub", _machines(run)), *members, ("Failover of members", "on" if federation.get("failover") else "off")]
+
+
+def _machines(run: Run, cluster: str = HUB) -> str:
+    """Those of the cluster by role; the one that only has the run's clients and observer is none of them."""
+    own = {split(machine)[1] for machine in run.meta.machines.values() if cluster_of(machine) == cluster}
+    roles = Counter(machine.rpartition("-")[0] for machine in own)
+    return ", ".join(f"{roles[role]} {role}{'s' * (roles[role] > 1)}" for role in ("master", "worker") if roles[role])
+
+
+def _counterexample_drawings(run: Run, verdict: Verdict, limits: Limits) -> dict[int, Sequence[Any]]:
+    """Diagrams by number of the check, for checks that are violated or unknown."""
+    found: dict[int, Sequence[Any]] = {}
+    for number, judged in enumerate(verdict.results):
+        if judged.finding.outcome != "ok" and (drawings := counterexample.drawings(judged.finding, run, limits)):
+            found[number] = drawings
+    return found
+
+
+def layout_failover(clock: failover_clocks.NodeFailover) -> dict[str, Any]:
+    """A failover with the positions of its steps in the diagram."""
+    left, right = 130.0, 610.0
+    latest = max([step.predicted[1] for step in clock.steps] + [step.seconds or 0.0 for step in clock.steps])
+    marks = templates.ticks(latest)
+
+    def x(time: float) -> float:
+        return round(left + (right - left) * max(0.0, time) / marks[-1], 1)
+
+    rows = [
+        {
+            "step": step,
+            "comparison": "not due" if step.name in clock.not_due else failover_clocks.compare_to_prediction(step),
+            "from": x(step.predicted[0]),
+            "to": x(step.predicted[1]),
+            "at": None if step.seconds is None else x(step.seconds),
+        }
+        for step in clock.steps
+    ]
+    off = [
+        f"{s.name} {row['comparison']}"
+        for s, row in zip(clock.steps, rows, strict=True)
+        if row["comparison"] not in ("as predicted", "not due")
+    ]
+    return {"clock": clock, "off": off, "rows": rows, "ticks": [(x(mark), f"{mark:g} s") for mark in marks]}
+
+
+def _traffic(found: traffic.Traffic, timelines: Sequence[hosts.HostTimeline], federated: bool) -> dict[str, Any]:
+    """The rows of the tables, most messages first."""
+    members = {host.name for host in timelines if host.member}
+    links = {f"{src} to {dst}": count for (src, dst), count in found.links.items()}
+    clusters: dict[str, traffic.Count] = {}
+    for (src, dst), count in found.links.items() if federated else ():
+        a, b = cluster_of(src), cluster_of(dst)
+        name = f"within {a}" if a == b else f"{a} to {b}"
+        clusters[name] = traffic.Count(*map(add, astuple(clusters.get(name, traffic.Count())), astuple(count)))
+    return {
+        "clusters": traffic.ranked(clusters),
+        "total": found.total,
+        "answered": found.answered,
+        "between": sum(c.sent for (src, dst), c in found.links.items() if src in members and dst in members),
+        "families": traffic.ranked(found.families),
+        "kinds": traffic.ranked(found.kinds),
+        "links": traffic.ranked(links),
+        "why": found.why.most_common(),
+    }

@@ -1,0 +1,289 @@
+"""The data for the diagrams of a page: a header of plain data, and tables of whole numbers for `column_codec`.
+
+Times are microseconds in tables and seconds in the header. Tables contain indexes into lists of texts in the header.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+from array import array
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import islice, starmap
+from typing import Any
+
+from cluster._base.cluster_names import HUB, cluster_of
+from cluster._base.errors import REASONS
+from cluster._experiments.checkers.kubernetes.containers import container_runs
+from cluster._experiments.history.record import NEVER, Operation
+from cluster._experiments.history.run import ObjectEvent, Run
+from cluster._experiments.report.availability import operation_label
+from cluster._experiments.report.fault_bands import Band
+from cluster._experiments.report.hosts import HostTimeline, leaders_by_term
+from cluster._experiments.report.latency import OUTCOMES, Series
+from cluster._experiments.report.messages import Message
+from cluster._kubernetes.api.meta import condition, deleting, key_of
+from cluster._kubernetes.api.views import pod_node, pod_phase, pod_ready
+
+Tables = dict[str, dict[str, Sequence[int]]]
+MAX_TEXT_LENGTH = 120
+"""Most characters of one value in a tooltip."""
+MESSAGE_ID_RANGE = 1 << 32
+"""The higher bits of a message's id are the boot of its sender, which has a column of its own."""
+_ROWS = 2048
+"""Rows that are turned into columns at once."""
+
+
+class StringTable:
+    """A list of distinct texts; `index_of` adds a text if it is new."""
+
+    def __init__(self, *first: str) -> None:
+        self._numbers: dict[str, int] = {}
+        for text in first:
+            self.index_of(text)
+
+    def index_of(self, text: str) -> int:
+        return self._numbers.setdefault(text, len(self._numbers))
+
+    @property
+    def list(self) -> list[str]:
+        return [*self._numbers]
+
+
+def micros(seconds: float) -> int:
+    return round(seconds * 1e6)
+
+
+def explain_error(operation: Operation) -> str:
+    """The name of its error, with what that means."""
+    name = operation.error
+    if name == "StreamBroken":  # to a client; the registry speaks of the streams of the bus
+        return f"{name} (the connection could not be made, or ended before the whole answer)"
+    return f"{name} ({REASONS[name].doc})" if name in REASONS else name
+
+
+def operations_table(operations: Iterable[Operation], header: dict[str, Any]) -> dict[str, Sequence[int]]:
+    """`took` is -1 for an operation of unknown outcome. Clients are in the order of their first operation."""
+    clients, kinds, keys, modes, sites, texts = (
+        StringTable(),
+        StringTable(),
+        StringTable(),
+        StringTable(),
+        StringTable(),
+        StringTable(""),
+    )
+    labels, errors = StringTable(), {}
+
+    def row(number: int, o: Operation) -> tuple[int, ...]:
+        if o.error:
+            errors[str(texts.index_of(o.error))] = explain_error(o)
+        took = -1 if o.end == NEVER else micros(o.end) - micros(o.start)
+        return (
+            micros(o.start), took, clients.index_of(o.client), o.process, kinds.index_of(o.kind), keys.index_of(o.key),
+            OUTCOMES.index(o.outcome), modes.index_of(o.mode), sites.index_of(o.site), texts.index_of(text_of(o.value)),
+            texts.index_of(text_of(o.result)), texts.index_of(o.error), labels.index_of(operation_label(o)), number,
+        )  # fmt: skip
+
+    names = ("+start", "took", "client", "process", "kind", "key", "outcome", "mode", "site", "value", "result",
+             "error", "label", "+number")  # fmt: skip
+    table = _columns(names, starmap(row, enumerate(operations)))
+    header["operations"] = {
+        "clients": clients.list, "kinds": kinds.list, "keys": keys.list, "modes": modes.list, "sites": sites.list,
+        "texts": texts.list, "outcomes": list(OUTCOMES), "labels": labels.list, "errors": errors,
+    }  # fmt: skip
+    order = sorted(table["+number"], key=table["+start"].__getitem__)
+    return _columns(names, zip(*(map(column.__getitem__, order) for column in table.values()), strict=True))
+
+
+def messages_table(
+    messages: Iterable[Message], hosts: Sequence[HostTimeline], header: dict[str, Any]
+) -> dict[str, Sequence[int]]:
+    """`took`: time until the arrival or the drop, -1 if it is not known. `fate`: 0 for delivered messages, else an
+    index into `fates`. `flags`: 1 for a repeated delivery, 2 without a `send` record."""
+    names, kinds, fates = StringTable(*(host.name for host in hosts)), StringTable(), StringTable("")
+    rows = (
+        (
+            micros(m.sent),
+            -1 if m.arrived is None else max(0, micros(m.arrived) - micros(m.sent)),
+            names.index_of(m.src),
+            names.index_of(m.dst),
+            m.boot,
+            m.to_boot,
+            m.id % MESSAGE_ID_RANGE,
+            m.corr % MESSAGE_ID_RANGE,
+            m.size,
+            kinds.index_of(m.kind),
+            fates.index_of(m.fate),
+            m.lamport,
+            m.arrival_lamport,
+            m.copy | (not m.sender_logged) << 1,
+        )  # fmt: skip
+        for m in messages
+    )
+    columns = ("+sent", "took", "src", "dst", "boot", "toBoot", "+id", "+corr", "size", "kind", "fate", "+lamport",
+               "+arrival", "flags")  # fmt: skip
+    table = _columns(columns, rows)
+    header["kinds"], header["fates"] = kinds.list, fates.list
+    header["hostNames"] = names.list
+    return table
+
+
+def api_writes(run: Run) -> list[list[Any]]:
+    """Writes of API objects in the order of time: [time, apiserver, kind, key, revision, verb, user, [host, boot, id]
+    of the request or None]."""
+    found = []
+    for record in run.records:
+        if record[4] != "write" or not isinstance(record[5], Mapping):
+            continue
+        data = record[5]
+        message, key = data.get("message"), str(data.get("key", ""))
+        key = _in_cluster(cluster_of(record[2]) if run.members else HUB, key)
+        found.append([
+            record[0], record[2], str(data.get("kind", "")), key, str(data.get("revision", "")),
+            str(data.get("verb", "")), str(data.get("user", "")),
+            list(message) if isinstance(message, list | tuple) and len(message) == 3 else None,
+        ])  # fmt: skip
+    return sorted(found, key=lambda row: row[0])
+
+
+def object_histories(events: Iterable[ObjectEvent]) -> list[dict[str, Any]]:
+    """The changes of each object, as the first observer saw them: {"kind", "key", "changes": [[time, revision, what]]}.
+
+    `what` is None for a deletion, else the object as `summarize_object` describes it."""
+    found: dict[tuple[str, str], dict[str, Any]] = {}
+    observer = ""
+    for event in events:
+        observer = observer or event.observer
+        if event.observer != observer:
+            continue
+        key = key_of(event.object)
+        history = found.setdefault((event.kind, key), {"kind": event.kind, "key": key, "changes": []})
+        revision = str(event.object.get("metadata", {}).get("resourceVersion", ""))
+        history["changes"].append([event.time, revision, None if event.type == "DELETED" else summarize_object(event)])
+    return [found[place] for place in sorted(found)]
+
+
+def _in_cluster(cluster: str, name: str) -> str:
+    return name if cluster == HUB or not name else f"{cluster}.{name}"
+
+
+def _objects_of_all_clusters(run: Run) -> list[dict[str, Any]]:
+    """Returns the histories, in which the keys of a member's objects and its pods' nodes begin with its name."""
+    found = object_histories(run.events)
+    for name, member in run.members.items():
+        for history in object_histories(member.events):
+            for _, _, what in history["changes"] if history["kind"] == "Pod" else ():
+                if what:
+                    what["node"] = _in_cluster(name, what["node"])
+            found.append(history | {"key": _in_cluster(name, history["key"])})
+    return [history | {"kind": history["kind"].partition(".")[0]} for history in found]  # as in `api_writes`
+
+
+def summarize_object(event: ObjectEvent) -> Any:
+    """{node, phase, ready, leaving, uid} of a Pod, {ready, off, taints} of a Node, a short text for other kinds."""
+    obj = event.object
+    status = obj.get("status") or {}
+    if event.kind == "Pod":
+        uid = obj["metadata"].get("uid", "")
+        return {
+            "node": pod_node(obj), "phase": pod_phase(obj), "ready": pod_ready(obj), "leaving": deleting(obj),
+            "uid": uid,
+        }  # fmt: skip
+    if event.kind == "Node":
+        spec = obj.get("spec") or {}
+        taints = [f"{t.get('key', '')}:{t.get('effect', '')}" for t in spec.get("taints") or ()]
+        ready = str((condition(obj, "Ready") or {}).get("status", "Unknown"))
+        return {"ready": ready, "off": bool(spec.get("unschedulable")), "taints": taints}
+    if event.kind == "Lease":
+        return f"held by {(obj.get('spec') or {}).get('holderIdentity', '')}"
+    if event.kind in ("EndpointSlice", "Endpoints"):
+        count = sum(bool((e.get("conditions") or {}).get("ready")) for e in obj.get("endpoints") or ())
+        count += sum(len(s.get("addresses") or ()) for s in obj.get("subsets") or ())
+        return f"{count} ready"
+    if event.kind == "Event":
+        return f"{obj.get('reason', '')}: {obj.get('message', '')}"[:MAX_TEXT_LENGTH]
+    if "replicas" in (obj.get("spec") or {}):
+        return f"{status.get('readyReplicas', 0)} of {obj['spec']['replicas']} ready"
+    if "desiredNumberScheduled" in status:
+        return f"{status.get('numberReady', 0)} of {status['desiredNumberScheduled']} ready"
+    return "exists"
+
+
+def build_page_data(
+    run: Run, messages: Iterable[Message], hosts: Sequence[HostTimeline], bands: Sequence[Band], plots: Series
+) -> tuple[dict[str, Any], Tables]:
+    """(header, tables) for `column_codec.pack`."""
+    meta = run.meta
+    header: dict[str, Any] = {
+        "seconds": meta.seconds,
+        "began": meta.began,
+        "engine": meta.engine,
+        "bands": [band.data() for band in bands],
+        "phases": [[name, *span] for name, span in meta.phases.items()],
+        "moments": [[m.time, m.text, m.place, m.outcome] for m in run.moments],
+        "hosts": [_host(host) | ({"cluster": cluster_of(host.name)} if run.members else {}) for host in hosts],
+        "terms": [list(term) for term in leaders_by_term(hosts)],
+        "series": plots.data(),
+        "containers": [
+            [c.uid, c.name, c.node, c.since, None if math.isinf(c.until) else c.until] for c in container_runs(run)
+        ],
+        "writes": api_writes(run),
+        "objects": _objects_of_all_clusters(run),
+    }
+    tables: Tables = {
+        "operations": operations_table(run.operations, header),
+        "messages": messages_table(messages, hosts, header),
+    }
+    times = (o.start if o.end == NEVER else o.end for o in run.operations)
+    header["operations"]["stopped"] = micros(max([meta.phases.get("timeline", (0, meta.seconds))[1], *times]))
+    return header, tables
+
+
+def _host(host: HostTimeline) -> dict[str, Any]:
+    return {
+        "name": host.name,
+        "machine": host.machine,
+        "component": host.component,
+        "member": host.member,
+        "life": host.life,
+        "roles": host.roles,
+        "logs": host.logs,
+        "offices": host.elections,
+        "cached": host.cached,
+        "notes": [[time, event, text_of(data)] for time, event, data in host.notes],
+    }
+
+
+def _columns(names: Sequence[str], rows: Iterable[tuple[int, ...]]) -> dict[str, Sequence[int]]:
+    """Columns of few rows are lists. Long ones are arrays of the narrowest type that holds their numbers."""
+    rest = iter(rows)
+    first = list(islice(rest, _ROWS))
+    if len(first) < _ROWS:
+        return {name: [row[at] for row in first] for at, name in enumerate(names)}
+    columns = [array("b") for _ in names]
+    while first:
+        for at, values in enumerate(zip(*first, strict=True)):
+            bits = max(max(values), ~min(values)).bit_length() + 1
+            if bits > 8 * columns[at].itemsize:
+                columns[at] = array("h" if bits <= 16 else "i" if bits <= 32 else "q", columns[at])
+            columns[at].extend(values)
+        first = list(islice(rest, _ROWS))
+    return dict(zip(names, columns, strict=True))
+
+
+def text_of(value: Any) -> str:
+    """A value as readable text: JSON where possible, at most `MAX_TEXT_LENGTH` characters."""
+    if value is None:
+        return ""
+    if isinstance(value, str):
+        text = value
+    else:
+        try:
+            text = json.dumps(value, ensure_ascii=False, default=_plain)
+        except (TypeError, ValueError):
+            text = repr(value)
+    return text if len(text) <= MAX_TEXT_LENGTH else text[: MAX_TEXT_LENGTH - 3] + "..."
+
+
+def _plain(value: Any) -> Any:
+    return value.decode("utf-8", "replace") if isinstance(value, bytes) else repr(value)

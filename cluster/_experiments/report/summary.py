@@ -1,0 +1,148 @@
+"""A run and its verdict in a few lines, for the terminal."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Sequence
+
+from cluster._experiments.checkers.checker import CheckResult, Verdict
+from cluster._experiments.checkers.clients.requests import (
+    by_group,
+    format_answers,
+    interrupted,
+    longest_silence,
+    requests_of,
+)
+from cluster._experiments.checkers.numbers import percent
+from cluster._experiments.checkers.registry import _grounds_of
+from cluster._experiments.history.run import Run
+from cluster._experiments.report import federation as _federation
+from cluster._experiments.report import latency, templates
+from cluster._experiments.report.explanation import explanation_lines
+from cluster._experiments.report.fault_bands import fault_bands
+from cluster._experiments.report.page import downgrade_incomplete
+from cluster._experiments.report.printable import printable
+from cluster._experiments.report.verdict import _could_not_start, _outcome_word, _reason, _runtime_text
+from cluster._world.journal import _JOURNAL
+
+_COLOURS = {"holds": "32", "ok": "32", "violated": "31", "unknown": "33"}
+SENTENCES = 4
+"""Most sentences shown for one check; the report has all."""
+_GROUPS = 8
+"""Most lines for single workloads and sites. Those with the smallest share of answers are shown."""
+_PERIODS = 8
+_SHORT_ERROR = 80
+"""Most characters of an error that is easier to read again than to look up."""
+
+
+def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
+    """The text, without a line break at its end. The verdict is first, the command that repeats the run last."""
+    verdict = downgrade_incomplete(run, verdict)
+    meta = run.meta
+
+    def painted(word: str, text: str) -> str:
+        return f"\x1b[1;{_COLOURS[word]}m{text}\x1b[0m" if colour else text
+
+    word = painted(verdict.outcome, _outcome_word(verdict).upper())
+    head = [f"{meta.world}, seed {meta.seed}, engine {meta.engine}, {meta.seconds:.1f} s, {len(run.records):,} records"]
+    if meta.programs:
+        lease = max((record[5]["lease"] for record in _JOURNAL.select(run.records, ("program-starts",))), default=0)
+        leases = f"; their Leases lasted up to {lease} s" if lease else ""
+        head.append(f"Kubernetes' own programs: {', '.join(dict.fromkeys(meta.programs.values()))}{leases}")
+    if verdict.runtime == "process":
+        head.append(f"runtime {_runtime_text(verdict)}")
+    head += [f"not real: {sentence}" for sentence in verdict.caveats]
+    if not meta.complete and not _could_not_start(verdict):
+        head.append(f"the run did not finish: {meta.problem or 'it was interrupted'}")
+    rest = [*_faults(run), *_members(run), *_operations(run), *_failed_conditions(run, verdict)]
+    rest += explanation_lines(run, verdict)
+    if meta.replay:
+        rest.append(f"replay: {meta.replay}")
+    # That a check is unknown says nothing new about a run that could not start.
+    results = [r for r in verdict.results if r.finding.outcome != "unknown" or not _could_not_start(verdict)]
+    first = f"{word}  " + printable(f"{meta.title or meta.scenario}: {_reason(verdict)}")
+    text = "\n".join([first, *map(printable, head), *_checks(results, painted), *map(printable, rest)])
+    return _each_error_once(text, run)
+
+
+def _each_error_once(text: str, run: Run) -> str:
+    """Shortens the repetitions of a fault's long error, which is also the reason of each unknown check."""
+    errors = {printable(fault.error) for fault in run.strikes if len(fault.error) > _SHORT_ERROR}
+    for error in sorted(errors, key=lambda error: (-len(error), error)):
+        before, first, after = text.partition(error)
+        text = before + first + after.replace(error, "see above")
+    return text
+
+
+def _failed_conditions(run: Run, verdict: Verdict) -> list[str]:
+    """Returns them as the verdict has judged them. The one that kept the run from starting is in the first line."""
+    if _could_not_start(verdict) and not run.meta.complete:
+        return []
+    moments = _grounds_of(run, verdict.results).run.moments
+    return [f"  {m.time:.1f} s  {m.outcome}: {m.text}" for m in moments if m.outcome in ("violated", "unknown")]
+
+
+def _checks(judged: Sequence[CheckResult], painted: Callable[[str, str], str]) -> list[str]:
+    width = max((len(j.finding.check) for j in judged), default=0)
+    lines = []
+    for j in judged:
+        finding = j.finding
+        expected = "" if j.as_expected and j.expected == "ok" else f" (expected: {j.expected})"
+        word = painted(finding.outcome, f"{finding.outcome:<8}")
+        seen = f" (up to revision {finding.revision})" if finding.revision else ""
+        lines.append(f"  {word}  " + printable(f"{finding.check:<{width}}  {finding.summary}{seen}{expected}"))
+        if not j.as_expected:
+            lines += [
+                printable(f"            {sentence}")
+                for sentence in finding.because[:SENTENCES]
+                if sentence != finding.summary
+            ]
+            if len(finding.because) > SENTENCES:
+                lines.append(f"            and {len(finding.because) - SENTENCES} more sentences")
+    return lines
+
+
+def _faults(run: Run) -> list[str]:
+    lines = []
+    for band in fault_bands(run):
+        until = "the end" if band.open else f"{band.until:.1f} s"
+        lines.append(f"  {band.since:.1f} s to {until}  {band.strike.name or band.strike.action}: {band.sentence}")
+    return ["faults:", *lines] if lines else []
+
+
+def _members(run: Run) -> list[str]:
+    """Returns the times in which a member was not Ready for the hub, or did not run what the hub had placed."""
+    periods = _federation.history_of(run).periods() if run.members else []
+    lines = []
+    for each in periods[:_PERIODS]:
+        until = "the end" if each.until is None else f"{each.until:.1f} s"
+        lines.append(f"  {each.since:.1f} s to {until}  {each.cluster}: {each.text}")
+    more = [f"  and {len(periods) - _PERIODS} more"] if len(periods) > _PERIODS else []
+    return ["members:", *lines, *more] if lines else []
+
+
+def _operations(run: Run) -> list[str]:
+    """Returns a line on all requests that were due, and one on each workload and site if that says more."""
+    requests = list(requests_of(run.operations, interrupted(run)))
+    if not requests:
+        return []
+    counts = Counter(r.outcome for r in requests)
+    text = f"operations: {counts['ok']} answered, {counts['fail']} failed, {counts['unknown']} of unknown outcome"
+    percentiles = latency.overall(run.operations)
+    if percentiles:
+        text += "; " + ", ".join(f"{name} {templates.duration(value)}" for name, value in percentiles.items())
+    lines = [text, f"  longest time without an answer: {longest_silence(run, requests)}"]
+    groups = by_group(requests)
+    if len(groups) == 1 and not requests[0].operation._is_http:
+        return lines
+    shares = {group: sum(r.outcome == "ok" for r in found) / len(found) for group, found in groups.items()}
+    for group in sorted(groups, key=shares.__getitem__)[:_GROUPS]:
+        found = groups[group]
+        took = latency.overall({r.number: r.operation for r in found}.values())
+        parts = [f"{percent(shares[group])} of {len(found)} answered", format_answers(found)]
+        parts += [f"p99 {templates.duration(took['p99'])}"] if took else []
+        parts += (
+            [f"no answer for {templates.duration(longest_silence(run, found).seconds)}"] if shares[group] < 1 else []
+        )
+        lines.append(f"  {group or 'clients'}: {'; '.join(filter(None, parts))}")
+    return [*lines, f"  and {len(groups) - _GROUPS} more"] if len(groups) > _GROUPS else lines

@@ -1,0 +1,156 @@
+"""Converts verdicts to the data of verdict.json and back."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from cluster._base.errors import UsageError
+from cluster._base.program import _command_line
+from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
+from cluster._experiments.checkers.grounds import COULD_NOT_START
+
+FORMAT = 1
+OUTCOMES = ("holds", "violated", "unknown")
+CHECK_OUTCOMES = ("ok", "violated", "unknown")
+
+_FINDING = ("check", "said", "summary", "looked_at", "because", "evidence", "figures", "revision")
+_JUDGED = (*_FINDING, "expected", "reason", "as_expected")
+_VERDICT = ("format", "outcome", "status", "reason", "checks", "run", "runtime", "caveats")
+_WITHOUT_CONTAINERS = "pods were plain processes, without real images or files of their own (docs/containers.md)"
+
+
+def to_data(verdict: Verdict) -> dict[str, Any]:
+    """Returns {"format": 1, "outcome", "status" (0, 1, 2), "reason", "checks": [one object for each check]}, and
+    "runtime" if real pods ran, and "caveats" if something stood in for the real thing.
+
+    Tuples become lists, infinite numbers and NaN become null, and values without a JSON type become text."""
+    return {
+        "format": FORMAT,
+        "outcome": verdict.outcome,
+        "status": verdict.status,
+        "reason": verdict.reason,
+        "checks": [_judged(judged) for judged in verdict.results],
+    } | {name: value for name, value in (("runtime", verdict.runtime), ("caveats", list(verdict.caveats))) if value}
+
+
+def _runtime_text(verdict: Verdict) -> str:
+    """Returns the runtime under which pods ran, with what the runtime `process` lacks."""
+    return f"process: {_WITHOUT_CONTAINERS}" if verdict.runtime == "process" else verdict.runtime
+
+
+def _could_not_start(verdict: Verdict) -> bool:
+    return verdict.outcome == "unknown" and verdict.reason.startswith(f"{COULD_NOT_START}: ")
+
+
+def _outcome_word(verdict: Verdict) -> str:
+    """Returns the outcome as people read it: "holds", "violated", "unknown" or "could not start"."""
+    return COULD_NOT_START if _could_not_start(verdict) else verdict.outcome
+
+
+def _reason(verdict: Verdict) -> str:
+    """Returns the reason, for a text that begins with `_outcome_word`."""
+    return verdict.reason.removeprefix(f"{_outcome_word(verdict)}: ")
+
+
+def headline(verdict: Verdict) -> str:
+    """The reason, for a text that also lists the checks: without the sentence that one of them has."""
+    for result in verdict.results:
+        repeated = f"{result.finding.check}: {result.finding.summary}"
+        if verdict.reason.startswith(repeated):
+            return result.finding.check + verdict.reason.removeprefix(repeated)
+    return verdict.reason
+
+
+def _judged(judged: CheckResult) -> dict[str, Any]:
+    finding = judged.finding
+    return {
+        "check": finding.check,
+        "said": finding.outcome,
+        "expected": judged.expected,
+        "as_expected": judged.as_expected,
+        "summary": finding.summary,
+        "reason": judged.reason,
+        "looked_at": finding.looked_at,
+        "because": [str(sentence) for sentence in finding.because],
+        "figures": {str(name): plain(value) for name, value in finding.figures.items()},
+        "evidence": plain(finding.evidence),
+    } | ({"revision": finding.revision} if finding.revision else {})
+
+
+def plain(value: Any) -> Any:
+    """The value with JSON types only."""
+    if value is None or isinstance(value, str | bool | int):
+        return value
+    if isinstance(value, float):
+        return value if math.isfinite(value) else None
+    if isinstance(value, Mapping):
+        return {str(key): plain(item) for key, item in value.items()}
+    if isinstance(value, bytes | bytearray):
+        return bytes(value).decode("utf-8", "replace")
+    if isinstance(value, Sequence):
+        return [plain(item) for item in value]
+    if isinstance(value, set | frozenset):
+        return sorted((plain(item) for item in value), key=repr)
+    return str(value)
+
+
+def from_data(data: Any, place: str = "verdict.json") -> Verdict:
+    """The verdict from the data of `to_data`. Raises a UsageError that names the wrong field.
+
+    A verdict "holds" whose checks do not have the expected outcomes is refused, so that an edited file cannot pass."""
+    fields = _object(data, place, _VERDICT)
+    if fields.get("format") != FORMAT:
+        raise UsageError(f"format {fields.get('format')!r} is not supported", place=place, remedy=f'"format": {FORMAT}')
+    outcome = _word(fields, "outcome", OUTCOMES, place)
+    checks = fields.get("checks", [])
+    if not isinstance(checks, list):
+        raise UsageError("checks is not a list", place=f"{place}: checks")
+    judged = tuple(_read_judged(item, f"{place}: checks[{number}]") for number, item in enumerate(checks))
+    if outcome == "holds" and (not judged or not all(j.as_expected for j in judged)):
+        raise UsageError(
+            'outcome is "holds", but the checks do not have their expected outcomes',
+            place=place,
+            remedy=f"evaluate the run again: {_command_line('check', Path(place).parent)}",
+        )
+    reason, runtime = (str(fields.get(name, "")) for name in ("reason", "runtime"))
+    given = fields.get("caveats")
+    caveats = tuple(map(str, given)) if isinstance(given, list) else ()
+    return Verdict(outcome, reason, judged, runtime, caveats)  # type: ignore[arg-type]
+
+
+def _read_judged(data: Any, place: str) -> CheckResult:
+    fields = _object(data, place, _JUDGED)
+    looked_at = fields.get("looked_at", 0)
+    if type(looked_at) is not int or looked_at < 0:
+        raise UsageError(f"looked_at {looked_at!r} is not a whole number from 0 on", place=place)
+    finding = Finding(
+        check=str(fields.get("check", "")),
+        outcome=_word(fields, "said", CHECK_OUTCOMES, place),  # type: ignore[arg-type]
+        summary=str(fields.get("summary", "")),
+        looked_at=looked_at,
+        because=tuple(str(sentence) for sentence in fields.get("because") or ()),
+        evidence=_object(fields.get("evidence") or {}, f"{place}.evidence"),
+        figures={k: v for k, v in _object(fields.get("figures") or {}, f"{place}.figures").items() if v is not None},
+        revision=revision if type(revision := fields.get("revision")) is int else 0,
+    )
+    expected = _word(fields, "expected", CHECK_OUTCOMES, place)
+    return CheckResult(finding, expected, str(fields.get("reason", "")))  # type: ignore[arg-type]
+
+
+def _object(data: Any, place: str, known: Sequence[str] = ()) -> dict[str, Any]:
+    if not isinstance(data, Mapping):
+        raise UsageError("not a JSON object", place=place)
+    for name in data:
+        if known and name not in known:
+            raise UsageError(f"unknown field {name!r}", place=place, remedy=f"known: {', '.join(known)}")
+    return dict(data)
+
+
+def _word(fields: Mapping[str, Any], name: str, known: Sequence[str], place: str) -> str:
+    value = fields.get(name)
+    if value not in known:
+        raise UsageError(f"{name} {value!r} is not possible", place=place, remedy=f"one of {', '.join(known)}")
+    return str(value)

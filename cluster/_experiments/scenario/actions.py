@@ -1,0 +1,560 @@
+"""What a timeline may do: the table of actions, their fields and in which world each can be done.
+
+The reader, the JSON schema and the reference page use this table; `cluster._experiments.execution.nemesis` has one
+function for each row.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+from cluster._base.units import MAX_SECONDS
+from cluster._experiments.scenario.model import WORLDS, WorldName
+
+FieldType = Literal[
+    "target",
+    "targets",
+    "groups",
+    "duration",
+    "share",
+    "number",
+    "cores",
+    "integer",
+    "flag",
+    "word",
+    "words",
+    "text",
+    "condition",
+    "object",
+    "mapping",
+    "bytes",
+    "command",
+    "variables",
+    "client",
+    "scheduler",
+    "members",
+    "conditions",
+    "objects",
+    "workloads",
+    "steps",
+    "checks",
+    "nemesis",
+]
+"""target: one Target; targets: a tuple of them (a union); groups: a tuple of tuples of Targets, with "rest" for
+all machines that no other group names; duration: seconds; share: 0 to 1 ("30%"); words: fnmatch patterns or names;
+object: an API object, the path of a manifest, or a list of them: a tuple of objects; bytes: a size or a rate
+("1Mbit", "64KB"); cores: a number, or thousandths ("200m"); command: a tuple of a program and its arguments;
+variables: texts by name. The last seven are parts of a scenario, never of an action."""
+
+_LONGEST = 30 * 24 * 3600.0
+"""Seconds of a duration, and of a timeline: room for a weekly schedule. More is taken for a typing error."""
+
+
+@dataclass(frozen=True, slots=True)
+class FieldSpec:
+    """One field of an action. `short`: it may be written as the action's whole value (`kill: leader:store`)."""
+
+    type: FieldType
+    doc: str
+    default: Any = None
+    required: bool = False
+    choices: tuple[str, ...] = ()
+    short: bool = False
+    signed: bool = False
+    """Of a duration: it may be negative."""
+    least: float | None = None
+    most: float | None = None
+    """The largest value, and of a signed duration the smallest too. A duration without one may be `_LONGEST`."""
+
+
+@dataclass(frozen=True, slots=True)
+class ActionSpec:
+    """`reversible`: it can be undone, so it takes `for`. `blocking`: the next entry begins when this one has ended."""
+
+    doc: str
+    group: str
+    fields: Mapping[str, FieldSpec] = field(default_factory=dict)
+    reversible: bool = False
+    blocking: bool = False
+    worlds: tuple[WorldName, ...] = WORLDS
+    world_reason: str = ""
+    """Why not in both worlds."""
+
+
+def _targets_field(doc: str) -> FieldSpec:
+    return FieldSpec("targets", doc, required=True, short=True)
+
+
+LINK_FIELDS: dict[str, FieldSpec] = {
+    "from": FieldSpec("targets", "senders; default: all", ()),
+    "to": FieldSpec("targets", "receivers; default: all", ()),
+    "both": FieldSpec("flag", "also in the other direction", False),
+    "kinds": FieldSpec("words", "only messages of these kinds (patterns such as raft.*, lease.renew)", ()),
+}
+"""Of every action on links."""
+_CORRELATION = FieldSpec("share", "correlation of each draw with the previous one", 0.0)
+_CLOCK_DIFFERENCE = FieldSpec("duration", "difference; may be negative", required=True, signed=True, most=MAX_SECONDS)
+PARTITION_SHAPES = ("isolate", "halves", "majorities-ring", "bridge", "minority-with-leader", "minority", "random")
+DISTRIBUTIONS = ("constant", "uniform", "normal", "exponential")
+DISK_FAULTS = ("full", "write-error", "sync-error", "slow", "lie", "flip", "tear")
+_VOLUME_FAULTS = ("full", "write-error", "sync-error", "slow", "error", "permissions")
+"""The ways in which the volume of a pod can fail."""
+_VOLUME_CALLS = ("open", "read", "write", "sync", "stat", "list", "mkdir", "remove", "rename")
+_FIRST = "(first)"
+"""Stands for the name of each pod's first container."""
+_CONTAINERS = FieldSpec("words", f"of pods: only the containers with these names, or `{_FIRST}`", ())
+_DISK_AFTER_KILL = ("keep", "synced", "wipe")
+_AMBUSHES = (
+    *("vote", "leader", "rivals", "read", "lease", "transfer", "append", "commit", "overwrite", "late-append"),
+    *("older-term", "copies", "joint", "old-majority", "two-changes"),
+)
+_RAFT_GROUPS = ("membership", "store")
+"""The groups of the actions that need our own Raft."""
+_INSIDE = "it looks inside the store's members"
+API_FAULTS = ("slow", "overloaded", "stale", "error", "missed")
+
+ACTIONS: Mapping[str, ActionSpec] = {
+    # ── network ──
+    "partition": ActionSpec(
+        "Cut the links between groups, or in one of the classic shapes.",
+        "network",
+        {
+            "between": FieldSpec(
+                "groups", "groups that cannot reach each other; all other machines reach both", (), short=True
+            ),
+            "shape": FieldSpec("word", "shape, instead of groups", "", choices=PARTITION_SHAPES),
+            "of": FieldSpec("targets", "hosts that the shape divides; default: the store's members", ()),
+            "oneWay": FieldSpec("flag", "cut only from the first group to the others", False),
+            "kinds": LINK_FIELDS["kinds"],
+        },
+        reversible=True,
+    ),
+    "isolate": ActionSpec(
+        "Cut machines or hosts off from all others.",
+        "network",
+        {
+            "targets": _targets_field("machines or hosts"),
+            "direction": FieldSpec(
+                "word", "direction in which their messages are lost", "both", choices=("both", "in", "out")
+            ),
+            "kinds": LINK_FIELDS["kinds"],
+        },
+        reversible=True,
+    ),
+    "delay": ActionSpec(
+        "Delay messages.",
+        "network",
+        {
+            **LINK_FIELDS,
+            "by": FieldSpec("duration", "delay", required=True, short=True),
+            "jitter": FieldSpec("duration", "standard deviation (normal) or half the width (uniform)", 0.0),
+            "distribution": FieldSpec(
+                "word", "of the delay; with a jitter, constant means uniform", "constant", choices=DISTRIBUTIONS
+            ),
+            "correlation": _CORRELATION,
+        },
+        reversible=True,
+    ),
+    "loss": ActionSpec(
+        "Lose messages.",
+        "network",
+        {
+            **LINK_FIELDS,
+            "probability": FieldSpec("share", "probability for each message", 1.0, short=True),
+            "correlation": _CORRELATION,
+        },
+        reversible=True,
+    ),
+    "duplicate": ActionSpec(
+        "Deliver messages twice.",
+        "network",
+        {
+            **LINK_FIELDS,
+            "probability": FieldSpec("share", "probability for each message", 1.0, short=True),
+            "spread": FieldSpec("duration", "longest delay of the copy", 0.05),
+            "correlation": _CORRELATION,
+        },
+        reversible=True,
+    ),
+    "reorder": ActionSpec(
+        "Reorder messages.",
+        "network",
+        {
+            **LINK_FIELDS,
+            "probability": FieldSpec("share", "probability for each message to be held back", 0.5, short=True),
+            "window": FieldSpec("duration", "longest time for which it is held back", 0.05),
+            "correlation": _CORRELATION,
+        },
+        reversible=True,
+    ),
+    "corrupt": ActionSpec(
+        "Damage messages; the receiver's checksum drops them.",
+        "network",
+        {
+            **LINK_FIELDS,
+            "probability": FieldSpec("share", "probability for each message", 1.0, short=True),
+            "correlation": _CORRELATION,
+        },
+        reversible=True,
+    ),
+    "bandwidth": ActionSpec(
+        "Limit the bandwidth of links; what exceeds it queues.",
+        "network",
+        {
+            **LINK_FIELDS,
+            "rate": FieldSpec("bytes", "bytes per second", required=True, short=True, most=1e12),
+            "queue": FieldSpec("duration", "longest time in the queue, after which a message is lost", 1.0),
+        },
+        reversible=True,
+    ),
+    "dropNth": ActionSpec(
+        "Lose the n-th message of each link.",
+        "network",
+        {
+            **LINK_FIELDS,
+            "n": FieldSpec("integer", "number of the message, from 1", required=True, short=True, most=10**9),
+            "thenEvery": FieldSpec("integer", "also every so many messages after it", 0, most=10**9),
+        },
+        reversible=True,
+    ),
+    "reset": ActionSpec(
+        "Reset TCP connections, open and new ones.",
+        "network",
+        {**LINK_FIELDS, "probability": FieldSpec("share", "probability for each connection", 1.0, short=True)},
+        reversible=True,
+        worlds=("proc",),
+        world_reason="simulated pods open no connections",
+    ),
+    "halfOpen": ActionSpec(
+        "End open TCP connections at `to`, unnoticed by `from`. New ones work.",
+        "network",
+        {**LINK_FIELDS, "probability": FieldSpec("share", "probability for each connection", 1.0, short=True)},
+        reversible=True,
+        worlds=("proc",),
+        world_reason="simulated pods open no connections",
+    ),
+    "dns": ActionSpec(
+        "Give pods wrong answers when they look up names.",
+        "network",
+        {
+            "targets": _targets_field("pods"),
+            "way": FieldSpec(
+                "word", "SERVFAIL, NXDOMAIN or a wrong address", "error", choices=("error", "missing", "random")
+            ),
+            "names": FieldSpec("words", "only these whole names (patterns such as db.*)", ()),
+            "probability": FieldSpec("share", "probability for each lookup", 1.0),
+        },
+        reversible=True,
+        worlds=("proc",),
+        world_reason="simulated pods look up no names",
+    ),
+    "http": ActionSpec(
+        "Delay, abort or change the HTTP/1 requests that pods get, or their responses.",
+        "network",
+        {
+            "targets": _targets_field("pods"),
+            "phase": FieldSpec("word", "the message that it acts on", "response", choices=("request", "response")),
+            "port": FieldSpec("integer", "only at this port of the pod", 0, least=0, most=65535),
+            "path": FieldSpec("text", "only for this path (a pattern such as /api/*)", ""),
+            "method": FieldSpec("text", "only for this method", ""),
+            "ifRequestHeaders": FieldSpec("mapping", "only if the request has these headers", {}),
+            "ifResponseHeaders": FieldSpec("mapping", "only if the response has these headers", {}),
+            "ifStatus": FieldSpec("integer", "only if the response has this status", 0, least=0, most=599),
+            "probability": FieldSpec("share", "probability for each message", 1.0),
+            "by": FieldSpec("duration", "delay", 0.0),
+            "abort": FieldSpec("flag", "reset the connection", False),
+            "status": FieldSpec("integer", "new status of the response", 0, least=0, most=599),
+            "body": FieldSpec("text", "new body"),
+            "mergeJson": FieldSpec("mapping", "JSON merge patch for the body", {}),
+            "setHeaders": FieldSpec("mapping", "headers to replace", {}),
+            "addHeaders": FieldSpec("mapping", "headers to add; a value may be a list", {}),
+            "setMethod": FieldSpec("text", "new method of the request", ""),
+            "setPath": FieldSpec("text", "new path of the request", ""),
+            "setQuery": FieldSpec("mapping", "parameters of the request to replace", {}),
+            "addQuery": FieldSpec("mapping", "parameters to add; a value may be a list", {}),
+        },
+        reversible=True,
+        worlds=("proc",),
+        world_reason="simulated pods speak no HTTP",
+    ),
+    # ── processes ──
+    "kill": ActionSpec(
+        "SIGKILL. The host or container stays dead until it is restarted, or until the end of `for`.",
+        "process",
+        {
+            "targets": _targets_field("hosts, machines with all their hosts, or pods"),
+            "disk": FieldSpec(
+                "word", "disk at the next boot; `synced` has lost all unsynced writes", "keep", choices=_DISK_AFTER_KILL
+            ),
+            "containers": _CONTAINERS,
+        },
+        reversible=True,
+    ),
+    "pause": ActionSpec(
+        "SIGSTOP; SIGCONT at the end.",
+        "process",
+        {"targets": _targets_field("hosts or pods"), "containers": _CONTAINERS},
+        reversible=True,
+    ),
+    "resume": ActionSpec(
+        "SIGCONT.", "process", {"targets": _targets_field("hosts or pods"), "containers": _CONTAINERS}
+    ),
+    "restart": ActionSpec(
+        "Kill hosts and boot them again, or kill containers and leave the rest to their pod's restartPolicy.",
+        "process",
+        {
+            "targets": _targets_field("hosts or pods"),
+            "disk": FieldSpec("word", "disk at the next boot", "keep", choices=("keep", "wipe")),
+            "containers": _CONTAINERS,
+        },
+    ),
+    "crashLoop": ActionSpec(
+        "Kill a host again after each boot.",
+        "process",
+        {"targets": _targets_field("hosts"), "up": FieldSpec("duration", "lifetime of each boot", 1.0, least=0.001)},
+        reversible=True,
+    ),
+    "killAfter": ActionSpec(
+        "Kill a host right after its n-th message of a kind, for example between two writes of a controller.",
+        "process",
+        {
+            "targets": _targets_field("hosts"),
+            "kinds": FieldSpec("words", "kinds of messages that count", required=True),
+            "n": FieldSpec("integer", "number of the message, from 1", 1, most=10**9),
+            "restart": FieldSpec("duration", "time until it boots again; 0: it stays dead", 1.0),
+        },
+        reversible=True,
+    ),
+    "stress": ActionSpec(
+        "Use CPU and memory in a container. Above its memory limit the container is OOMKilled.",
+        "container",
+        {
+            "targets": _targets_field("pods"),
+            "cpu": FieldSpec("cores", "such as 0.5 or 500m", 0.0, least=0, most=64),
+            "memory": FieldSpec("bytes", "such as 256Mi", 0.0, most=1e12),
+            "containers": FieldSpec("words", "names of the containers; default: each pod's first", ()),
+        },
+        reversible=True,
+    ),
+    # ── machines ──
+    "poweroff": ActionSpec(
+        "Cut the power of machines: all their hosts and containers end at once.",
+        "machine",
+        {"targets": _targets_field("machines")},
+        reversible=True,
+    ),
+    "poweron": ActionSpec("Boot the hosts of machines.", "machine", {"targets": _targets_field("machines")}),
+    "join": ActionSpec(
+        "Add workers.", "machine", {"workers": FieldSpec("integer", "number", 1, short=True, most=2000)}
+    ),
+    "leave": ActionSpec("Remove workers for good.", "machine", {"targets": _targets_field("worker machines")}),
+    "cordon": ActionSpec(
+        "Mark nodes as unschedulable.", "machine", {"targets": _targets_field("workers")}, reversible=True
+    ),
+    "drain": ActionSpec(
+        "Cordon nodes, then evict their pods.", "machine", {"targets": _targets_field("workers")}, reversible=True
+    ),
+    # ── clocks ──
+    "clockJump": ActionSpec(
+        "Set the wall clock of machines or of pods wrong. Containers do not follow their machine's clock.",
+        "clock",
+        {
+            "targets": _targets_field("machines or pods"),
+            "by": _CLOCK_DIFFERENCE,
+            "containers": _CONTAINERS,
+        },
+        reversible=True,
+    ),
+    "clockDrift": ActionSpec(
+        "Let all clocks of machines run faster or slower.",
+        "clock",
+        {
+            "targets": _targets_field("machines"),
+            "rate": FieldSpec("number", "speed; 1.0 is true time", required=True, most=100),
+        },
+        reversible=True,
+    ),
+    "clockStrobe": ActionSpec(
+        "Let the wall clock jump forth and back.",
+        "clock",
+        {
+            "targets": _targets_field("machines or pods"),
+            "by": _CLOCK_DIFFERENCE,
+            "period": FieldSpec("duration", "time for one jump forth and back", 0.2, least=0.01),
+            "containers": _CONTAINERS,
+        },
+        reversible=True,
+    ),
+    # ── disks ──
+    "disk": ActionSpec(
+        "Let the disks of hosts, or the volumes of pods, fail or misbehave. `lie`, `flip` and `tear` are for hosts. "
+        "`error`, which fails every call, and `permissions` are for pods.",
+        "disk",
+        {
+            "targets": _targets_field("hosts, machines with all their hosts, or pods"),
+            "way": FieldSpec("word", "kind of failure", required=True, choices=(*DISK_FAULTS, "error", "permissions")),
+            "probability": FieldSpec("share", "probability for each sync of a host, or each call of a pod", 1.0),
+            "by": FieldSpec("duration", "slow: delay of each of them", 0.05),
+            "files": FieldSpec("words", "only these files or folders, from the top of the disk or volume: wal/*", ()),
+            "containers": _CONTAINERS,
+            "volume": FieldSpec("text", "of pods: only the volume with this mountPath or name", ""),
+            "calls": FieldSpec("words", "of pods: these calls instead of the way's own", (), choices=_VOLUME_CALLS),
+            "errno": FieldSpec("integer", "of pods: this error instead of the way's own", 0, least=0, most=133),
+            "mode": FieldSpec("word", "permissions: those that `stat` reports, in octal", ""),
+        },
+        reversible=True,
+    ),
+    "loseUnsynced": ActionSpec(
+        "Let disks acknowledge syncs without doing them, then cut the power: what was not synced is lost.",
+        "disk",
+        {"targets": _targets_field("hosts"), "restart": FieldSpec("duration", "time until it boots again", 1.0)},
+        reversible=True,
+    ),
+    # ── membership of the store ──
+    "grow": ActionSpec(
+        "Add members to the store.", "membership", {"members": FieldSpec("integer", "number", 1, short=True, most=20)}
+    ),
+    "shrink": ActionSpec("Remove members from the store.", "membership", {"targets": _targets_field("members")}),
+    "replaceMember": ActionSpec(
+        "Replace a member by a new one.", "membership", {"targets": _targets_field("one member")}
+    ),
+    "moveLeader": ActionSpec(
+        "Transfer the store's leadership.",
+        "membership",
+        {"to": FieldSpec("targets", "new leader; default: any member", (), short=True)},
+    ),
+    # ── the store ──
+    "alarm": ActionSpec("Raise the store's alarm NOSPACE, under which it refuses writes.", "store", reversible=True),
+    "loseDisk": ActionSpec(
+        "Let a member lose its disk. At the end of `for` it is removed, and added again with the new one. It is "
+        "refused unless a majority keeps its data.",
+        "store",
+        {
+            "targets": _targets_field("one member"),
+            "way": FieldSpec(
+                "word", "`wipe`: at once; `flip`: after flipped bits and a restart", "wipe", choices=("wipe", "flip")
+            ),
+        },
+        reversible=True,
+        worlds=("sim",),
+        world_reason=_INSIDE,
+    ),
+    "ambush": ActionSpec(
+        "Wait for a worst moment in the store, such as a vote or a commit, and strike before any time passes. It ends "
+        "by itself. The ways are explained in [faults.md](faults.md#worst-moments).",
+        "store",
+        {
+            "way": FieldSpec("word", "the moment and the fault", required=True, choices=_AMBUSHES, short=True),
+            "disk": FieldSpec(
+                "word", "disk after a loss of power, as for `kill`", "synced", choices=("keep", "synced")
+            ),
+        },
+        worlds=("sim",),
+        world_reason=_INSIDE,
+    ),
+    # ── the API ──
+    "api": ActionSpec(
+        "Let apiservers misbehave: `slow`, `overloaded` (429), `error` (a code), `stale` (the watch cache stops and "
+        "serves old objects), `missed` (watches leave out events).",
+        "api",
+        {
+            "targets": FieldSpec("targets", "apiservers; default: all", ()),
+            "way": FieldSpec("word", "kind of failure", required=True, choices=API_FAULTS, short=True),
+            "probability": FieldSpec("share", "probability for each request or event", 1.0),
+            "by": FieldSpec("duration", "slow: delay of each request", 0.5),
+            "code": FieldSpec("integer", "error: status code 429, 500, 503 or 504", 500),
+            "verbs": FieldSpec("words", "only these verbs: get, list, watch, create, update, patch, delete", ()),
+            "kinds": FieldSpec("words", "only objects of these kinds", ()),
+            "users": FieldSpec("words", "only requests of these hosts or users", ()),
+        },
+        reversible=True,
+    ),
+    "cloud": ActionSpec(
+        "Let the cloud be `slow`, `refuse`, or `lie`: that instances and routes are gone, that balancers are made.",
+        "api",
+        {
+            "way": FieldSpec("word", "kind of failure", required=True, choices=("slow", "refuse", "lie"), short=True),
+            "probability": FieldSpec("share", "probability for each request", 1.0),
+            "by": FieldSpec("duration", "slow: delay of each answer", 5.0),
+            "kinds": FieldSpec("words", "only requests about these: instance, routes, balancer", ()),
+        },
+        reversible=True,
+    ),
+    # ── objects ──
+    "apply": ActionSpec(
+        "Create or change objects.",
+        "objects",
+        {"object": FieldSpec("object", "objects or manifests", required=True, short=True)},
+    ),
+    "delete": ActionSpec(
+        "Delete pods by a target, or objects of any kind by name or labels.",
+        "objects",
+        {
+            "targets": FieldSpec("targets", "pods; or", (), short=True),
+            "kind": FieldSpec("word", "kind of the objects", ""),
+            "name": FieldSpec("text", "name of one object; or", ""),
+            "labels": FieldSpec("text", "labels of several, such as app=nginx", ""),
+            "amount": FieldSpec("text", "how many of those with the labels: all, one, 2, 50%, up to 40%, some", "all"),
+            "namespace": FieldSpec("text", "namespace", "default"),
+            "grace": FieldSpec("duration", "grace period; -1: the object's own", -1.0, signed=True),
+        },
+    ),
+    "scale": ActionSpec(
+        "Change the number of replicas.",
+        "objects",
+        {
+            "object": FieldSpec("text", "such as deployment/nginx", required=True),
+            "replicas": FieldSpec("integer", "number of replicas", required=True, most=100_000),
+            "namespace": FieldSpec("text", "namespace", "default"),
+        },
+    ),
+    "patch": ActionSpec(
+        "Apply a strategic merge patch.",
+        "objects",
+        {
+            "object": FieldSpec("text", "such as deployment/nginx", required=True),
+            "patch": FieldSpec("mapping", "the patch", required=True),
+            "namespace": FieldSpec("text", "namespace", "default"),
+        },
+    ),
+    "setImage": ActionSpec(
+        "Change a container's image, which starts a rollout.",
+        "objects",
+        {
+            "object": FieldSpec("text", "such as deployment/nginx", required=True),
+            "container": FieldSpec("text", "name of the container; default: the first", ""),
+            "image": FieldSpec("text", "such as nginx:1.27", required=True),
+            "namespace": FieldSpec("text", "namespace", "default"),
+        },
+    ),
+    # ── the timeline itself ──
+    "wait": ActionSpec(
+        "Let time pass.",
+        "control",
+        {"for": FieldSpec("duration", "length of time", required=True, short=True)},
+        blocking=True,
+    ),
+    "await": ActionSpec(
+        "Wait until a condition holds. If it does not within `within`, the run is violated.",
+        "control",
+        {
+            "condition": FieldSpec("condition", "the condition", required=True, short=True),
+            "expect": FieldSpec(
+                "word", "`never`: it must not hold at any time until then", "yes", choices=("yes", "never")
+            ),
+        },
+        blocking=True,
+    ),
+    "heal": ActionSpec(
+        "Undo the fault with the `name` of its entry, or all.",
+        "control",
+        {"name": FieldSpec("text", "name of the entry; default: all", "", short=True)},
+    ),
+    "parallel": ActionSpec("Start several entries at the same time.", "control", {}, blocking=True),
+    "sequence": ActionSpec("Carry out entries one after the other.", "control", {}, blocking=True),
+    "say": ActionSpec(
+        "Add a line to the report.", "control", {"text": FieldSpec("text", "the line", required=True, short=True)}
+    ),
+}

@@ -1,0 +1,156 @@
+"""A scenario from a file of any format that is read: ours, Chaos Mesh's resources, Litmus's engines, Chaos Toolkit's
+experiments and their journals.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from cluster._base.documents.reader import read_text
+from cluster._base.errors import UsageError
+from cluster._base.program import _command_line, program
+from cluster._experiments.scenario import application as _application
+from cluster._experiments.scenario import reader, yaml_source
+from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.parse_context import SHIPPED, CheckSchemas
+from cluster._experiments.scenario.yaml_source import YamlPart
+
+
+def load(path: str | Path, known: CheckSchemas | None = None) -> Scenario:
+    """The scenario in a file of any format, recognized by its content. UsageError (a FileError for what is in it) with
+    all that is wrong. `known`: as for `reader.read`."""
+    file = find(path)
+    return parse(read_text(file), str(path), file.parent, known)
+
+
+def _load_with_application(
+    path: str,
+    known: CheckSchemas,
+    manifests: Sequence[str],
+    url: str,
+    at_least: float | None,
+    *,
+    own_cluster: bool,
+    stand_ins: Sequence[str] = (),
+) -> Scenario:
+    """Loads a scenario, and adds manifests and clients for a URL. Its text then holds all of that, so that the run's
+    folder is enough to repeat or judge it. `own_cluster`: nothing else will be in the cluster."""
+    file, objects = find(path), _application.read_manifests(manifests)
+    text = read_text(file)
+    scenario = _parse_resources(yaml_source.compose_all(text, path), text, path, objects, url)
+    if scenario is None:
+        scenario = _application.with_objects(parse(text, path, file.parent, known), objects)
+    elif own_cluster and not scenario.shape.objects and (wanted := _selected_pods(scenario)):
+        remedy = "bring the application along with -f MANIFEST, or name a running cluster with --on"
+        remedy += "; for Capstan's own components, select `namespaces: [kube-system]`"
+        raise UsageError(f"it selects the pods {wanted}, and a new cluster has none", place=path, remedy=remedy)
+    if not objects and not url and not stand_ins:
+        return scenario
+    scenario = replace(scenario, stand_ins=(*scenario.stand_ins, *stand_ins))
+    if scenario.shape.only == "store":
+        option = "-f" if objects else "--url" if url else "--stand-in"
+        text, remedy = (
+            f"{path} runs the store alone, without pods",
+            "leave it out, or take a scenario of a whole cluster",
+        )
+        raise UsageError(text, place=option, remedy=remedy)
+    if url:
+        scenario = _application.with_clients(scenario, url, at_least, complete=own_cluster)
+    from cluster._experiments.scenario import writer
+
+    whole = writer.dump(scenario)
+    reader.read(whole, f"{path} with its application", file.parent, known)
+    return replace(scenario, text=whole)
+
+
+def _selected_pods(scenario: Scenario) -> str:
+    names = (each.name for each in scenario.steady.conditions if each.subject == "pods")
+    return next((name for name in names if not name.startswith("kube-system/")), "")
+
+
+def _conversion_notes(scenario: Scenario) -> list[str]:
+    """Returns what the reader of another tool's file has noted about the parts that it carried over only partly."""
+    return re.findall(r"Note: (.+?)\.(?= Note: |$)", scenario.teaches) if scenario.teaches.startswith("Note: ") else []
+
+
+def parse(text: str, place: str, folder: Path | None = None, known: CheckSchemas | None = None) -> Scenario:
+    parts = yaml_source.compose_all(text, place)
+    if (scenario := _parse_resources(parts, text, place)) is not None:
+        return scenario
+    if len(parts) == 1 and _is_experiment(parts[0]):
+        from cluster._experiments.scenario.chaostoolkit import reader as chaostoolkit_reader
+
+        return chaostoolkit_reader.read(text, place)
+    return reader.read(text, place, folder, known)
+
+
+def _parse_resources(
+    parts: Sequence[YamlPart], text: str, place: str, objects: Sequence[Mapping[str, Any]] = (), url: str = ""
+) -> Scenario | None:
+    """Reads a file of Chaos Mesh or Litmus. Returns None for any other."""
+    groups = {
+        (part.fields()["apiVersion"].text or "").partition("/")[0] for part in parts if "apiVersion" in part.fields()
+    }
+    if "chaos-mesh.org" in groups:
+        from cluster._experiments.scenario.chaosmesh import reader as chaosmesh_reader
+
+        return chaosmesh_reader.read(text, place, objects, url)
+    if "litmuschaos.io" in groups or ("argoproj.io" in groups and "litmuschaos" in text):
+        from cluster._experiments.scenario import litmus as _litmus
+
+        return _litmus.read(text, place, objects)
+    return None
+
+
+def _is_experiment(part: YamlPart) -> bool:
+    """Chaos Toolkit's: what it, or the journal of one, cannot do without."""
+    known = set(part.fields())
+    return "capstan" not in known and ("method" in known or {"chaoslib-version", "experiment"} <= known)
+
+
+def shipped() -> list[Path]:
+    """The files of the shipped scenarios, by name."""
+    return sorted(SHIPPED.glob("*.yaml")) if SHIPPED.is_dir() else []
+
+
+def _listed() -> dict[str, Path]:
+    """Returns the files that `scenario list` shows, by the names that `run` takes. Those on real software come last."""
+    real = {f"real/{file.stem}": file for file in sorted(SHIPPED.glob("real/*.yaml"))}
+    return {file.stem: file for file in shipped()} | real
+
+
+def find(path: str | Path) -> Path:
+    """A file, or the shipped scenario of that name."""
+    file = Path(path)
+    if file.is_file():
+        return file
+    names = _listed()
+    names |= {f"scale/{file.stem}": file for file in SHIPPED.glob("scale/*.yaml")}  # minutes each: by name only
+    names |= {f"hunt/{file.stem}": file for file in SHIPPED.glob("hunt/*.yaml")}
+    if str(path) in names:
+        return names[str(path)]
+    if file.is_dir():
+        raise UsageError("a folder, and no scenario", place=str(path), remedy=f"such as {path}/NAME.yaml")
+    near = yaml_source.suggest(file.stem, names) if names else ""
+    remedy = near if near.startswith("did") else f"a file, or a name of `{program()} scenario list`"
+    raise UsageError("there is no such scenario", place=str(path), remedy=remedy)
+
+
+def _run_command(
+    file: str,
+    world: str,
+    seed: int,
+    schedule: str = "",
+    on: str = "",
+    folder: Path | None = None,
+    more: Sequence[str | Path] = (),
+) -> str:
+    """Returns the command line that repeats a run. `folder` is where its cluster or its images are, if it needs any.
+    `more` are further options."""
+    options = [*more, *(("--schedule", schedule) if schedule else ()), *(("--on", on) if on else ())]
+    scenario = Path(file) if Path(file).is_file() else file
+    return _command_line("run", scenario, "--world", world, "--seed", str(seed), *options, folder=folder)

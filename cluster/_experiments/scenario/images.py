@@ -1,0 +1,44 @@
+"""Finds the images that a scenario's manifests and actions name."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from fnmatch import fnmatchcase
+from typing import Any
+
+from cluster._experiments.scenario.federation import all_objects
+from cluster._experiments.scenario.model import Scenario, Step
+
+_CONTAINERS = ("containers", "initContainers", "ephemeralContainers")
+
+
+def named_images(scenario: Scenario) -> list[str]:
+    """Returns each image once, in the order of the file."""
+    return list(dict.fromkeys((*_of_containers(all_objects(scenario.shape)), *_of_steps(scenario.timeline))))
+
+
+def required_images(scenario: Scenario) -> list[str]:
+    """Returns the images that must be real ones: with `realImages`, all that `standIns` does not accept."""
+    named = named_images(scenario) if scenario.real_images else ()
+    return [image for image in named if not any(fnmatchcase(image, pattern) for pattern in scenario.stand_ins)]
+
+
+def _of_steps(steps: Iterable[Step]) -> Iterator[str]:
+    for step in steps:
+        if step.action == "setImage" and "image" in step.args:
+            yield step.args["image"]
+        yield from _of_containers(step.args)
+        yield from _of_steps(step.steps)
+
+
+def _of_containers(data: Any) -> Iterator[str]:
+    if isinstance(data, list | tuple):
+        for each in data:
+            yield from _of_containers(each)
+    elif isinstance(data, Mapping):
+        for name, value in data.items():
+            if name in _CONTAINERS and isinstance(value, list | tuple):
+                images = (each.get("image") for each in value if isinstance(each, Mapping))
+                yield from (image for image in images if isinstance(image, str))
+            else:
+                yield from _of_containers(value)

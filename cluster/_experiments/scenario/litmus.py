@@ -1,0 +1,308 @@
+"""Reads a ChaosEngine of Litmus: its experiments on pods and their network become a timeline, one after the other.
+
+A variable that the engine does not set has the default of the experiment's program. Any variable, probe or experiment
+without a counterpart is a problem with its place. The scenario is checked as one of Chaos Mesh is.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+import re
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from cluster._experiments.scenario import yaml_source
+from cluster._experiments.scenario.actions import _FIRST
+from cluster._experiments.scenario.chaosmesh.faults import MeshConverter, _bytes_per_second, _number
+from cluster._experiments.scenario.chaosmesh.reader import _scenario, _take_objects, _word
+from cluster._experiments.scenario.chaosmesh.selectors import FieldReader, SelectedTargets, _as_target
+from cluster._experiments.scenario.model import Scenario, Step, Target
+from cluster._experiments.scenario.parse_context import ParseContext
+from cluster._experiments.scenario.yaml_source import YamlPart
+from cluster._kubernetes.api.pod_selectors import TERM
+
+GROUP = "litmuschaos.io/"
+_OWN_FIELDS = (
+    *("chaosServiceAccount", "annotationCheck", "jobCleanUpPolicy", "components", "monitoring"),
+    *("terminationGracePeriodSeconds", "defaultHealthCheck"),
+)
+_OWN_VARIABLES = (
+    *("LIB", "LIB_IMAGE", "LIB_IMAGE_PULL_POLICY", "TC_IMAGE", "STRESS_IMAGE", "CONTAINER_RUNTIME", "SOCKET_PATH"),
+    *("PROXY_PORT", "SET_HELPER_DATA", "INSTANCE_ID", "STATUS_CHECK_DELAY", "STATUS_CHECK_TIMEOUT"),
+    *("DEFAULT_HEALTH_CHECK", "TERMINATION_GRACE_PERIOD_SECONDS"),
+)
+_OWN_COMPONENTS = (
+    *("configMaps", "secrets", "experimentAnnotations", "experimentImage", "experimentImagePullSecrets"),
+    *("nodeSelector", "resources", "statusCheckTimeouts", "tolerations"),
+)
+"""These three only say how the pods of Litmus itself run."""
+_ONLY_VALUES = {"SEQUENCE": "parallel", "NETWORK_INTERFACE": "eth0", "SIGNAL": "sigkill", "RANDOMNESS": "false"}
+
+
+@dataclass(slots=True)
+class _Experiment:
+    """One experiment of an engine. Its variables are taken one by one, so that the rest can be reported."""
+
+    part: YamlPart
+    mesh: MeshConverter
+    variables: dict[str, YamlPart]
+    targets: tuple[Target, ...] = ()
+
+    def text(self, name: str, default: str = "") -> str:
+        found = self.variables.pop(name, None)
+        return (found.text or "").strip() if found is not None else default
+
+    def choice(self, name: str, default: str, other: str) -> str:
+        """Returns which of its two possible values a variable has."""
+        where = self.variables.get(name, self.part)
+        if (given := self.text(name, default)).lower() not in (default, other):
+            self.mesh.problem(where, f"{name} cannot be {given!r}", f"{default} or {other}")
+        return given.lower()
+
+    def number(self, name: str, default: int, most: int = 86400, least: int = 0) -> int:
+        found = self.variables.pop(name, None)
+        return default if found is None else _number(found, most, self.mesh, least)
+
+    def json(self, name: str, kind: type) -> Any:
+        """Returns the list or mapping of texts that a variable holds as JSON."""
+        where = self.variables.get(name, self.part)
+        try:
+            found = json.loads(self.text(name) or json.dumps(kind()))
+        except (ValueError, RecursionError):
+            found = None
+        values = found.values() if isinstance(found, dict) else found
+        if not isinstance(found, kind) or not all(isinstance(value, str) for value in values):
+            self.mesh.problem(where, f"{name} is no JSON {'list' if kind is list else 'object'} of texts")
+            return kind()
+        return found
+
+    def containers(self) -> tuple[str, ...]:
+        name = self.text("TARGET_CONTAINER") or _FIRST
+        return () if name == "all" else (name,)
+
+    def lasting(self, action: str, args: Mapping[str, Any], seconds: int = 60) -> list[Step]:
+        """Returns a fault that lasts for the experiment's duration, and the wait for its end."""
+        seconds = self.number("TOTAL_CHAOS_DURATION", seconds, least=1)
+        return [self.mesh.entry(self.part, action, args, float(seconds)), self.wait(seconds)]
+
+    def repeated(self, action: str, args: Mapping[str, Any], seconds: int) -> list[Step]:
+        """Returns a fault that is struck at each interval of the experiment's duration."""
+        seconds = self.number("TOTAL_CHAOS_DURATION", seconds, least=1)
+        every = self.number("CHAOS_INTERVAL", 10, least=1)
+        times = math.ceil(seconds / every)
+        step = self.mesh.entry(self.part, action, {"targets": self.targets, **args})
+        self.mesh.notes.append("a fault is repeated at CHAOS_INTERVAL, without waiting for the pods to be Ready again")
+        return [self.mesh._changed(step, every=float(every), repeat=times), self.wait(times * every)]
+
+    def wait(self, seconds: int) -> Step:
+        return self.mesh.entry(self.part, "wait", {"for": float(seconds)})
+
+    def on_links(self, action: str, args: Mapping[str, Any]) -> list[Step]:
+        self.text("TARGET_CONTAINER")  # all containers of a pod share its network
+        return self.lasting(action, {"from": self.targets, **args})
+
+    def on_http(self, args: Mapping[str, Any]) -> list[Step]:
+        self.text("TARGET_CONTAINER")
+        port, share = self.number("TARGET_SERVICE_PORT", 80, 65535, 1), self.number("TOXICITY", 100, 100) / 100
+        return self.lasting("http", {"targets": self.targets, "port": port, "probability": share, **args})
+
+
+def _pod_delete(e: _Experiment) -> list[Step]:
+    return e.repeated("delete", {"grace": 0.0 if e.choice("FORCE", "false", "true") == "true" else -1.0}, 30)
+
+
+def _cpu_hog(e: _Experiment) -> list[Step]:
+    where = e.variables.get("CPU_CORES", e.part)
+    if not (cores := e.number("CPU_CORES", 0, 64)):
+        e.mesh.problem(where, "without CPU_CORES it takes all cores of your machine", "set CPU_CORES, such as to 1")
+    cpu = (cores or 1) * e.number("CPU_LOAD", 100, 100, 1) / 100
+    return e.lasting("stress", {"targets": e.targets, "cpu": cpu, "containers": e.containers()})
+
+
+def _memory_hog(e: _Experiment) -> list[Step]:
+    e.number("NUMBER_OF_WORKERS", 1, 64)  # they share the amount
+    memory = e.number("MEMORY_CONSUMPTION", 500, 900_000, 1) * 2.0**20
+    return e.lasting("stress", {"targets": e.targets, "memory": memory, "containers": e.containers()})
+
+
+def _latency(e: _Experiment) -> list[Step]:
+    by, jitter = e.number("NETWORK_LATENCY", 2000, 10**7) / 1000, e.number("JITTER", 0, 10**7) / 1000
+    return e.on_links("delay", {"by": by, "jitter": jitter, "correlation": e.number("CORRELATION", 0, 100) / 100})
+
+
+def _share(action: str, variable: str) -> Callable[[_Experiment], list[Step]]:
+    def read(e: _Experiment) -> list[Step]:
+        share = e.mesh.percent(e.variables.pop(variable, None), 1.0)
+        return e.on_links(action, {"probability": share, "correlation": e.number("CORRELATION", 0, 100) / 100})
+
+    return read
+
+
+def _rate_limit(e: _Experiment) -> list[Step]:
+    if shaping := [name for name in ("BURST", "LIMIT", "MIN_BURST", "PEAK_RATE") if e.text(name)]:
+        e.mesh.notes.append(f"{', '.join(shaping)} are left out: a link never exceeds its rate, and queues for 1 s")
+    rate = _bytes_per_second(e.variables.pop("NETWORK_BANDWIDTH", None), e.mesh)
+    return e.on_links("bandwidth", {"rate": rate or 125_000.0})
+
+
+def _partition(e: _Experiment) -> list[Step]:
+    """Litmus cuts with a NetworkPolicy, which stops new connections by the side that opens them."""
+    where = e.variables.get("POLICY_TYPES", e.part)
+    if e.text("POLICY_TYPES", "all").lower() != "all":
+        e.mesh.problem(where, "only POLICY_TYPES `all` is read", "`apply` the NetworkPolicy in a scenario instead")
+    e.mesh.notes.append("unlike a NetworkPolicy, the isolation also stalls open connections and the kubelet's probes")
+    return e.lasting("isolate", {"targets": e.targets}, 30)
+
+
+def _dns_error(e: _Experiment) -> list[Step]:
+    e.text("TARGET_CONTAINER")
+    names, exact = e.json("TARGET_HOSTNAMES", list), e.choice("MATCH_SCHEME", "exact", "substring") == "exact"
+    return e.lasting("dns", {"targets": e.targets, "names": tuple(n if exact else f"*{n}*" for n in names)})
+
+
+def _http_status(e: _Experiment) -> list[Step]:
+    if "STATUS_CODE" not in e.variables:
+        e.mesh.problem(e.part, "STATUS_CODE is missing", "one code, such as 503")
+    status, body = e.number("STATUS_CODE", 500, 599, 200), _http_body(e)
+    modifies = e.choice("MODIFY_RESPONSE_BODY", "true", "false") == "true"
+    return e.on_http({"status": status, **(body if modifies else {})})
+
+
+def _http_body(e: _Experiment) -> dict[str, Any]:
+    return {"body": e.text("RESPONSE_BODY"), "setHeaders": {"Content-Type": e.text("CONTENT_TYPE", "text/plain")}}
+
+
+def _http_headers(e: _Experiment) -> list[Step]:
+    phase = e.choice("HEADER_MODE", "response", "request")
+    return e.on_http({"phase": phase, "setHeaders": e.json("HEADERS_MAP", dict)})
+
+
+_EXPERIMENTS: Mapping[str, Callable[[_Experiment], list[Step]]] = {
+    "pod-delete": _pod_delete,
+    "container-kill": lambda e: e.repeated("restart", {"containers": e.containers()}, 20),
+    **dict.fromkeys(("pod-cpu-hog", "pod-cpu-hog-exec"), _cpu_hog),
+    **dict.fromkeys(("pod-memory-hog", "pod-memory-hog-exec"), _memory_hog),
+    "pod-network-latency": _latency,
+    "pod-network-loss": _share("loss", "NETWORK_PACKET_LOSS_PERCENTAGE"),
+    "pod-network-corruption": _share("corrupt", "NETWORK_PACKET_CORRUPTION_PERCENTAGE"),
+    "pod-network-duplication": _share("duplicate", "NETWORK_PACKET_DUPLICATION_PERCENTAGE"),
+    "pod-network-rate-limit": _rate_limit,
+    "pod-network-partition": _partition,
+    "pod-dns-error": _dns_error,
+    "pod-http-latency": lambda e: e.on_http({"by": e.number("LATENCY", 6000, 10**7) / 1000}),
+    "pod-http-reset-peer": lambda e: e.on_http({"abort": True, "by": e.number("RESET_TIMEOUT", 0, 10**7) / 1000}),
+    "pod-http-status-code": _http_status,
+    "pod-http-modify-body": lambda e: e.on_http(_http_body(e)),
+    "pod-http-modify-header": _http_headers,
+}
+
+
+def read(text: str, place: str, objects: Sequence[Mapping[str, Any]] = ()) -> Scenario:
+    """Returns the scenario, in which all engines of the file begin at the same time. Raises FileError."""
+    parts, mesh = yaml_source.compose_all(text, place), MeshConverter(ParseContext(place))
+    for part in parts:
+        if _word(part, "apiVersion").startswith("argoproj.io/"):
+            mesh.problem(part, "this is a workflow of Litmus for Argo", "put each ChaosEngine of it into a file")
+    mesh.reading.problems.raise_if_any()
+    resources = _take_objects(parts, GROUP, mesh, objects)
+    groups = [steps for part in resources if (steps := _engine(part, mesh))]
+    return _scenario(resources[0], groups, "Litmus", text, mesh)
+
+
+def _engine(part: YamlPart, mesh: MeshConverter) -> list[Step]:
+    if (kind := _word(part, "kind")) != "ChaosEngine":
+        mesh.problem(part, f"of the files of Litmus only a ChaosEngine is read, and this is a {kind}", "run its engine")
+        return []
+    if (spec := FieldReader(part, mesh.reading).required("spec", "of a ChaosEngine")) is None:
+        return []
+    given = FieldReader(spec, mesh.reading)
+    if given.text("engineState", "active") != "active":
+        mesh.problem(spec.fields()["engineState"], "the engine is stopped", "engineState: active")
+    _note_own([name for name in _OWN_FIELDS if given.optional(name) is not None], mesh)
+    app, experiments = given.required("appinfo", "{appns: default, applabel: app=web}"), given.optional("experiments")
+    if given.text("auxiliaryAppInfo"):
+        mesh.problem(spec.fields()["auxiliaryAppInfo"], "other applications are not read", "give them with `run -f`")
+    given.reject_unread({"selectors": "are not read; use appinfo"})
+    if app is None:
+        return []
+    info = FieldReader(app, mesh.reading, {"appkind"})
+    namespace = info.text("appns") or _word(part.fields().get("metadata", part), "namespace") or "default"
+    labels = info.text("applabel").replace(" ", "")
+    info.reject_unread()
+    if labels and not all(re.fullmatch(TERM, term, re.ASCII) for term in labels.split(",")):
+        mesh.problem(app, f"applabel {labels!r} cannot be said here", "such as app=web")
+        return []
+    if _word(app, "appkind"):
+        mesh.notes.append("pods are selected by applabel alone, whatever the kind of their workload")
+    items = _items(experiments, mesh)
+    return [step for item in items for step in _experiment(item, namespace, labels.replace(",", "+"), mesh)]
+
+
+def _items(part: YamlPart | None, mesh: MeshConverter) -> list[YamlPart]:
+    if part is not None and not part.is_list:
+        mesh.problem(part, f"{part.describe_type()} where a list is meant", "begin each item with `- name:`")
+    return part.items() if part is not None else []
+
+
+def _note_own(names: Sequence[str], mesh: MeshConverter) -> None:
+    if names:
+        mesh.notes.append(f"what only configures Litmus itself is ignored: {', '.join(names)}")
+
+
+def _experiment(part: YamlPart, namespace: str, labels: str, mesh: MeshConverter) -> list[Step]:
+    if (name := _word(part, "name")) not in _EXPERIMENTS:
+        text = f"the experiment {name!r} of Litmus cannot be done here"
+        mesh.problem(part, text, f"one of {', '.join(_EXPERIMENTS)}")
+        return []
+    e = _Experiment(part, mesh, _variables(part, mesh))
+    names = [] if name == "pod-network-partition" else e.text("TARGET_PODS").replace(",", " ").split()
+    percent = 100 if name == "pod-network-partition" or names else e.number("PODS_AFFECTED_PERC", 0, 100)
+    if e.text("PODS_AFFECTED_PERC"):
+        mesh.notes.append(f"as in Litmus, PODS_AFFECTED_PERC does not narrow {'TARGET_PODS' if names else name}")
+    if not names and not labels:
+        mesh.problem(part, "it names no pods", "appinfo.applabel, or TARGET_PODS")
+        return []
+    pods = tuple((namespace, each, "") for each in names) or ((namespace, "", labels),)
+    chosen = SelectedTargets(
+        tuple(f"pod:{namespace}/{n}" for n in names) or (f"pods:{namespace}/{labels}",), False, pods
+    )
+    if node_label := e.text("NODE_LABEL"):
+        chosen = replace(chosen, machines=(f"label:{node_label}",))
+    amount = {0: "one", 100: "all"}.get(percent, f"{percent}% rounded down")
+    if (target := _as_target(chosen, amount, part, mesh.reading)) is None:
+        return []
+    e.targets, ramp = (target,), e.number("RAMP_TIME", 0)
+    for each in pods:  # unlike a selector of Chaos Mesh, the target needs every pod that it names
+        mesh._expect_ready(replace(chosen, pods=(each,)))
+    steps = _EXPERIMENTS[name](e)
+    _note_own([own for own in _OWN_VARIABLES if e.text(own)], mesh)
+    for variable, value in e.variables.items():
+        if variable not in _ONLY_VALUES:
+            mesh.problem(value, f"{variable} has no counterpart in {name} here", "remove it")
+        elif (value.text or "").lower() != _ONLY_VALUES[variable]:
+            mesh.problem(value, f"{variable} cannot be {value.text!r} here", f"only {_ONLY_VALUES[variable]}")
+    return [e.wait(ramp), *steps, e.wait(ramp)] if ramp else steps
+
+
+def _variables(part: YamlPart, mesh: MeshConverter) -> dict[str, YamlPart]:
+    """Returns the variables of an experiment that have a value, and reports all else that it has."""
+    given = FieldReader(part, mesh.reading, {"name"})
+    spec = FieldReader(given.optional("spec") or yaml_source.null_part(part), mesh.reading)
+    components = spec.optional("components") or yaml_source.null_part(part)
+    given.reject_unread()
+    spec.reject_unread({"probe": "is not read; remove it, and let `run --url` ask the application"})
+    own = FieldReader(components, mesh.reading, {"env"})
+    _note_own([name for name in _OWN_COMPONENTS if own.optional(name) is not None], mesh)
+    own.reject_unread()
+    found = {}
+    for item in _items(FieldReader(components, mesh.reading).optional("env"), mesh):
+        variable = FieldReader(item, mesh.reading)
+        name, value = variable.text("name"), variable.optional("value")
+        if not name:
+            mesh.problem(item, "a variable needs a name", "{name: TOTAL_CHAOS_DURATION, value: '30'}")
+        elif value is not None and variable.text("value"):
+            found[name] = value
+        variable.reject_unread()
+    return found

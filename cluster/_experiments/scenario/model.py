@@ -1,0 +1,263 @@
+"""What a scenario is made of: cluster, workload, steady state, timeline, checks, expectations. Values only.
+
+Times are seconds, shares are numbers from 0 to 1.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+from cluster._base.config import _Member
+
+WorldName = Literal["sim", "proc"]
+WORLDS: tuple[WorldName, ...] = ("sim", "proc")
+_HUB_MASTERS = 1
+"""The hub of a federation has this many masters unless a scenario says otherwise, as with `federation up`."""
+Expected = Literal["ok", "violated", "unknown"]
+"""What a check is expected to say: a lesson may be that something breaks."""
+
+
+@dataclass(frozen=True, slots=True)
+class _PodQuery:
+    """A command to run in pods, with the line that it should print. Without `container` it runs in the first one."""
+
+    command: str
+    line: str
+    container: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class TargetTerm:
+    """One way of naming hosts or machines. `role` is a key of `target.ROLES`, `arg` what it is about: ("name",
+    "store-1"), ("kind", "store"), ("zone", "a"), ("label", "disk=ssd"), ("leader", "store"), ("holder",
+    "kube-scheduler"), ("apiserver-of", "kubelet-2"), ("node-of", "web-0"). `machine`: the machine it is on is meant."""
+
+    role: str
+    arg: str = ""
+    machine: bool = False
+    _query: _PodQuery | None = None
+    """Only the pods that print its line are meant."""
+    _single: bool = False
+    """It is an error if several pods print that line."""
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """The target of a fault, resolved when the fault begins. `included` is a union, `excluded` what is taken out of
+    it, `amount` how many of the rest: "all"; "one", "count" (`number`), "share" (`number` of 1), "up-to" (at least one
+    and at most the share `number`), "some" (a random subset that is not empty), "minority", "majority", chosen at
+    random. "share-rounded-up" and "up-to-rounded-up" round as Chaos Mesh does, and "share-rounded-down" as Litmus does;
+    "at-most" is `number`, or all if there are fewer. `on`: only what is on these machines is included."""
+
+    text: str
+    """As it was written, for reports."""
+    included: tuple[TargetTerm, ...]
+    excluded: tuple[TargetTerm, ...] = ()
+    amount: str = "all"
+    number: float = 0.0
+    on: tuple[TargetTerm, ...] = ()
+    _cluster: str = field(default="", compare=False)
+    """The member whose names it uses, because its entry or workload says so."""
+
+
+@dataclass(frozen=True, slots=True)
+class Condition:
+    """Something that may be observed to hold: `subject` is a key of `subjects.SUBJECTS` ("node", "pods", "store",
+    "deployment", ...), `name` which one, `predicate` what of it ("is Ready", "has a leader", "ready"), compared by
+    `operator` ("=", "!=", "<", "<=", ">", ">=", or "" where the predicate says all) with `value`. `where`: of pods the
+    node, of events the object (KIND/NAME) that they must be on. Nodes and hosts may be roles (node-of:web-0)."""
+
+    text: str
+    subject: str
+    name: str = ""
+    predicate: str = ""
+    operator: str = ""
+    value: Any = None
+    negated: bool = False
+    where: str = ""
+    place: str = field(default="", compare=False)
+    _query: _PodQuery | None = None
+    """Only the pods that print its line count."""
+    cluster: str = ""
+    """The member of a federation in which it is judged, or "members" for all. It is empty for the hub."""
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """One entry of the timeline: `action` is a key of `actions.ACTIONS`, `args` its fields with durations in seconds
+    and targets as `Target`. Entries begin in their order: `at` seconds after the timeline's start, or `after` seconds
+    after the entry before has begun (a waiting entry, `wait`, `await`, `parallel`, `sequence`: has ended).
+
+    `lasting`: then it is undone (0: at the run's end at the latest). `when`: not before this holds (given up as unknown
+    after `within`). `every`: struck again so often, until `repeat` times, or `until` holds, or the timeline is over.
+    `chance`: strikes at all. `steps`: of parallel and sequence. `blocking`: the next entry begins when this one is
+    over, with all its repetitions and their `lasting`."""
+
+    place: str
+    """ "file.yaml:12": where it is written."""
+    action: str
+    args: Mapping[str, Any] = field(default_factory=dict)
+    name: str = ""
+    at: float | None = None
+    after: float = 0.0
+    lasting: float = 0.0
+    when: Condition | None = None
+    within: float = 60.0
+    every: float = 0.0
+    repeat: int = 0
+    until: Condition | None = None
+    chance: float = 1.0
+    steps: tuple[Step, ...] = ()
+    blocking: bool = False
+    same_targets: bool = False
+    """A target that the previous entry has too means what it meant there, and is not drawn again."""
+    cluster: str = ""
+    """The member of a federation in which it is carried out. It is empty for the hub."""
+    _may_miss: bool = False
+    """It and the entries inside it may hit nothing, as long as some fault of the run hits."""
+
+
+@dataclass(frozen=True, slots=True)
+class _MemberShape:
+    """A member of a federation, with the objects that are applied to it and not to the hub."""
+
+    member: _Member = field(default_factory=_Member)
+    objects: tuple[Mapping[str, Any], ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterShape:
+    """The cluster. `only`: "store" starts the members of the store alone, "cluster" all. `objects`: manifests (paths,
+    from the scenario's folder or `scenarios/manifests`, and inline objects) that are applied before the steady state.
+    `options`: of store members, as `store.config.Config` names them (snapshot_entries, lease_clock_error)."""
+
+    only: Literal["store", "cluster"] = "cluster"
+    masters: int = 3
+    workers: int = 3
+    zones: tuple[str, ...] = ()
+    profile: str = "fast"
+    engine: str = "raft"
+    objects: tuple[Mapping[str, Any], ...] = ()
+    options: Mapping[str, Any] = field(default_factory=dict)
+    journal: Literal["messages", "events"] = "messages"
+    addons: tuple[str, ...] = ()
+    pack: int | None = None
+    hosts: tuple[str, ...] = ()
+    """The hosts and machines of a cluster that is up. Their numbers may have gaps."""
+    dns: bool | None = None
+    """Whether a cluster on real processes gets kube-dns. With None it does if its pods could look up a name."""
+    stated: frozenset[str] | None = field(default=None, compare=False)
+    """The fields among masters, workers and engine that the scenario's file states; None stands for all three. A
+    running cluster has to match only these."""
+    replace: Mapping[str, str] = field(default_factory=dict)
+    """The components in whose place Kubernetes' own programs run, each with the value "upstream"."""
+    scheduler: Mapping[str, Any] | None = None
+    """The schedulers' KubeSchedulerConfiguration as plain data, or None if the scenario states none."""
+    members: Mapping[str, _MemberShape] | None = None
+    """Maps names to the members of a federation whose hub this cluster is."""
+    failover: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class _OwnClient:
+    """A program that performs a workload's operations on the user's system: `command`, or the ready client `use`.
+
+    It runs in `container` of a `pod`, or else on a machine, in `folder`. `within` limits the wait for its start."""
+
+    command: tuple[str, ...] = ()
+    use: str = ""
+    env: Mapping[str, str] = field(default_factory=dict)
+    pod: Target | None = None
+    container: str = ""
+    within: float = 20.0
+    folder: str = field(default="", compare=False)
+
+
+@dataclass(frozen=True, slots=True)
+class Workload:
+    """Clients that go on asking from the steady state to the end. `type` is a key of `cluster._experiments.execution`'
+    workloads: register, append, lock, lease, watch, keyspace, objects (API objects come and go), http (requests to a
+    Service).
+
+    `clients` of them, each `rate` operations a second; `keys`: over so many keys; `reads`: read mode of the store;
+    `at`: machines on which they sit (one after the other; empty: a machine of their own that no fault names);
+    `options`: of that type. With `client`, a program performs the operations, and Capstan's store is not used."""
+
+    place: str
+    type: str
+    name: str = ""
+    clients: int = 3
+    rate: float = 5.0
+    keys: int = 2
+    reads: str = "linearizable"
+    at: tuple[Target, ...] = ()
+    timeout: float = 1.0
+    options: Mapping[str, Any] = field(default_factory=dict)
+    client: _OwnClient | None = None
+    cluster: str = ""
+    """The member of a federation that the clients use, and whose names `at` has. It is empty for the hub."""
+
+
+@dataclass(frozen=True, slots=True)
+class SteadyState:
+    """What must hold before the timeline begins (within `within` seconds), and again after healing (within `after`)."""
+
+    conditions: tuple[Condition, ...] = ()
+    within: float = 60.0
+    after: float = 60.0
+
+
+@dataclass(frozen=True, slots=True)
+class CheckSpec:
+    """One check by its name in `cluster._experiments.checkers.registry`, with its options, and what it is expected to
+    say."""
+
+    place: str
+    check: str
+    options: Mapping[str, Any] = field(default_factory=dict)
+    expect: Expected = "ok"
+    because: str = ""
+    """The author's reason for the expected result, shown in the report."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Nemesis:
+    """The section that lets each seed draw its own faults. `cluster._experiments.hunt` turns it into a timeline."""
+
+    fields: Mapping[str, Any] = field(default_factory=dict)
+    """The fields that the section states, by their names in the file."""
+    stated: frozenset[str] = frozenset()
+    """The paths that the file states, such as "cluster.masters". They are not drawn, even if they have the default."""
+    places: Mapping[str, str] = field(default_factory=dict, compare=False)
+    """Maps each field to its place in the file, and "" to that of the section."""
+
+
+@dataclass(frozen=True, slots=True)
+class Scenario:
+    """`teaches`: what one learns, in a few sentences. `worlds`: where it makes sense. `seconds`: how long the timeline
+    lasts at the least (its last entry may end later); `settle`: how long after healing the workload goes on."""
+
+    place: str
+    name: str
+    title: str
+    teaches: str = ""
+    worlds: tuple[WorldName, ...] = WORLDS
+    seed: int = 0
+    shape: ClusterShape = ClusterShape()
+    workloads: tuple[Workload, ...] = ()
+    steady: SteadyState = SteadyState()
+    timeline: tuple[Step, ...] = ()
+    seconds: float = 10.0
+    settle: float = 2.0
+    checks: tuple[CheckSpec, ...] = ()
+    text: str = ""
+    """The file, as it was read."""
+    stand_ins: tuple[str, ...] = ()
+    """Patterns of the images for which a placeholder or a guess of the simulator is good enough."""
+    real_images: bool = False
+    """Whether it refuses to run unless every other image that it names has been loaded or pulled."""
+    _own_images: tuple[str, ...] = ()
+    """Names of built-in images, such as nginx, under which the user has an image of their own. No file states them."""
+    _nemesis: _Nemesis | None = None

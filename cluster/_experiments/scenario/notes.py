@@ -1,0 +1,73 @@
+"""What is valid in a scenario but may not do what its author expects. `scenario check` prints it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+
+from cluster._experiments.scenario import http_options as _http_options
+from cluster._experiments.scenario.actions import ACTIONS
+from cluster._experiments.scenario.guesses import guess_notes
+from cluster._experiments.scenario.model import Scenario, Step, Target
+from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
+from cluster._experiments.scenario.target_semantics import _ignored_fields
+
+WORKER_ROLES = ("workers", "zone", "label", "node-of", "zone-of", "nodes-of")
+
+
+def notes(scenario: Scenario) -> Iterator[tuple[str, str]]:
+    """(place, sentence) of each."""
+    worlds = possible_worlds(scenario)
+    if worlds != scenario.worlds:
+        yield scenario.place, f"its workloads and actions run in {' and '.join(worlds)} only"
+    if "sim" in worlds:
+        yield from guess_notes(scenario)
+    yield from _early_waits(scenario.timeline)
+    yield from _fields_without_effect(scenario)
+    http = [workload for workload in scenario.workloads if workload.type == "http"]
+    unseen = "; the sim has none: use --world proc" if "sim" in worlds and not http else ""
+    for workload in http:
+        if scenario.shape.pack:
+            yield workload.place, "packed workers run no programs, so http needs `pack: 0` or --world sim"
+        if "sim" in worlds and (names := _http_options.guessed(workload.options)):
+            yield workload.place, f"the sim can only guess how pods answer to this {' and '.join(names)}"
+    for step in walk_steps(scenario.timeline):
+        if step.action == "sequence":
+            yield from _early_waits(step.steps)
+        if ACTIONS[step.action].group == "network" and _names_pods(step) and step.action not in ("dns", "http"):
+            text = f"{step.action} of pods can meet only their connections, and no message of a component"
+            yield step.place, text + unseen
+        elif ACTIONS[step.action].group == "network" and _between_workers(step):
+            text = f"{step.action} between workers can meet only connections of pods, as components talk to masters"
+            yield step.place, text + unseen
+        if step.action == "delay" and step.args.get("jitter") and step.args.get("distribution") == "exponential":
+            yield step.place, "an exponential delay has no jitter; leave it out, or use uniform or normal"
+
+
+def _fields_without_effect(scenario: Scenario) -> Iterator[tuple[str, str]]:
+    """Yields a note for each field that its way ignores. It is no error, because stored scenarios may have one."""
+    for step in walk_steps(scenario.timeline):
+        yield from ((step.place, f"{text}; {remedy}") for text, remedy in _ignored_fields(step))
+
+
+def _early_waits(steps: Sequence[Step]) -> Iterator[tuple[str, str]]:
+    for before, step in pairwise(steps):
+        if before.every and not before.blocking and step.action == "await" and step.at is None and not step.after:
+            yield step.place, f"await begins with the first {before.action}; `blocking: true` there waits for the last"
+
+
+def _names_pods(step: Step) -> bool:
+    sides = step.args.get("between") or [step.args.get(name) for name in ("targets", "from", "to")]
+    return any(
+        side and all(t.role in ("pod", "pods") and not t.machine for one in side for t in one.included)
+        for side in sides
+    )
+
+
+def _between_workers(step: Step) -> bool:
+    sides = step.args.get("between") or [step.args.get(name) for name in ("of", "from", "to") if name in step.args]
+    return bool(sides) and all(side and all(map(_is_workers, side)) for side in sides)
+
+
+def _is_workers(target: Target) -> bool:
+    return all(t.role in WORKER_ROLES or (t.role == "name" and t.arg.startswith("worker-")) for t in target.included)

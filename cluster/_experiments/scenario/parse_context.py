@@ -1,0 +1,179 @@
+"""What a reader of one file carries along: its folder, its problems, and what is looked at again once all is read."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Protocol
+
+from cluster._base.cluster_names import HUB
+from cluster._base.documents.reader import read_text
+from cluster._base.errors import UsageError
+from cluster._experiments.scenario import yaml_source
+from cluster._experiments.scenario.model import CheckSpec, Condition, Step, Target, Workload
+from cluster._experiments.scenario.yaml_source import Problems, YamlPart
+
+if TYPE_CHECKING:
+    from cluster._kubernetes.api.kind import Kind
+
+_INSTALLED = Path(__file__).resolve().parents[2] / "scenarios"
+SHIPPED = _INSTALLED if _INSTALLED.is_dir() else _INSTALLED.parents[1] / "scenarios"
+"""The folder of the shipped scenarios: `scenarios/` in a checkout, and a copy of it in an installed package."""
+MANIFESTS = SHIPPED / "manifests"
+"""The shipped manifests."""
+
+
+class OptionSchema(Protocol):
+    @property
+    def type(self) -> Any: ...
+    @property
+    def doc(self) -> str: ...
+    @property
+    def default(self) -> Any: ...
+    @property
+    def choices(self) -> tuple[str, ...]: ...
+    def bounds(self) -> str: ...
+    def allows(self, number: float, /) -> bool: ...
+
+
+class CheckSchema(Protocol):
+    """A check that there is: `checkers.checker.Check` is one."""
+
+    @property
+    def doc(self) -> str: ...
+    @property
+    def looks_at(self) -> tuple[str, ...]: ...
+    @property
+    def options(self) -> Mapping[str, OptionSchema]: ...
+
+
+CheckSchemas = Mapping[str, CheckSchema]
+
+
+@dataclass(slots=True)
+class ParseContext:
+    """`folder`: where the file's own paths begin, None: it has none. `known`: the checks that there are, None: any.
+
+    `targets`, `conditions`, `steps`, `workloads`, `checks`: all that were read, with their parts: what they may name
+    depends on the whole."""
+
+    file: str
+    folder: Path | None = None
+    known: CheckSchemas | None = None
+    problems: Problems = field(default_factory=Problems)
+    targets: list[tuple[Target, YamlPart]] = field(default_factory=list)
+    conditions: list[tuple[Condition, YamlPart]] = field(default_factory=list)
+    steps: list[tuple[Step, YamlPart]] = field(default_factory=list)
+    invalid_steps: set[int] = field(default_factory=set)
+    """Ids of steps with a field that could not be read."""
+    workloads: list[tuple[Workload, YamlPart]] = field(default_factory=list)
+    checks: list[tuple[CheckSpec, YamlPart]] = field(default_factory=list)
+    gateway_objects: list[YamlPart] = field(default_factory=list)
+    _federation_objects: list[tuple[str, str, YamlPart]] = field(default_factory=list)
+    """The kind of each object that only a federation serves, the member that it is for, and its part."""
+    _cluster: str = ""
+    """The member of a federation that the entry or workload being read names."""
+
+    @contextmanager
+    def _in_cluster(self, name: str | None) -> Iterator[str]:
+        """Reads what follows under the names of this cluster, if one is named, and yields it ("" for the hub)."""
+        outer = self._cluster
+        if name:
+            self._cluster = "" if name == HUB else name
+        try:
+            yield self._cluster
+        finally:
+            self._cluster = outer
+
+    def objects(self, part: YamlPart) -> tuple[Mapping[str, Any], ...]:
+        """API objects: a path of a manifest, an object, or a list of such. What is wrong becomes a problem."""
+        if part.is_list:
+            return tuple(found for item in part.items() for found in self.objects(item))
+        try:
+            if part.is_mapping:
+                objects: tuple[Mapping[str, Any], ...] = (_object(part),)
+            else:
+                objects = _expand_lists(yaml_source.compose_manifest(*self._manifest(part)))
+            if any(map(gateway_kind, objects)):
+                self.gateway_objects.append(part)
+            kinds = dict.fromkeys(obj["kind"] for obj in objects if _federation_kind(obj))
+            self._federation_objects += [(kind, self._cluster, part) for kind in kinds]
+            return objects
+        except UsageError as error:
+            if error.place and error.place != part.place:
+                self.problems.add(part, f"{error.place}: {error.args[0]}", error.remedy)
+            else:
+                self.problems.add_error(part, error)
+            return ()
+
+    def _manifest(self, part: YamlPart) -> tuple[str, str]:
+        """Text and name of the file that a path means: from the scenario's folder, its `manifests`, or the shipped."""
+        path = part.text or ""
+        if not path:
+            raise UsageError(f"{part.describe_type()} where an object or the path of a manifest is meant")
+        bases = [MANIFESTS] if self.folder is None else [self.folder, self.folder / "manifests", MANIFESTS]
+        for base in bases:
+            file = base / path
+            try:
+                if file.is_file():
+                    return read_text(file), path
+            except (OSError, ValueError) as error:
+                raise UsageError(f"{path!r} cannot be read: {error}") from None
+        there = [f.name for base in bases if base.is_dir() for f in sorted(base.glob("*.yaml"))]
+        raise UsageError(f"there is no manifest {path!r}", remedy=yaml_source.suggest(path, there))
+
+
+def _expand_lists(parts: Sequence[YamlPart]) -> tuple[Mapping[str, Any], ...]:
+    """The objects of a file's documents; `kind: List` is opened."""
+    found = []
+    for part in parts:
+        fields = part.fields()
+        if "kind" in fields and fields["kind"].text == "List" and "items" in fields:
+            found += [_object(item) for item in fields["items"].items()]
+        else:
+            found.append(_object(part))
+    return tuple(found)
+
+
+def gateway_kind(obj: Mapping[str, Any]) -> Kind | None:
+    """Returns the object's kind if it is one of the Gateway API."""
+    if not str(obj.get("apiVersion")).startswith("gateway."):
+        return None
+    from cluster._kubernetes.api.networking.gateway import find_kind
+
+    return find_kind(obj["apiVersion"], obj.get("kind"))
+
+
+def _custom_kind(obj: Mapping[str, Any]) -> Kind | None:
+    """Returns the object's kind if it is one of the custom resources that scenarios know."""
+    return gateway_kind(obj) or _federation_kind(obj)
+
+
+def _federation_kind(obj: Mapping[str, Any]) -> Kind | None:
+    """Raises UsageError for an unknown kind or version in one of the federation's groups."""
+    if not str(obj.get("apiVersion")).partition("/")[0].endswith((".karmada.io", "multicluster.x-k8s.io")):
+        return None
+    from cluster._kubernetes.api.federation.definitions import find_kind
+
+    return find_kind(obj["apiVersion"], obj.get("kind"))
+
+
+def _object(part: YamlPart) -> Mapping[str, Any]:
+    from cluster._kubernetes.api.kinds import (
+        kind_for_object,  # the API's tables are felt, and many scenarios have no objects
+    )
+
+    obj = part.data()
+    if not isinstance(obj, dict):
+        raise UsageError(f"{part.describe_type()} where an API object is meant", place=part.place)
+    try:
+        if not _custom_kind(obj):
+            kind_for_object(obj)
+    except UsageError as error:
+        raise UsageError(str(error.args[0]), place=part.place, remedy=error.remedy) from None
+    metadata = obj.get("metadata")
+    if not isinstance(metadata, dict) or not isinstance(metadata.get("name"), str) or not metadata["name"]:
+        raise UsageError("an object needs metadata.name", place=part.place, remedy="a word")
+    return obj

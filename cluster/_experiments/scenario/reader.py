@@ -1,0 +1,320 @@
+"""A scenario file, read: `read(text, place, folder) -> Scenario`, or a `FileError` with all that is wrong with it.
+
+Every problem has a place (file and line), the path of the field, and what would be right; as an exception they are one
+line, the first problem and the number of the others.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from pathlib import Path, PurePath
+from typing import Any
+
+from cluster._base import units
+from cluster._base.errors import UsageError
+from cluster._experiments.scenario import federation as _federation
+from cluster._experiments.scenario import fields, semantics, timeline, yaml_source
+from cluster._experiments.scenario import limits as _limits
+from cluster._experiments.scenario import nemesis as _nemesis
+from cluster._experiments.scenario.actions import FieldSpec
+from cluster._experiments.scenario.model import (
+    _HUB_MASTERS,
+    WORLDS,
+    CheckSpec,
+    ClusterShape,
+    Scenario,
+    SteadyState,
+    Workload,
+)
+from cluster._experiments.scenario.parse_context import CheckSchemas, ParseContext
+from cluster._experiments.scenario.sections import (
+    CHECK,
+    CLUSTER,
+    FORMAT,
+    STEADY,
+    STORE_OPTIONS,
+    TOP,
+    WORKLOAD,
+    WORKLOADS,
+)
+from cluster._experiments.scenario.upstream import check_options, check_replace
+from cluster._experiments.scenario.yaml_source import FileError, YamlPart, suggest
+from cluster._kubernetes.api.formats import label_value
+
+__all__ = ["FileError", "entry", "read"]
+
+
+def read(text: str, place: str, folder: str | Path | None = None, known: CheckSchemas | None = None) -> Scenario:
+    """The scenario in `text`. `place` names the file in messages; `folder` is where its manifests are looked for first;
+    `known`: the checks that exist (`cluster._experiments.checkers.registry.CHECKS`; None: names and options of checks
+    are not looked at). FileError (a UsageError) with every problem of the file."""
+    reading = ParseContext(place, None if folder is None else Path(folder), known)
+    part = yaml_source.compose(text, place)
+    if not part.is_mapping:
+        raise UsageError(
+            f"{part.describe_type()} where a scenario is meant", place=part.place, remedy="begin with `capstan: 1`"
+        )
+    given = part.fields()
+    _format(given, part, reading)
+    for name, item in given.items():
+        if name not in TOP:
+            reading.problems.unknown(item, name, TOP)
+    scenario = _assemble(given, part, reading)
+    semantics.validate_scenario(scenario, part, reading)
+    reading.problems.raise_if_any()
+    return replace(scenario, text=text)
+
+
+def entry(text: str, shape: ClusterShape, place: str = "entry") -> Scenario:
+    """One entry of a timeline by itself ("kill: leader:store", or JSON), as a scenario of nothing else, for a cluster
+    of that shape. FileError with all that is wrong with it."""
+    reading = ParseContext(place)
+    part = yaml_source.compose(
+        f"[{text}]" if text.lstrip().startswith("{") else "- " + text.replace("\n", "\n  "), place
+    )
+    steps = timeline.steps(part, reading)
+    scenario = Scenario(
+        place, place, text, shape=shape, timeline=steps, seconds=semantics.minimum_duration(steps), settle=0.0
+    )
+    semantics.validate_timeline(scenario, reading)
+    if reading.problems.found:  # of a list that the file does not have
+        problems = [(str(e.args[0]).removeprefix("[0]").lstrip(".: "), e.remedy) for _, e in reading.problems.found]
+        raise FileError(UsageError(text, place=place, remedy=remedy) for text, remedy in problems)
+    return scenario
+
+
+def _format(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseContext) -> None:
+    if "capstan" not in given:
+        reading.problems.add(part, "'capstan' is missing", f"begin with `capstan: {FORMAT}`, the version of the format")
+    elif given["capstan"].text != str(FORMAT):
+        said = given["capstan"].text
+        reading.problems.add(given["capstan"], f"format {said!r} is not known", f"capstan: {FORMAT}")
+
+
+def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseContext) -> Scenario:
+    plain = {}
+    for name in ("name", "title", "teaches", "worlds", "seed", "duration", "settle", "standIns", "realImages"):
+        if name in given:
+            found = fields.parse_field(TOP[name], given[name], reading)
+            if found is not fields.INVALID:
+                plain[name] = found
+    stem = PurePath(part.file).stem or "scenario"
+    steps = timeline.steps(given["timeline"], reading) if "timeline" in given else ()
+    name = plain.get("name", stem)
+    seconds = plain.get("duration", max(TOP["duration"].default, semantics.minimum_duration(steps)))
+    scenario = Scenario(
+        place=part.place,
+        name=name,
+        title=plain.get("title", name.replace("-", " ")),
+        teaches=plain.get("teaches", "").strip(),
+        worlds=plain.get("worlds", WORLDS) or WORLDS,
+        seed=plain.get("seed", 0),
+        shape=_shape(given["cluster"], reading) if "cluster" in given else ClusterShape(stated=frozenset()),
+        workloads=tuple(
+            w for key in ("workload", "workloads") if key in given for w in _workloads(given[key], reading)
+        ),
+        steady=_steady(given["steadyState"], reading) if "steadyState" in given else SteadyState(),
+        timeline=steps,
+        seconds=seconds,
+        settle=plain.get("settle", TOP["settle"].default),
+        checks=_checks(given["checks"], reading) if "checks" in given else (),
+        stand_ins=tuple(plain.get("standIns", ())),
+        real_images=plain.get("realImages", False),
+    )
+    return replace(scenario, _nemesis=_nemesis.read(part, reading)) if "nemesis" in given else scenario
+
+
+# ── cluster ──
+
+
+def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
+    if not part.is_mapping:
+        reading.problems.add(
+            part, f"{part.describe_type()} where a mapping is meant", "such as {masters: 3, workers: 3}"
+        )
+        return ClusterShape()
+    found = fields.parse_mapping(CLUSTER, part, reading)
+    given = part.fields()
+    for name, low, high in (("masters", 1, 9), ("workers", 0, 2000), ("pack", 0, 1000)):
+        if name in found and not low <= found[name] <= high:
+            reading.problems.add(given[name], f"{found.pop(name)} {name} are not possible", f"{low} to {high}")
+    zones = found.get("zones", ())
+    for zone in zones:
+        if label_value(zone) is not None or (len(zones) == 1 and zone.isdecimal()):  # a count, most likely
+            remedy = "such as [a, b, c]: one for each zone, and worker i is in zone i modulo their number"
+            reading.problems.add(given["zones"], f"{zone!r} is no zone's name", remedy)
+    if len(set(zones)) < len(zones):
+        reading.problems.add(given["zones"], "a zone stands twice", "worker i is in zone i modulo their number anyway")
+    if found.get("only") == "store" and found.get("objects"):
+        reading.problems.add(given["objects"], "objects in a cluster of the store alone", "only: cluster")
+    if found.get("only") == "store" and found.get("addons"):
+        reading.problems.add(given["addons"], "add-ons in a cluster of the store alone", "only: cluster")
+    if found.get("only") == "store" and "scheduler" in found:
+        reading.problems.add(given["scheduler"], "a scheduler in a cluster of the store alone", "only: cluster")
+    if "options" in found:
+        engine = found.get("engine", ClusterShape().engine)
+        found["options"] = _store_options(found["options"], given["options"], engine, reading)
+    if "members" in found:
+        found = {"masters": _HUB_MASTERS, "workers": 0} | found
+    for name, text, remedy in _federation.refusals(ClusterShape(**found)):
+        if "members" in found or "members" not in given:
+            reading.problems.add(given[name], text, remedy)
+    for name, check in (("replace", check_replace), ("options", check_options)):
+        try:
+            check(ClusterShape(**found))
+        except UsageError as error:
+            reading.problems.add(given[name], error.args[0], error.remedy)
+    if found.get("dns") is False and "dns" in found.get("addons", ()):
+        reading.problems.add(given["dns"], "the add-on dns is asked for too", "leave out one of the two")
+    return ClusterShape(**found, stated=frozenset(found.keys() & given.keys() & {"masters", "workers", "engine"}))
+
+
+def _store_options(options: Mapping[str, Any], part: YamlPart, engine: str, reading: ParseContext) -> dict[str, Any]:
+    """By the names of `store.config.Config`; snapshotEntries is snapshot_entries."""
+    result = {}
+    for name, item in part.fields().items():
+        plain = "".join(f"_{c.lower()}" if c.isupper() else c for c in name)
+        if engine == "raft" and plain not in STORE_OPTIONS:
+            reading.problems.add(item, f"the store has no option {name!r}", suggest(plain, STORE_OPTIONS))
+            continue
+        value = options[name]
+        if engine in ("raft", "etcd") and (isinstance(value, bool) or not isinstance(value, int | float)):
+            try:
+                value = units.parse_duration(item.text or "?")
+            except UsageError:
+                reading.problems.add(item, f"{item.text!r} is not a number", "seconds, bytes or a count")
+                continue
+        if isinstance(value, int | float) and not value <= _limits.MAX_STORE_OPTION:
+            reading.problems.add(item, f"{item.text} is over the limit", f"at most {_limits.MAX_STORE_OPTION}")
+        elif plain in _limits.STORE_INTERVALS and isinstance(value, int | float) and value < _limits.MIN_STORE_INTERVAL:
+            least = units.format_duration(_limits.MIN_STORE_INTERVAL)
+            reading.problems.add(item, f"{item.text} is under the limit", f"at least {least}")
+        result[plain] = value
+    return result
+
+
+# ── workload, steady state ──
+
+
+def _workloads(part: YamlPart, reading: ParseContext) -> tuple[Workload, ...]:
+    parts = part.items() if part.is_list else [part]
+    read = [_workload(item, reading) for item in parts]
+    return tuple(w for w in read if w is not None)
+
+
+def _workload(part: YamlPart, reading: ParseContext) -> Workload | None:
+    if part.text:
+        found: dict[str, Any] = {"type": part.text}
+        given = {"type": part}
+    elif part.is_mapping:
+        given = part.fields()
+        with reading._in_cluster(given["cluster"].text if "cluster" in given else "") as cluster:
+            found = fields.parse_mapping(WORKLOAD, part, reading) | {"cluster": cluster}
+    else:
+        reading.problems.add(
+            part, f"{part.describe_type()} where a workload is meant", f"a type: {', '.join(WORKLOADS)}"
+        )
+        return None
+    if "type" not in found:
+        return None
+    if found["type"] not in WORKLOADS:
+        reading.problems.unknown(given["type"], found["type"], WORKLOADS, "type of workload")
+        return None
+    for name, low, what in (
+        ("clients", 1, "clients"),
+        ("keys", 1, "keys"),
+        ("rate", 1e-6, "a second"),
+        ("timeout", 1e-6, "s"),
+    ):
+        if name in found and found[name] < low:
+            said = f"{found.pop(name):g}"
+            reading.problems.add(given[name], f"{said} {what} are not possible", "more than 0")
+    form = WORKLOADS[found["type"]]
+    with reading._in_cluster(found.get("cluster")):
+        options = _options(form.options, given.get("options"), part, reading)
+    workload = Workload(part.place, **{**fields.with_defaults(WORKLOAD, found), "options": options})
+    reading.workloads.append((workload, part))
+    return workload
+
+
+def _options(
+    specs: Mapping[str, FieldSpec], given: YamlPart | None, part: YamlPart, reading: ParseContext
+) -> dict[str, Any]:
+    """Only the options that the file sets: the workload has defaults for the others."""
+    if given is None:
+        fields.report_missing(specs, {}, part, reading)
+        return {}
+    return fields.parse_mapping(specs, given, reading) if given.is_mapping else {}
+
+
+def _steady(part: YamlPart, reading: ParseContext) -> SteadyState:
+    if part.is_mapping:
+        return SteadyState(**fields.parse_mapping(STEADY, part, reading))
+    found = fields.parse_field(STEADY["conditions"], part, reading)
+    return SteadyState(found if found is not fields.INVALID else ())
+
+
+# ── checks ──
+
+
+def _checks(part: YamlPart, reading: ParseContext) -> tuple[CheckSpec, ...]:
+    parts = part.items() if part.is_list else [part]
+    read = [_check(item, reading) for item in parts]
+    return tuple(c for c in read if c is not None)
+
+
+def _check(part: YamlPart, reading: ParseContext) -> CheckSpec | None:
+    """`name`, `{name: {options}, expect: violated, because: ...}`; options may also stand beside."""
+    if part.text:
+        name, item, inside, beside = part.text, part, None, {}
+    elif part.is_mapping and part.fields():
+        given = part.fields()
+        name = next((key for key in given if key not in CHECK), "")
+        if not name:
+            reading.problems.add(part, "expect and because of no check", "- linearizable: {...}")
+            return None
+        item, inside = given[name], given[name]
+        beside = {key: p for key, p in given.items() if key not in (name, *CHECK)}
+    else:
+        reading.problems.add(part, f"{part.describe_type()} where a check is meant", "a name such as linearizable")
+        return None
+    common = {key: p for key, p in part.fields().items() if key in CHECK}
+    said = fields.with_defaults(
+        CHECK,
+        {k: v for k, p in common.items() if (v := fields.parse_field(CHECK[k], p, reading)) is not fields.INVALID},
+    )
+    options = _check_options(name, item, inside, beside, reading)
+    check = CheckSpec(part.place, name, options, said["expect"], said["because"].strip())
+    reading.checks.append((check, part))
+    return check
+
+
+def _check_options(
+    name: str, item: YamlPart, inside: YamlPart | None, beside: Mapping[str, YamlPart], reading: ParseContext
+) -> dict[str, Any]:
+    if inside is not None and not inside.is_null and not inside.is_mapping:
+        reading.problems.add(
+            inside, f"{inside.describe_type()} where the options of {name} are meant", f"{name}: {{...}}"
+        )
+        return {}
+    parts = {**(inside.fields() if inside is not None else {}), **beside}
+    if reading.known is None:
+        return {key: p.data() for key, p in parts.items()}
+    if name not in reading.known:
+        reading.problems.unknown(item, name, reading.known, "check")
+        return {}
+    offered = reading.known[name].options
+    found = {}
+    for key, p in parts.items():
+        if key not in offered:
+            remedy = suggest(key, [*offered, *CHECK]) if offered else f"{name} has no options"
+            reading.problems.add(p, f"{name} has no option {key!r}", remedy)
+            continue
+        option = offered[key]
+        read = fields.parse_field(FieldSpec(option.type, option.doc, choices=option.choices), p, reading)
+        if option.type in ("number", "integer") and read is not fields.INVALID and not option.allows(read):
+            reading.problems.add(p, f"{key} of {read:g} is not possible", option.bounds())
+        elif read is not fields.INVALID:
+            found[key] = read
+    return found

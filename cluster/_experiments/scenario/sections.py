@@ -1,0 +1,307 @@
+"""The parts of a scenario file as tables: which fields each has, their types, defaults and what they mean.
+
+The reader, the JSON schema and the reference page use these tables; `actions` has the table of what a timeline may do.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+
+from cluster._base.config import ADDONS, ENGINES, PROFILES, _Member
+from cluster._experiments.scenario.actions import FieldSpec
+from cluster._experiments.scenario.http_options import DEFAULT_STATUS
+from cluster._experiments.scenario.model import WORLDS, ClusterShape, SteadyState, Workload, WorldName, _OwnClient
+from cluster._experiments.scenario.ready_clients import READY_CLIENTS
+
+FORMAT = 1
+"""The value of `capstan` in a file."""
+READS = ("linearizable", "lease", "serializable")
+EXPECTED = ("ok", "violated", "unknown")
+
+TOP: Mapping[str, FieldSpec] = {
+    "capstan": FieldSpec("integer", f"the version of this format: {FORMAT}", required=True),
+    "name": FieldSpec("word", "name of the scenario; default: the file's name"),
+    "title": FieldSpec("text", "one line that says what happens"),
+    "teaches": FieldSpec("text", "what the scenario shows, in a few sentences", ""),
+    "worlds": FieldSpec("words", "worlds in which it can run", WORLDS, choices=WORLDS),
+    "seed": FieldSpec("integer", "seed of all random choices; `run --seed` overrides it", 0),
+    "cluster": FieldSpec("mapping", "the cluster", {}),
+    "workload": FieldSpec("workloads", "clients that send requests until the end; a type, a mapping or a list", ()),
+    "workloads": FieldSpec("workloads", "the same as `workload`", ()),
+    "steadyState": FieldSpec(
+        "conditions", "conditions that hold before the timeline begins, and again after healing", ()
+    ),
+    "timeline": FieldSpec("steps", "actions, in order", ()),
+    "nemesis": FieldSpec("nemesis", "faults that each seed draws anew, beside the timeline: `all`, or a mapping"),
+    "duration": FieldSpec("duration", "shortest length of the timeline; no entry may be scheduled after it", 10.0),
+    "settle": FieldSpec("duration", "time for which the workload continues after healing", 2.0),
+    "checks": FieldSpec("checks", "properties that the run must have", ()),
+    "standIns": FieldSpec("words", "images for which a placeholder or a guess of the simulator is good enough", ()),
+    "realImages": FieldSpec("flag", "refuse to run unless the other images that it names are loaded or pulled", False),
+}
+
+CLUSTER: Mapping[str, FieldSpec] = {
+    "only": FieldSpec(
+        "word", "`store`: the members of the store alone", ClusterShape().only, choices=("store", "cluster")
+    ),
+    "masters": FieldSpec("integer", "masters, each with a member of the store: 1 to 9", ClusterShape().masters),
+    "workers": FieldSpec("integer", "workers: 0 to 2000", ClusterShape().workers),
+    "zones": FieldSpec("words", "zones of the workers, in turn", ()),
+    "profile": FieldSpec(
+        "word", "timeouts and intervals of all components", ClusterShape().profile, choices=tuple(PROFILES)
+    ),
+    "engine": FieldSpec("word", "store engine; etcd needs real processes", ClusterShape().engine, choices=ENGINES),
+    "replace": FieldSpec("mapping", "Kubernetes' programs: {scheduler: upstream, controller-manager: upstream}", {}),
+    "objects": FieldSpec("objects", "applied before the steady state: manifests (paths) and inline objects", ()),
+    "options": FieldSpec("mapping", "options of the store's members, such as snapshotEntries", {}),
+    "journal": FieldSpec(
+        "word",
+        "what real processes record: every message, or events only",
+        ClusterShape().journal,
+        choices=("messages", "events"),
+    ),
+    "addons": FieldSpec("words", "as the options of `up`; dns and ingress need real processes", (), choices=ADDONS),
+    "dns": FieldSpec("flag", "kube-dns on real processes; default: on if a pod could look up a name"),
+    "scheduler": FieldSpec("scheduler", "a KubeSchedulerConfiguration, or the path of one; as `up --scheduler-config`"),
+    "pack": FieldSpec("integer", "as `up --pack`: 0 to 1000; 0 keeps real containers beyond 200 workers"),
+    "members": FieldSpec("members", "clusters of a federation whose hub this one is: names, or fields by name"),
+    "failover": FieldSpec("flag", "as `federation up --failover`: a NoExecute taint evicts from a member", False),
+}
+
+_MEMBER: Mapping[str, FieldSpec] = {
+    "masters": FieldSpec("integer", "masters, each with a member of its store", _Member().masters, least=1, most=9),
+    "workers": FieldSpec("integer", "workers", _Member().workers, least=0, most=200),
+    "mode": FieldSpec("word", "`pull`: an agent in the member fetches its Works", "push", choices=("push", "pull")),
+    "labels": FieldSpec("mapping", "labels of its Cluster", {}),
+    "provider": FieldSpec("word", "`spec.provider` of its Cluster", ""),
+    "region": FieldSpec("word", "`spec.region` of its Cluster", ""),
+    "zones": FieldSpec("words", "`spec.zones` of its Cluster", ()),
+    "objects": FieldSpec("objects", "applied to the member itself, before those of the hub", ()),
+}
+
+WORKLOAD: Mapping[str, FieldSpec] = {
+    "type": FieldSpec("word", "type of workload", required=True, short=True),
+    "name": FieldSpec("text", "name in the report", ""),
+    "clients": FieldSpec("integer", "number of clients", Workload("", "").clients, most=1000),
+    "rate": FieldSpec("number", "operations per second and client", Workload("", "").rate, most=100_000),
+    "keys": FieldSpec("integer", "number of keys", Workload("", "").keys, most=10**9),
+    "reads": FieldSpec("word", "read mode of the store", Workload("", "").reads, choices=READS),
+    "at": FieldSpec(
+        "targets", "machines on which the clients run; default: one of their own that no fault reaches", ()
+    ),
+    "timeout": FieldSpec("duration", "how long a client waits for an answer", Workload("", "").timeout),
+    "options": FieldSpec("mapping", "options of the type", {}),
+    "client": FieldSpec("client", "a program that performs the operations on your system; for register and append"),
+    "cluster": FieldSpec("word", "member of a federation that the clients use; default: the hub", ""),
+}
+
+_CLIENT: Mapping[str, FieldSpec] = {
+    "command": FieldSpec("command", "the program and its arguments, as a list", ()),
+    "use": FieldSpec("word", "a ready client, instead of `command`", "", choices=tuple(READY_CLIENTS)),
+    "env": FieldSpec("variables", "environment variables of the program", {}),
+    "pod": FieldSpec("target", "pods in which the clients run, in turn; default: they run on the machines of `at`"),
+    "container": FieldSpec("word", "container of these pods; default: the first", ""),
+    "within": FieldSpec(
+        "duration", "time limit of the program's start, of `open`, and of a final read", _OwnClient().within, least=0.1
+    ),
+}
+
+_NEMESIS: Mapping[str, FieldSpec] = {
+    "themes": FieldSpec("words", "themes from which a seed draws one; default: all that fit the cluster", ()),
+    "without": FieldSpec("words", "faults of the themes, or actions, that are never drawn", ()),
+    "for": FieldSpec("duration", "time in which faults begin; default: `duration`, or drawn", least=0.5, most=3600),
+    "lanes": FieldSpec("integer", "faults that may be in force at a time; default: drawn", least=1, most=8),
+    "calm": FieldSpec("duration", "longest pause between two faults of a lane; default: drawn", most=3600),
+    "federation": FieldSpec("flag", "the cluster is a hub, and each seed draws two or three members", False),
+    "addChecks": FieldSpec("flag", "add the checks that fit the plan; default: only if the file has no checks"),
+}
+
+STEADY: Mapping[str, FieldSpec] = {
+    "conditions": FieldSpec("conditions", "conditions that must hold", required=True),
+    "within": FieldSpec("duration", "time limit before the timeline", SteadyState().within),
+    "after": FieldSpec("duration", "time limit after healing", SteadyState().after),
+}
+
+STEP: Mapping[str, FieldSpec] = {
+    "name": FieldSpec("word", "name for `heal` and the report", ""),
+    "at": FieldSpec("duration", "start, counted from the timeline's start"),
+    "after": FieldSpec(
+        "duration", "start, counted from the start of the previous entry, or from its end if that one waits", 0.0
+    ),
+    "for": FieldSpec("duration", "duration, after which the action is undone; default: until the run ends", 0.0),
+    "when": FieldSpec("condition", "condition that must hold before the action begins"),
+    "within": FieldSpec("duration", "time limit of `when` and `await`", 60.0),
+    "every": FieldSpec("duration", "interval at which the action is repeated", 0.0),
+    "repeat": FieldSpec("integer", "number of times in all (with `every`)", 0, most=100_000),
+    "until": FieldSpec("condition", "condition that ends the repetition (with `every`)"),
+    "chance": FieldSpec("share", "probability that the action happens at all", 1.0),
+    "blocking": FieldSpec("flag", "the next entry begins after the last repetition and its `for`", False),
+    "mayMiss": FieldSpec("flag", "it and the entries inside may hit nothing, if some fault of the run hits", False),
+    "sameTargets": FieldSpec("flag", "a target that the previous entry has too is not drawn again", False),
+    "cluster": FieldSpec("word", "member of a federation in which the entry is carried out; default: the hub", ""),
+}
+"""What every entry of a timeline may have beside its action."""
+
+CHECK: Mapping[str, FieldSpec] = {
+    "expect": FieldSpec("word", "expected result", "ok", choices=EXPECTED),
+    "because": FieldSpec("text", "reason for the expected result, shown in the report", ""),
+}
+"""What a check may have beside its options."""
+
+STORE_OPTIONS = (
+    "heartbeat",
+    "election",
+    "patience",
+    "keepalive",
+    "snapshot_entries",
+    "snapshot_bytes",
+    "snapshot_share",
+    "retain_entries",
+    "retain_bytes",
+    "commit_delay",
+    "wal_segment_bytes",
+    "keep_revisions",
+    "keep_seconds",
+    "quota_bytes",
+    "lease_min_ttl",
+    "lease_clock_error",
+    "max_request_bytes",
+    "max_pending",
+    "batch_operations",
+    "max_append_bytes",
+    "snapshot_chunk_bytes",
+    "watch_chunk",
+    "keep_bytes",
+)
+"""Of engine raft: all fields of `store.config.Config` except the list of members."""
+
+
+@dataclass(frozen=True, slots=True)
+class WorkloadSpec:
+    """A type of workload: what it does, its options, and what it needs.
+
+    `cluster`: it needs apiservers."""
+
+    doc: str
+    options: Mapping[str, FieldSpec] = field(default_factory=dict)
+    cluster: bool = False
+    worlds: tuple[WorldName, ...] = WORLDS
+
+
+_READS, _WRITES = (
+    FieldSpec("share", "share of reads", 0.5),
+    FieldSpec("share", "share of writes", 0.25),
+)
+_SWAPS = FieldSpec("share", "share of compare-and-sets", 0.25)
+_PAST = {
+    "compactions": FieldSpec("share", "share of compactions of the whole store to a recent revision", 0.0),
+    "oldReads": FieldSpec(
+        "share", "share of writes in a transaction that reads a recent revision, compacted or not", 0.0
+    ),
+}
+WORKLOADS: Mapping[str, WorkloadSpec] = {
+    "register": WorkloadSpec(
+        "reads, writes and compare-and-sets of registers; values are unique",
+        {
+            "reads": _READS,
+            "writes": _WRITES,
+            "swaps": _SWAPS,
+            "keysOf": FieldSpec("text", "another workload of this type, whose keys it uses instead of its own", ""),
+        },
+    ),
+    "append": WorkloadSpec(
+        "transactions that read lists and append to them (Elle's list-append)",
+        {
+            "length": FieldSpec("integer", "largest number of micro-operations in a transaction", 4, most=1000),
+            "appends": FieldSpec("share", "share of appends among micro-operations", 0.5),
+        },
+    ),
+    "lock": WorkloadSpec(
+        "locks on leases: acquired, kept alive, released",
+        {
+            "seconds": FieldSpec("integer", "time to live of a lock's lease", 2, most=86_400),
+            "hold": FieldSpec("duration", "longest time for which a lock is held", 1.0),
+            "pods": FieldSpec(
+                "text", "hold the lock instead for as long as such a pod runs on the client's machine: app=web", ""
+            ),
+        },
+    ),
+    "lease": WorkloadSpec(
+        "leases: granted, kept alive, revoked, expired",
+        {
+            "seconds": FieldSpec("integer", "time to live of each lease", 2, most=86_400),
+            "grants": FieldSpec("share", "share of steps that grant a new lease", 0.15),
+        },
+    ),
+    "watch": WorkloadSpec(
+        "watchers of the store, and writers for them",
+        {
+            "writers": FieldSpec("integer", "number of clients that write", 1, most=1000),
+            "deletes": FieldSpec("share", "share of deletes among writes", 0.2),
+            **_PAST,
+            "rewinds": FieldSpec("share", "share of events after which a watcher watches recent revisions again", 0.0),
+        },
+    ),
+    "keyspace": WorkloadSpec(
+        "puts, deletes, reads and compare-and-sets, with revisions",
+        {
+            "reads": replace(_READS, default=0.4),
+            "writes": replace(_WRITES, default=0.3),
+            "deletes": FieldSpec("share", "share of deletes", 0.15),
+            "swaps": replace(_SWAPS, default=0.15),
+            **_PAST,
+        },
+    ),
+    "mixed": WorkloadSpec(
+        "reads in all modes, writes, transactions, leases, watches and compactions, compared with the store's inside",
+        {
+            "watchers": FieldSpec("integer", "number of clients that only watch", 1, least=0, most=1000),
+            "readers": FieldSpec(
+                "integer", "number of clients that only read, in the mode `reads`", 0, least=0, most=1000
+            ),
+        },
+        worlds=("sim",),
+    ),
+    "objects": WorkloadSpec(
+        "API objects created, updated and deleted, and observers of them",
+        {"observers": FieldSpec("integer", "number of clients that observe", 1, most=1000)},
+        cluster=True,
+    ),
+    "http": WorkloadSpec(
+        "HTTP requests to a Service or an Ingress, on schedule",
+        {
+            "service": FieldSpec("text", "name of the Service, or NAME.svc.clusterset.local in a member", "nginx"),
+            "namespace": FieldSpec("text", "namespace of the Service", "default"),
+            "port": FieldSpec("word", "name or number of the Service's port; default: its first", ""),
+            "method": FieldSpec("word", "HTTP method", "GET"),
+            "path": FieldSpec("text", "requested path", "/"),
+            "headers": FieldSpec("mapping", "headers of the request", {}),
+            "body": FieldSpec("text", "body of the request", ""),
+            "status": FieldSpec(
+                "words", "statuses that count as an answer, such as 200, 200-299 or 4xx", DEFAULT_STATUS
+            ),
+            "text": FieldSpec("text", "text that the body of an answer must contain", ""),
+            "host": FieldSpec("text", "ask the Ingress controller for this host, instead of the Service", ""),
+            "resolve": FieldSpec("flag", "ask kube-dns for the Service's address before each request", False),
+        },
+        cluster=True,
+    ),
+}
+
+CHECK_WORKLOADS: Mapping[str, tuple[str, ...]] = {
+    "linearizable": ("register", "keyspace", "lock", "lease", "mixed"),
+    "serializable-sessions": ("register", "keyspace"),
+    "staleness": ("register", "keyspace"),
+    "list-append": ("append",),
+    "watch-order": ("watch",),
+    "watch-complete": ("watch",),
+    "watch-resumable": ("watch",),
+    "lost-writes": ("register", "keyspace", "append", "watch"),
+    "phantom-writes": ("register", "keyspace", "append", "watch"),
+    "duplicated-writes": ("register", "keyspace", "append", "watch"),
+    "lock-exclusive": ("lock",),
+    "lease-not-early": ("lease",),
+    **dict.fromkeys(("answers-fit", "leases-fit", "watches-fit"), ("mixed",)),
+}
+"""Checks that look at the operations of some types of workload only."""

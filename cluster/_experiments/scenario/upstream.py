@@ -1,0 +1,132 @@
+"""Finds which of Kubernetes' own programs the cluster of a scenario has, and what they cannot be asked for."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from cluster._base.config import (
+    _ETCD_OPTIONS,
+    _LAB_MEMBERS,
+    _UPSTREAM,
+    _UPSTREAM_COMPONENTS,
+    ENGINES,
+    PROFILES,
+    Timing,
+    _check_lab_options,
+    _labs_in,
+)
+from cluster._base.errors import UsageError
+from cluster._experiments.scenario.model import ClusterShape, Scenario, Step, TargetTerm
+
+LONGEST_ELECTION = 50.0
+"""The longest election timeout that etcd accepts is this many seconds."""
+
+
+def programs_of(shape: ClusterShape) -> list[str]:
+    replaced = (f"kube-{name}" for name in shape.replace if name not in _labs_in(shape.replace))
+    return [*(["etcd"] if shape.engine == "etcd" else []), *replaced]
+
+
+def check_replace(shape: ClusterShape, place: str = "") -> None:
+    """Raises UsageError unless each component that is replaced has a program of Kubernetes' own, or a lab."""
+    labs = _labs_in(shape.replace)
+    _check_lab_options(shape.replace, shape.options, place)
+    for name, by in shape.replace.items():
+        if name in labs:
+            if not Path(labs[name]).is_absolute():
+                raise UsageError(
+                    f"{labs[name]!r} is not an absolute path", place=place, remedy="use `run --lab FOLDER`"
+                )
+        elif name not in _UPSTREAM_COMPONENTS or by != _UPSTREAM:
+            remedy = f"{' or '.join(_UPSTREAM_COMPONENTS)} by {_UPSTREAM}; for your own, `up --replace` and `run --on`"
+            raise UsageError(f"a run cannot replace {name!r} by {by!r}", place=place, remedy=remedy)
+        if shape.only == "store" and name != "store":
+            raise UsageError(f"a cluster of the store alone has no {name}", place=place, remedy="leave it out")
+
+
+def check_options(shape: ClusterShape, place: str = "") -> None:
+    """Raises UsageError if the store is etcd, and that would not start with the shape's options."""
+    if shape.engine == "etcd":
+        check_etcd_options(shape.options, PROFILES[shape.profile], place)
+
+
+def check_etcd_options(options: Mapping[str, Any], timing: Timing, place: str) -> None:
+    """Raises UsageError for an option of the store's members that etcd lacks, or a value that it refuses."""
+    for name, value in options.items():
+        if name not in _ETCD_OPTIONS:
+            remedy = f"one of {', '.join(map(_camel_case, _ETCD_OPTIONS))}"
+            raise UsageError(f"etcd has no option {_camel_case(name)!r}", place=place, remedy=remedy)
+        if value <= 0:
+            raise UsageError(f"{_camel_case(name)} is {value:g}", place=place, remedy="more than 0")
+    heartbeat = options.get("heartbeat", timing.raft_heartbeat)
+    if not 5 * heartbeat <= options.get("election", 10 * heartbeat) <= LONGEST_ELECTION:
+        remedy = f"an election of at least five heartbeats, and at most {LONGEST_ELECTION:g}s"
+        raise UsageError("etcd refuses this heartbeat and election timeout", place=place, remedy=remedy)
+
+
+def _camel_case(name: str) -> str:
+    first, *others = name.split("_")
+    return first + "".join(map(str.capitalize, others))
+
+
+def wipe_refusal(member: str, place: str = "") -> UsageError:
+    """Returns the error for an entry that would wipe the disk of a member of etcd."""
+    text = f"the disk of {member} cannot be wiped, because a member of etcd that forgets its log and votes is unsafe"
+    return UsageError(text, place=place, remedy="leave out `disk: wipe`, or use the engine raft")
+
+
+def check_wipe(step: Step, shape: ClusterShape) -> None:
+    """Raises UsageError if the step's targets show that it would wipe a member of etcd.
+
+    Targets that only the running cluster can resolve are checked when the step is carried out."""
+    if shape.engine == "etcd" and step.args.get("disk") == "wipe":
+        for target in step.args.get("targets") or ():
+            plain = not (target.excluded or target.on)
+            if shape.only == "store" or (plain and any(map(_means_members, target.included))):
+                raise wipe_refusal(target.text, step.place)
+
+
+def _means_members(term: TargetTerm) -> bool:
+    if term.role in ("leader", "follower", "followers", "minority-with-leader", "kind"):
+        return term.arg in ("store", "")
+    return term.role in ("members", "masters") or (term.role == "name" and term.arg.startswith(("store-", "master-")))
+
+
+def with_components(scenario: Scenario, store: str, replaced: Mapping[str, str]) -> Scenario:
+    """Returns the scenario with another engine, unless `store` is "", and with these components replaced.
+
+    Its text is written anew, so that a run's record and a campaign have the scenario as it ran. Raises UsageError if
+    its cluster cannot have these components."""
+    from cluster._experiments.scenario import reader, writer  # the reader imports this module
+
+    if store and store not in ENGINES:
+        raise UsageError(f"unknown store engine {store!r}", place="--store", remedy=f"one of {', '.join(ENGINES)}")
+    shape = replace(scenario.shape, replace={**scenario.shape.replace, **replaced})
+    if store and store != shape.engine:
+        if shape.options and {store, shape.engine} != {"raft", "etcd"}:
+            text = f"the scenario's options are those of engine {shape.engine}"
+            raise UsageError(text, place="--store", remedy="copy the scenario, and leave out cluster.options")
+        shape = replace(shape, engine=store, stated=None if shape.stated is None else shape.stated | {"engine"})
+    if "store" in _labs_in(replaced):
+        shape = replace(
+            shape, masters=_LAB_MEMBERS, stated=None if shape.stated is None else shape.stated | {"masters"}
+        )
+    check_replace(shape, "--lab" if _labs_in(replaced) else "--replace")
+    check_options(shape, "--store")
+    if shape == scenario.shape:
+        return scenario
+    text = writer.dump(replace(scenario, shape=shape))
+    changed = f"engine {shape.engine}" if shape.engine != scenario.shape.engine else "--replace"
+    if shape.masters != scenario.shape.masters:
+        changed = f"{shape.masters} masters"
+    reader.read(text, f"{scenario.name} with {changed}", Path.cwd())  # its timeline may need the other cluster
+    return replace(scenario, shape=shape, text=text)
+
+
+def component_options(store: str, replaced: Mapping[str, str]) -> list[str]:
+    """Returns the options of `run` that do what `with_components` does with these arguments."""
+    words = [word for name, by in replaced.items() for word in ("--replace", f"{name}={by}")]
+    return ["--store", store, *words] if store else words

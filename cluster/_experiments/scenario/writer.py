@@ -1,0 +1,198 @@
+"""A scenario as a file again: plain data, and YAML that reads back as the same scenario (places and text apart).
+
+Defaults are left out, except `duration`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import asdict
+from typing import Any
+
+import yaml
+
+from cluster._base.cluster_names import HUB
+from cluster._base.units import format_duration, format_number, format_share, format_size
+from cluster._experiments.scenario.actions import ACTIONS, FieldSpec
+from cluster._experiments.scenario.model import (
+    _HUB_MASTERS,
+    WORLDS,
+    CheckSpec,
+    Scenario,
+    Step,
+    Target,
+    Workload,
+    _MemberShape,
+    _Nemesis,
+)
+from cluster._experiments.scenario.sections import (
+    _CLIENT,
+    _MEMBER,
+    _NEMESIS,
+    CLUSTER,
+    FORMAT,
+    STEADY,
+    STEP,
+    TOP,
+    WORKLOAD,
+    WORKLOADS,
+)
+
+STEP_NAMES = {"for": "lasting", "sameTargets": "same_targets", "mayMiss": "_may_miss"}
+"""Keys of an entry that `Step` names otherwise."""
+
+
+def dump(scenario: Scenario) -> str:
+    """YAML, in the order of the reference page."""
+    return yaml.dump(scenario_to_dict(scenario), Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=110)
+
+
+class _Dumper(yaml.SafeDumper):
+    def ignore_aliases(self, data: Any) -> bool:
+        return True
+
+
+def _text(dumper: yaml.SafeDumper, value: str) -> yaml.Node:
+    return dumper.represent_scalar("tag:yaml.org,2002:str", value, style="|" if "\n" in value else None)
+
+
+_Dumper.add_representer(str, _text)
+
+
+def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
+    """The scenario as plain data: what a JSON or YAML file of it holds."""
+    result: dict[str, Any] = {"capstan": FORMAT, "name": scenario.name, "title": scenario.title}
+    if scenario.teaches:
+        result["teaches"] = scenario.teaches
+    if scenario.worlds != WORLDS:
+        result["worlds"] = list(scenario.worlds)
+    if scenario.seed:
+        result["seed"] = scenario.seed
+    shape = {name: getattr(scenario.shape, name) for name in CLUSTER}
+    stated = {name: value for name, value in shape.items() if name in (scenario.shape.stated or ())}
+    if scenario.shape.members and scenario.shape.masters != _HUB_MASTERS:
+        stated["masters"] = scenario.shape.masters
+    if written := stated | _fields(CLUSTER, shape):
+        result["cluster"] = written
+    if scenario.workloads:
+        result["workloads"] = [_workload(w) for w in scenario.workloads]
+    if scenario.steady.conditions:
+        result["steadyState"] = _fields(STEADY, {name: getattr(scenario.steady, name) for name in STEADY})
+    if scenario.timeline:
+        result["timeline"] = [step_to_dict(s) for s in scenario.timeline]
+    result["duration"] = format_duration(scenario.seconds)
+    if scenario.settle != TOP["settle"].default:
+        result["settle"] = format_duration(scenario.settle)
+    result["checks"] = [_check(c) for c in scenario.checks]
+    if scenario.stand_ins:
+        result["standIns"] = list(scenario.stand_ins)
+    if scenario.real_images:
+        result["realImages"] = True
+    if scenario._nemesis is not None:
+        _add_nemesis(result, scenario, scenario._nemesis)
+    return result
+
+
+def _add_nemesis(result: dict[str, Any], scenario: Scenario, nemesis: _Nemesis) -> None:
+    """Adds the section. What is absent beside it is drawn, so a default is written just if the file stated it."""
+    result["nemesis"] = _fields(_NEMESIS, nemesis.fields) or "all"
+    if "duration" not in nemesis.stated:
+        del result["duration"]
+    if not scenario.checks:
+        del result["checks"]
+    for path in sorted(nemesis.stated):
+        match path.split("."):
+            case ["settle"]:
+                result["settle"] = format_duration(scenario.settle)
+            case ["steadyState", ("within" | "after") as name] if "steadyState" in result:
+                result["steadyState"][name] = format_duration(getattr(scenario.steady, name))
+            case ["cluster", name] if name in CLUSTER and (value := getattr(scenario.shape, name)) is not None:
+                result.setdefault("cluster", {}).setdefault(name, _bare(value))
+            case ["cluster", "members", member, name] if name in _MEMBER:
+                result["cluster"]["members"][member].setdefault(name, _bare(_MEMBER[name].default))
+
+
+def step_to_dict(entry: Step) -> dict[str, Any]:
+    """One entry of the timeline as plain data."""
+    action = ACTIONS[entry.action]
+    result: dict[str, Any] = {}
+    if entry.steps:
+        result[entry.action] = [_inner_step(s, entry.cluster) for s in entry.steps]
+    else:
+        args = _fields(action.fields, entry.args)
+        short = next((name for name, spec in action.fields.items() if spec.short), "")
+        whole = list(args) == [short] and not isinstance(args[short], dict)
+        result[entry.action] = args[short] if whole else args or None
+    values = {name: getattr(entry, STEP_NAMES.get(name, name)) for name in STEP}
+    return result | _fields(STEP, values)
+
+
+def _inner_step(entry: Step, outer_cluster: str) -> dict[str, Any]:
+    """Names the hub where the entry would otherwise inherit a member."""
+    return step_to_dict(entry) | ({"cluster": HUB} if outer_cluster and not entry.cluster else {})
+
+
+def _workload(workload: Workload) -> dict[str, Any]:
+    result = _fields(WORKLOAD, {name: getattr(workload, name) for name in WORKLOAD})
+    specs = WORKLOADS[workload.type].options
+    options = {name: _WRITERS.get(specs[name].type, _bare)(value) for name, value in workload.options.items()}
+    result.pop("options", None)
+    return result | ({"options": options} if options else {})
+
+
+def _check(check: CheckSpec) -> Any:
+    if not check.options and check.expect == "ok" and not check.because:
+        return check.check
+    result: dict[str, Any] = {check.check: _bare(check.options) or None}
+    if check.expect != "ok":
+        result["expect"] = check.expect
+    if check.because:
+        result["because"] = check.because
+    return result
+
+
+def _fields(specs: Mapping[str, FieldSpec], values: Mapping[str, Any]) -> dict[str, Any]:
+    """Those that do not stand at their default."""
+    return {
+        name: _WRITERS.get(spec.type, _bare)(values[name])
+        for name, spec in specs.items()
+        if name in values and values[name] != spec.default and values[name] is not None
+    }
+
+
+def _bare(value: Any) -> Any:
+    """Plain data without tuples."""
+    if isinstance(value, Mapping):
+        return {str(key): _bare(item) for key, item in value.items()}
+    if isinstance(value, list | tuple):
+        return [_bare(item) for item in value]
+    return value
+
+
+def _targets(targets: tuple[Target, ...]) -> Any:
+    return targets[0].text if len(targets) == 1 else [t.text for t in targets]
+
+
+def _member(shape: _MemberShape) -> dict[str, Any]:
+    mode = "pull" if shape.member.pull else "push"
+    return _fields(_MEMBER, {**asdict(shape.member), "mode": mode, "objects": shape.objects})
+
+
+def _number(value: float) -> Any:
+    return int(value) if value == int(value) and abs(value) < 1e15 else value
+
+
+_WRITERS: Mapping[str, Callable[[Any], Any]] = {
+    "target": lambda target: target.text,
+    "targets": _targets,
+    "groups": lambda groups: [_targets(group) for group in groups],
+    "duration": format_duration,
+    "share": format_share,
+    "bytes": lambda size: format_size(size) if size == int(size) else format_number(size),
+    "number": _number,
+    "cores": _number,
+    "client": lambda client: _fields(_CLIENT, {name: getattr(client, name) for name in _CLIENT}),
+    "members": lambda members: {name: _member(shape) for name, shape in members.items()},
+    "condition": lambda condition: condition.text,
+    "conditions": lambda conditions: [c.text for c in conditions],
+}

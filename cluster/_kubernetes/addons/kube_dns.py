@@ -1,0 +1,18 @@
+"""The objects of cluster DNS (nodes/_addons/dns)."""
+
+from __future__ import annotations
+
+from cluster._base.addresses import DNS_PORT, dns_ip
+from cluster._base.config import ClusterSpec
+from cluster._kubernetes.addons.workload import Object, deployment, rights, rules, service
+
+NAME = "kube-dns"
+PORTS = [{"name": "dns", "protocol": "UDP", "port": DNS_PORT}, {"name": "dns-tcp", "protocol": "TCP", "port": DNS_PORT}]
+
+
+def objects(spec: ClusterSpec, upstream: str = "") -> list[Object]:
+    return [
+        *rights(NAME, rules("list watch", {"": "services", "discovery.k8s.io": "endpointslices"})),
+        service(NAME, PORTS, clusterIP=dns_ip(spec.subnet)),
+        deployment(NAME, spec, PORTS, env=[{"name": "DNS_UPSTREAM", "value": upstream}]),
+    ]

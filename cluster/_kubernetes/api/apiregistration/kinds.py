@@ -1,0 +1,15 @@
+"""The group apiregistration.k8s.io."""
+
+from __future__ import annotations
+
+from cluster._kubernetes.api import formats
+from cluster._kubernetes.api.apiregistration import printers, schema, strategy, validation
+from cluster._kubernetes.api.kind import Kind
+from cluster._kubernetes.api.schema import REGISTRY
+
+REGISTRY.declare(schema.FIELDS, rules={"APIServiceStatus": validation._status})
+KINDS = (
+    Kind("APIService", "apiregistration.k8s.io", "v1", "apiservices", "apiservice", namespaced=False, status=True,
+         generation=False, categories=("api-extensions",), validate_name=formats.path_segment,
+         prepare=strategy.prepare, validate=validation.api_service, printer=printers.API_SERVICE),
+)  # fmt: skip

@@ -1,0 +1,18 @@
+"""The group autoscaling. Objects are stored in version v2; `conversion.py` shows them in v1."""
+
+from __future__ import annotations
+
+from cluster._kubernetes.api.autoscaling import defaults, printers, schema, validation
+from cluster._kubernetes.api.core.validation import _container_resource
+from cluster._kubernetes.api.kind import Kind
+from cluster._kubernetes.api.schema import REGISTRY
+from cluster._kubernetes.api.strategy import init_status
+
+REGISTRY.declare(
+    schema.FIELDS, defaults.DEFAULTS, formats={"container-metric": _container_resource}, rules=validation._RULES
+)
+KINDS = (
+    Kind("HorizontalPodAutoscaler", "autoscaling", "v2", "horizontalpodautoscalers", "horizontalpodautoscaler",
+         ("hpa",), status=True, generation=False, validate=validation.autoscaler, prepare=init_status,
+         categories=("all",), printer=printers.AUTOSCALER),
+)  # fmt: skip

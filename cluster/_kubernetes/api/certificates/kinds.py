@@ -1,0 +1,24 @@
+"""The group certificates.k8s.io."""
+
+from __future__ import annotations
+
+from cluster._kubernetes.api import formats
+from cluster._kubernetes.api.certificates import printers, schema, validation
+from cluster._kubernetes.api.field_validation import immutable
+from cluster._kubernetes.api.kind import Kind
+from cluster._kubernetes.api.schema import REGISTRY
+
+REGISTRY.declare(schema.FIELDS, formats={"signer-name": validation._signer})
+KINDS = (
+    Kind("CertificateSigningRequest", "certificates.k8s.io", "v1", "certificatesigningrequests",
+         "certificatesigningrequest", ("csr",), namespaced=False, status=True, generation=False,
+         fields=("spec.signerName",), validate_name=formats.path_segment, validate=validation.request,
+         validate_update=validation.request_update, validate_status_update=validation.request_status_update,
+         printer=printers.REQUEST),
+    Kind("ClusterTrustBundle", "certificates.k8s.io", "v1", "clustertrustbundles", "clustertrustbundle",
+         namespaced=False, generation=False, fields=("spec.signerName",), validate_name=formats.path_segment,
+         validate=validation.trust_bundle, validate_update=immutable("spec.signerName"), printer=printers.TRUST_BUNDLE),
+    Kind("PodCertificateRequest", "certificates.k8s.io", "v1", "podcertificaterequests", "podcertificaterequest",
+         status=True, generation=False, fields=("spec.signerName", "spec.podName", "spec.nodeName"),
+         validate_update=immutable("spec"), printer=printers.POD_REQUEST),
+)  # fmt: skip

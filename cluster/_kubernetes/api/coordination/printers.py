@@ -1,0 +1,13 @@
+"""How `kubectl get` prints Leases."""
+
+from __future__ import annotations
+
+from cluster._kubernetes.api.meta import Object, name_of
+from cluster._kubernetes.api.printers import Printer, age
+
+
+def _lease(lease: Object, now: float) -> list[str]:
+    return [name_of(lease), (lease.get("spec") or {}).get("holderIdentity") or "", age(lease, now)]
+
+
+LEASE = Printer(("NAME", "HOLDER", "AGE"), _lease)

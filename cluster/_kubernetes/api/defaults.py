@@ -1,0 +1,24 @@
+"""Defaulting: an object with all defaults filled in, as the server stores it (Kubernetes: SetDefaults).
+
+Constant defaults are in the schema's tables, those that depend on other fields in the `defaults.py` of each group.
+"""
+
+from __future__ import annotations
+
+from cluster._kubernetes.api import kinds as _kinds  # noqa: F401  (declares the structs of all kinds)
+from cluster._kubernetes.api.meta import Object, deep_copy
+from cluster._kubernetes.api.schema import REGISTRY
+from cluster._kubernetes.api.wire.empty_values import without_empty
+
+
+def default(obj: Object) -> Object:
+    """Returns a new object with defaults, without nulls and the empty values that Go leaves out, and with quantities in
+    canonical form. It accepts any shape: what is wrong is for `validate` to report. Defaulting twice changes nothing.
+    An object of an unknown kind is only copied."""
+    kind = obj.get("kind")
+    if not isinstance(kind, str) or kind not in REGISTRY:
+        return dict(deep_copy(obj))
+    fill = REGISTRY.struct(kind).fill
+    assert fill is not None  # structs always have one
+    result: Object = fill(without_empty(obj))
+    return result

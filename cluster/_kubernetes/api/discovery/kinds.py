@@ -1,0 +1,14 @@
+"""The group discovery.k8s.io."""
+
+from __future__ import annotations
+
+from cluster._kubernetes.api.discovery import printers, schema, validation
+from cluster._kubernetes.api.kind import Kind
+from cluster._kubernetes.api.schema import REGISTRY
+
+REGISTRY.declare(schema.FIELDS, {"Endpoint": validation._without_topology})
+KINDS = (
+    Kind("EndpointSlice", "discovery.k8s.io", "v1", "endpointslices", "endpointslice",
+         validate=validation.endpoint_slice, validate_update=validation.endpoint_slice_update,
+         printer=printers.ENDPOINT_SLICE),
+)  # fmt: skip

@@ -1,0 +1,110 @@
+"""The definitions of Cluster, which stands for a member in the hub, and of ClusterTaintPolicy."""
+
+from __future__ import annotations
+
+from cluster._kubernetes.api.apiextensions.built_in import condition_column
+from cluster._kubernetes.api.apiextensions.schema_parts import (
+    _CONDITIONS,
+    _STRING,
+    _list,
+    _number,
+    _object,
+    _one_of,
+    _ruled,
+    _text,
+    _texts,
+)
+from cluster._kubernetes.api.federation import names
+from cluster._kubernetes.api.federation.definition import definition, not_acted_on
+from cluster._kubernetes.api.federation.placement import CLUSTER_AFFINITY
+from cluster._kubernetes.api.meta import Object
+
+_MOST = 64
+_WORD = "[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?"
+_LABEL_VALUE = _text(63, f"({_WORD})?", least=0)
+_TAINT = {
+    "key": _text(317, f"([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?{_WORD}"),
+    "value": _LABEL_VALUE,
+    "effect": _one_of("NoSchedule NoExecute"),
+}
+_AMOUNTS = _texts({"x-kubernetes-int-or-string": True}, 256)
+_BY_NAME = "the hub reaches a member by its name, over the bus, so leave it out"
+
+
+def _taints(**more: Object) -> Object:
+    unique = {"x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["key", "effect"]}
+    return _list(_object("key effect", **_TAINT, **more), _MOST) | unique
+
+
+_CLUSTER = _ruled(
+    _object(
+        "spec",
+        spec=_object(
+            "syncMode",
+            syncMode=_one_of("Push Pull"),
+            apiEndpoint=_STRING,
+            provider=_LABEL_VALUE,
+            region=_LABEL_VALUE,
+            zones=_list(_LABEL_VALUE, _MOST),
+            taints=_taints(timeAdded={"type": "string", "format": "date-time"}),
+            zone=not_acted_on("string", "use zones"),
+            id=not_acted_on("string", _BY_NAME),
+            secretRef=not_acted_on("object", _BY_NAME),
+            impersonatorSecretRef=not_acted_on("object", _BY_NAME),
+            insecureSkipTLSVerification=not_acted_on("boolean", _BY_NAME),
+            proxyURL=not_acted_on("string", _BY_NAME),
+            proxyHeader=not_acted_on("object", _BY_NAME),
+            resourceModels=not_acted_on("array", "the scheduler uses status.resourceSummary"),
+        ),
+        status=_object(
+            kubernetesVersion=_STRING,
+            conditions=_CONDITIONS,
+            apiEnablements={
+                "type": "array",
+                "items": _object(
+                    "groupVersion",
+                    groupVersion=_STRING,
+                    resources={"type": "array", "items": _object("name kind", name=_STRING, kind=_STRING)},
+                ),
+            },
+            nodeSummary=_object(totalNum=_number(0), readyNum=_number(0)),
+            resourceSummary=_object(allocatable=_AMOUNTS, allocated=_AMOUNTS, allocating=_AMOUNTS),
+        ),
+    ),
+    {
+        "a member's name has up to 48 lower-case letters, digits and inner dashes, and is not hub": (
+            "self.metadata.name != 'hub' && self.metadata.name.matches('^[a-z0-9]([-a-z0-9]{0,46}[a-z0-9])?$')"
+        )
+    },
+)
+
+_MATCHES = _list(
+    _object(
+        "conditionType operator statusValues",
+        conditionType=_text(316),
+        operator=_one_of("In NotIn"),
+        statusValues=_list(_one_of("True False Unknown"), 3, minItems=1),
+    ),
+    _MOST,
+)
+_TAINT_POLICY = _object(
+    "spec",
+    spec=_object(
+        "taints",
+        targetClusters=CLUSTER_AFFINITY,
+        addOnConditions=_MATCHES,
+        removeOnConditions=_MATCHES,
+        taints=_taints() | {"minItems": 1},
+    ),
+)
+
+
+def definitions() -> list[Object]:
+    columns = {"Version": ".status.kubernetesVersion", "Mode": ".spec.syncMode", "Ready": condition_column("Ready")}
+    wide = {
+        "Zones": ".spec.zones[*]",
+        "Region": ".spec.region",
+        "Provider": ".spec.provider",
+        "API-Endpoint": ".spec.apiEndpoint",
+    }
+    return [definition(names.CLUSTER, _CLUSTER, columns, wide=wide), definition(names.TAINT_POLICY, _TAINT_POLICY)]

@@ -1,0 +1,13 @@
+"""How `kubectl get` prints RuntimeClasses."""
+
+from __future__ import annotations
+
+from cluster._kubernetes.api.meta import Object, name_of
+from cluster._kubernetes.api.printers import Printer, age
+
+
+def _runtime_class(found: Object, now: float) -> list[str]:
+    return [name_of(found), found.get("handler") or "", age(found, now)]
+
+
+RUNTIME_CLASS = Printer(("NAME", "HANDLER", "AGE"), _runtime_class)

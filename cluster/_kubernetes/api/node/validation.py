@@ -1,0 +1,26 @@
+"""Validation of RuntimeClasses (Kubernetes: pkg/apis/node/validation)."""
+
+from __future__ import annotations
+
+from cluster._kubernetes.api.core.validation import _amount, _container_resource
+from cluster._kubernetes.api.field_errors import ROOT, Errors, MapKey, at
+from cluster._kubernetes.api.field_validation import check_immutable
+from cluster._kubernetes.api.meta import Object
+
+
+def runtime_class(obj: Object, errors: Errors) -> None:
+    seen: list[Object] = []
+    for index, each in enumerate((obj.get("scheduling") or {}).get("tolerations") or ()):
+        same = {name: value for name, value in each.items() if name != "tolerationSeconds"}
+        if same in seen:
+            errors.duplicate(at(ROOT, "scheduling", "tolerations", index), each)
+        seen.append(same)
+    for name, value in ((obj.get("overhead") or {}).get("podFixed") or {}).items():
+        place = at(ROOT, "overhead", "limits", MapKey(name))
+        if wrong := _container_resource(name):
+            errors.invalid(place, name, wrong)
+        _amount(name, value, place, errors)
+
+
+def runtime_class_update(new: Object, old: Object, errors: Errors) -> None:
+    check_immutable(new.get("handler"), old.get("handler"), at(ROOT, "handler"), errors)

@@ -1,0 +1,23 @@
+"""The group rbac.authorization.k8s.io."""
+
+from __future__ import annotations
+
+from cluster._kubernetes.api import formats
+from cluster._kubernetes.api.kind import Kind
+from cluster._kubernetes.api.rbac import defaults, printers, schema, validation
+from cluster._kubernetes.api.rbac.defaults import GROUP
+from cluster._kubernetes.api.schema import REGISTRY
+
+REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS)
+KINDS = (
+    Kind("Role", GROUP, "v1", "roles", "role", generation=False, validate_name=formats.path_segment,
+         validate=validation.role, printer=printers.ROLE),
+    Kind("RoleBinding", GROUP, "v1", "rolebindings", "rolebinding", generation=False,
+         validate_name=formats.path_segment, validate=validation.role_binding,
+         validate_update=validation.binding_update, printer=printers.BINDING),
+    Kind("ClusterRole", GROUP, "v1", "clusterroles", "clusterrole", namespaced=False, generation=False,
+         validate_name=formats.path_segment, validate=validation.cluster_role, printer=printers.ROLE),
+    Kind("ClusterRoleBinding", GROUP, "v1", "clusterrolebindings", "clusterrolebinding", namespaced=False,
+         generation=False, validate_name=formats.path_segment, validate=validation.cluster_role_binding,
+         validate_update=validation.binding_update, printer=printers.BINDING),
+)  # fmt: skip

@@ -1,0 +1,29 @@
+"""The columns and rows that `capstan get` prints for objects of any kind. The client aligns them.
+
+They are those of `kubectl get`, except that a pod's STATUS shows a placeholder.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from cluster._kubernetes.api.core.printers import pod_status
+from cluster._kubernetes.api.kinds import KINDS, Kind
+from cluster._kubernetes.api.meta import Object
+from cluster._kubernetes.api.placeholders import marked_status
+from cluster._kubernetes.api.printers import human_duration
+
+__all__ = ["human_duration", "pod_status", "table"]
+
+
+def table(
+    kind: str | Kind, objects: Sequence[Object], now: float, wide: bool = False
+) -> tuple[list[str], list[list[str]]]:
+    """(columns, rows), one row for each object. `now`: seconds since 1970, for ages. KeyError for an unknown kind."""
+    entry = kind if isinstance(kind, Kind) else KINDS[kind]
+    columns, rows = entry.printer.table(objects, now, wide)
+    if entry.key == "Pod":
+        at = columns.index("STATUS")
+        for row, pod in zip(rows, objects, strict=True):
+            row[at] = marked_status(row[at], pod)
+    return columns, rows

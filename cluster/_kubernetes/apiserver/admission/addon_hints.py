@@ -1,0 +1,21 @@
+"""Warnings for objects that nothing will act on, because an add-on is off."""
+
+from __future__ import annotations
+
+from cluster._kubernetes.api import addon_hints
+from cluster._kubernetes.apiserver.admission.review import CREATE, UPDATE, Plugin, Review, Sources
+
+
+def balancer(review: Review, sources: Sources) -> None:
+    if text := addon_hints.without_cloud(review.current):
+        review.warn(text)
+
+
+def ingress(review: Review, sources: Sources) -> None:
+    if text := addon_hints.without_class(review.current, sources.all("IngressClass")):
+        review.warn(text)
+
+
+BALANCER = Plugin("NoCloudHint", dict.fromkeys((CREATE, UPDATE), ("Service",)), validate=balancer)
+"""Off in a cluster with a cloud."""
+INGRESS = Plugin("NoIngressClassHint", dict.fromkeys((CREATE, UPDATE), ("Ingress",)), validate=ingress)

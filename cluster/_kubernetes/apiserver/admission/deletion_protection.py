@@ -1,0 +1,40 @@
+"""The hub of a federation refuses to delete what Karmada's label protects, as Karmada's webhook does.
+
+Copies carry the label too. It has no effect in a member, since the hub must be able to move a copy.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.api.federation.names import BUILT_IN
+from cluster._kubernetes.apiserver.admission.review import DELETE, Object, Review, Sources
+
+LABEL, ALWAYS = "resourcetemplate.karmada.io/deletion-protected", "Always"
+_DEFINED_IN_A_HUB = "clusters.cluster.karmada.io"
+
+
+def is_labelled(obj: Object) -> bool:
+    return LABEL in meta.dict_or_empty(meta.dict_or_empty(obj.get("metadata")).get("labels"))
+
+
+def validate(review: Review, sources: Sources, kinds: Iterable[str]) -> None:
+    """Raises StatusError for the deletion of a protected object, or of a namespace that holds one of these kinds."""
+    if BUILT_IN not in meta.annotations_of(sources.find("CustomResourceDefinition", _DEFINED_IN_A_HUB) or {}):
+        return
+    if review.operation != DELETE:
+        if is_labelled(review.current) and not _is_protected(review.current) and not review.subresource:
+            review.warn(f"the label {LABEL} protects an object only if its value is {ALWAYS}")
+    elif _is_protected(review.current):
+        raise review.forbidden(f"it is protected from deletion; remove its label {LABEL} first")
+    elif review.kind.key == "Namespace":
+        # The object itself would outlast the deletion, but its binding would not, and its copies go with the binding.
+        inside = (obj for kind in kinds for obj in sources.in_namespace(kind, review.name))
+        if held := next((obj for obj in inside if _is_protected(obj)), None):
+            what = f"{held['kind']} {meta.name_of(held)}"
+            raise review.forbidden(f"{what} in it is protected from deletion; remove that object's label {LABEL} first")
+
+
+def _is_protected(obj: Object) -> bool:
+    return meta.labels_of(obj).get(LABEL) == ALWAYS

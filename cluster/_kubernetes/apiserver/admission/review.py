@@ -1,0 +1,94 @@
+"""The interface of admission plugins: the request under review, and the objects that a plugin may read."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from cluster._base.errors import StatusError
+from cluster._kubernetes.api.kinds import Kind
+from cluster._kubernetes.apiserver import errors
+from cluster._kubernetes.apiserver.auth.attributes import Attributes, UserInfo
+
+Object = dict[str, Any]
+
+CREATE, UPDATE, DELETE, CONNECT = "CREATE", "UPDATE", "DELETE", "CONNECT"
+APISERVER_USER = UserInfo("system:apiserver", ("system:masters",))
+"""The user of the apiserver's own requests."""
+
+
+@dataclass(slots=True)
+class Review:
+    """Kubernetes' admission.Attributes. `obj`: as it is to be, None for a deletion; `old`: as it is, None for a
+    creation. Plugins replace `obj`, and never change one in place."""
+
+    kind: Kind
+    operation: str
+    obj: Object | None
+    old: Object | None = None
+    namespace: str = ""
+    name: str = ""
+    subresource: str = ""
+    user: UserInfo = APISERVER_USER
+    dry_run: bool = False
+    options: Object = field(default_factory=dict)
+    warnings: list[str] = field(default_factory=list)
+    annotations: dict[str, str] = field(default_factory=dict)
+    """For the audit log."""
+
+    @property
+    def current(self) -> Object:
+        """The object that it is about."""
+        return self.obj if self.obj is not None else self.old or {}
+
+    def spec(self) -> Object:
+        """{} where it is not a map, which validation refuses."""
+        found = (self.current if self.obj is None else self.obj).get("spec")
+        return found if type(found) is dict else {}
+
+    def with_spec(self, **fields: Any) -> None:
+        assert self.obj is not None
+        self.obj = {**self.obj, "spec": {**self.spec(), **fields}}
+
+    def warn(self, text: str) -> None:
+        if text not in self.warnings:
+            self.warnings.append(text)
+
+    def forbidden(self, why: str) -> StatusError:
+        """In Kubernetes' words: pods "a" is forbidden: ..."""
+        return errors.forbidden(self.kind, self.name, why)
+
+
+@dataclass(frozen=True, slots=True)
+class Sources:
+    """Objects of the watch cache: `find(kind, key)`, `all(kind)`, `in_namespace(kind, namespace)`; none of a kind that
+    does not exist. `toleration_seconds`: how long a pod tolerates a node that is not ready."""
+
+    toleration_seconds: int
+    find: Callable[[str, str], Object | None]
+    all: Callable[[str], Iterable[Object]]
+    in_namespace: Callable[[str, str], Sequence[Object]]
+    is_allowed: Callable[[UserInfo, Attributes], bool] = lambda user, attributes: True
+    """Asks the authorizers. An apiserver without RBAC allows everything."""
+
+
+Step = Callable[[Review, Sources], None]
+"""Changes `review.obj`, warns, or refuses with a StatusError."""
+
+
+@dataclass(frozen=True, slots=True)
+class Plugin:
+    """`kinds`: that it concerns, by operation. `mutate` comes before defaults and validation of the object, `validate`
+    after. Neither is called for subresources unless `subresources` names them."""
+
+    name: str
+    kinds: dict[str, tuple[str, ...]]
+    mutate: Step | None = None
+    validate: Step | None = None
+    subresources: tuple[str, ...] = ("",)
+
+
+def maps(value: Any) -> list[Object]:
+    """The maps in a list; [] for any other value."""
+    return [item for item in value if type(item) is dict] if type(value) is list else []

@@ -1,0 +1,29 @@
+"""The user that a host on the bus is: components have Kubernetes' names, the command line is the administrator."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import lru_cache
+
+from cluster._kubernetes.apiserver.auth.attributes import AUTHENTICATED, MANAGER, MASTERS, NODE, NODES, UserInfo
+
+ADMIN = UserInfo("kubernetes-admin", (MASTERS, AUTHENTICATED))
+APISERVER = UserInfo("system:apiserver", (MASTERS, AUTHENTICATED))
+_COMPONENTS: Mapping[str, UserInfo] = {
+    "controller-manager": UserInfo(MANAGER, (AUTHENTICATED,)),
+    "scheduler": UserInfo("system:kube-scheduler", (AUTHENTICATED,)),
+    "proxy": UserInfo("system:kube-proxy", (AUTHENTICATED,)),
+    "apiserver": APISERVER,
+}
+
+
+@lru_cache(maxsize=4096)
+def user_of_host(name: str) -> UserInfo:
+    """kubelet-1 is system:node:worker-1 (`cluster._kubernetes.topology` puts it there)."""
+    component, dash, number = name.rpartition("-")
+    if dash and number.isdecimal():
+        if component == "kubelet":
+            return UserInfo(f"{NODE}worker-{number}", (NODES, AUTHENTICATED))
+        if component in _COMPONENTS:
+            return _COMPONENTS[component]
+    return ADMIN

@@ -1,0 +1,291 @@
+"""The apiserver: its parts, wired together, and what it does by the clock."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable
+from functools import partial
+from ipaddress import IPv4Network
+from typing import TYPE_CHECKING, Any
+
+from cluster._base.errors import StatusError
+from cluster._kubernetes.api.conversion import served_versions
+from cluster._kubernetes.api.kinds import KINDS, Kind
+from cluster._kubernetes.api.meta import new_uid, parse_time
+from cluster._kubernetes.apiserver.admission.controller import AdmissionController, WebhookCaller, unreachable
+from cluster._kubernetes.apiserver.apiextensions.crd_controller import CrdController
+from cluster._kubernetes.apiserver.apiextensions.served_kinds import CustomKinds, with_version_conversion
+from cluster._kubernetes.apiserver.arguments import Arguments
+from cluster._kubernetes.apiserver.audit.log import AuditLog
+from cluster._kubernetes.apiserver.audit.policy import parse_policy
+from cluster._kubernetes.apiserver.bootstrap import bootstrap
+from cluster._kubernetes.apiserver.bus import BusHandlers, http_verb
+from cluster._kubernetes.apiserver.call import Call, VerbHandler
+from cluster._kubernetes.apiserver.config import Config, HttpsConfig
+from cluster._kubernetes.apiserver.offload import Offload
+from cluster._kubernetes.apiserver.pipeline import RequestPipeline
+from cluster._kubernetes.apiserver.registry.all_kinds import AllKinds
+from cluster._kubernetes.apiserver.registry.computed_kinds import ComputedKinds
+from cluster._kubernetes.apiserver.registry.csr_approval import Approvals
+from cluster._kubernetes.apiserver.registry.custom_metrics import CustomMetricsApi
+from cluster._kubernetes.apiserver.registry.event_bundles import create_events
+from cluster._kubernetes.apiserver.registry.eviction import Evictions
+from cluster._kubernetes.apiserver.registry.metrics_api import MetricsApi
+from cluster._kubernetes.apiserver.registry.reads import ReadVerbs
+from cluster._kubernetes.apiserver.registry.service_allocator import ServiceRanges
+from cluster._kubernetes.apiserver.registry.writes import WriteVerbs
+from cluster._kubernetes.apiserver.storage.broadcaster import WatchBroadcaster
+from cluster._kubernetes.apiserver.storage.cacher import Cacher
+from cluster._kubernetes.apiserver.storage.encryption import Reencryption, load_encryption_keys, report_unreadable
+from cluster._kubernetes.apiserver.storage.health import StoreHealth
+from cluster._kubernetes.apiserver.storage.objects import ObjectStorage
+from cluster._kubernetes.apiserver.storage.watch_cache import WatchCache
+from cluster._world.host import Host
+from cluster._world.rpc import Rpc
+from store.engines import engine
+
+if TYPE_CHECKING:
+    from cluster._kubernetes.apiserver.auth.authenticator import Authenticator
+    from cluster._kubernetes.apiserver.auth.bootstrap_roles import BootstrapRoles
+
+__all__ = ["Apiserver", "Config", "HttpsConfig", "run"]
+
+EXPIRY_SLICE = 1000
+"""Events that are looked at before requests get their turn."""
+
+
+async def run(host: Host, config: Config) -> None:
+    """For ever; with an HTTPS API, until the process gets SIGTERM."""
+    await Apiserver(host, config).run()
+
+
+class Apiserver:
+    def __init__(self, host: Host, config: Config, caller: WebhookCaller | None = None) -> None:
+        """`caller`: calls webhooks; None: over the network, where there is one besides the bus."""
+        timing = config.timing
+        self.config = config
+        self.host = host
+        self.rpc = Rpc(host, keepalive=timing.watch_keepalive)
+        backend = engine(config.engine, config.etcd)
+        store = backend.client(self.rpc, config.store, config.prefer or None, timing.request_timeout)
+        self._maintain_store = partial(backend.maintain, store)
+        self.ranges = ServiceRanges(IPv4Network(config.service_cidr), (config.first_node_port, config.last_node_port))
+        storage = ObjectStorage(store, load_encryption_keys(host, config.encryption))
+        self._reencryption = Reencryption(storage, timing.request_timeout)
+        self.cache = WatchCache(KINDS, config.window, config.window_bytes, config.window_seconds)
+        self.store_health = StoreHealth(storage, self.cache)
+        self.broadcaster = WatchBroadcaster()
+        self.cacher = Cacher(
+            host, storage, self.cache, self.broadcaster, timeout=timing.request_timeout / 2, trace=config.trace
+        )
+        self.reads = ReadVerbs(host, storage, self.cache, self.broadcaster, self.cacher)
+        self.metrics_api = MetricsApi(self.rpc, self.cache)
+        CustomMetricsApi(self.rpc, self.cache, host.clock).register()
+        members = config.store if config.engine == "raft" else ()
+        self.reads.list_computed = ComputedKinds(
+            self.rpc, self.cache, members, storage.revision, self._kinds, config.service_cidr
+        ).list_objects
+        settings = (max(1, round(timing.default_toleration)), config.disable_admission)
+        self.admission = AdmissionController(host, storage, self.cache, settings, caller or _caller(config))
+        self.audit = None if config.audit is None else AuditLog(host, parse_policy(config.audit))
+        self.pipeline = RequestPipeline(host, self.audit)
+        self.auth: Authenticator | None = None
+        """None: users have a client certificate or none, and there are no tokens and roles."""
+        self.bootstrap_roles: BootstrapRoles | None = None
+        if config.access is not None:
+            self._set_up_rbac(storage)
+        self._handlers: dict[tuple[str, str], dict[str, VerbHandler]] = {}
+        self.shutting_down = False
+        """It takes no new connections any more."""
+        self.offload = Offload()
+        self.verbs = WriteVerbs(
+            host, storage, self.cache, self.cacher, self.admission, (self.ranges, config.trace), self.offload
+        )
+        self.evictions = Evictions(host, self.cache, self.cacher, self.verbs)
+        self.custom_kinds = CustomKinds(self.cache)
+        parse_ahead = partial(self.custom_kinds.parse_ahead, self.offload)
+        self.crd_controller = CrdController(
+            host, self.cache, self.cacher, self.verbs, timing.request_timeout, parse_ahead
+        )
+        self.all_kinds = AllKinds(self.cache, self.broadcaster, self.cacher, self.verbs, self.custom_kinds.kind)
+
+    def _set_up_rbac(self, storage: ObjectStorage) -> None:
+        # Imports what signs and verifies tokens, which an apiserver without RBAC does not need.
+        from cluster._kubernetes.apiserver.auth.authenticator import Authenticator
+        from cluster._kubernetes.apiserver.auth.bootstrap_roles import BootstrapRoles
+        from cluster._kubernetes.apiserver.auth.plugins import plugins
+
+        host, config = self.host, self.config
+        assert config.access is not None
+        auth = Authenticator(config.access, self.cache, self.cacher.fresh, host.clock.now, lambda: new_uid(host.rng))
+        self.admission.add_plugins(plugins(auth, config.disable_admission))
+        self.admission._authorize_with(auth.is_allowed)
+        self.pipeline.authorizers, self.pipeline.refresh_roles = auth.authorizers, auth.wait_until_fresh
+        self.bootstrap_roles = BootstrapRoles(
+            host, storage, self.cache, self.cacher, self.config.timing.request_timeout
+        )
+        self.auth = auth
+
+    async def run(self) -> None:
+        BusHandlers(self).register()
+        self._reencryption.register(self.rpc, self.wait_until_ready)
+        self.rpc.serve("encryption.unreadable", partial(report_unreadable, self.cache))
+        async with asyncio.TaskGroup() as group:
+            background = (
+                self.cacher.run(self.config.prefer),
+                self._start(),
+                self._bookmarks(),
+                self._expire_events(),
+                self._maintain_store(),
+                self.crd_controller.run(self.broadcaster),
+            )
+            tasks = [group.create_task(work) for work in background]
+            if self.audit is not None:
+                tasks.append(group.create_task(self.audit.run()))
+            if self.config.https is not None:
+                tasks.append(group.create_task(self._watch_store_health()))
+                await self._serve_https(self.config.https)
+                for task in tasks:
+                    task.cancel()
+
+    async def _start(self) -> None:
+        await self.cacher.ready()
+        timeout = self.config.timing.request_timeout
+        await bootstrap(self.verbs, self.cache, self.ranges, timeout, self.config.advertise)
+        self.pipeline.ready.set()
+        if self.bootstrap_roles is not None:
+            await self.bootstrap_roles.run()
+        self.pipeline.roles_ready.set()
+
+    async def _watch_store_health(self) -> None:
+        await self.wait_until_ready()
+        await self.store_health.run()
+
+    async def _serve_https(self, config: HttpsConfig) -> None:
+        from cluster._kubernetes.apiserver.rest.server import (
+            serve_https,  # needs sockets, which the simulator does not have
+        )
+
+        with self.offload.thread():
+            await serve_https(self, config)
+
+    async def wait_until_ready(self) -> None:
+        await self.pipeline.ready.wait()
+
+    async def wait_until_roles_ready(self) -> None:
+        await self.pipeline.roles_ready.wait()
+
+    def readiness_checks(self) -> dict[str, bool]:
+        """What /readyz reports, by name."""
+        checks = {
+            "store": self.pipeline.ready.is_set() and self.store_health.healthy,
+            "shutdown": not self.shutting_down,
+        }
+        if self.bootstrap_roles is not None:
+            checks["poststarthook/rbac/bootstrap-roles"] = self.bootstrap_roles.ready
+        return checks
+
+    # ── verbs ────────────────────────────────────────────────────────────────────────────────────────────────
+
+    def _kinds(self) -> Iterable[Kind]:
+        """Every version of every kind that is served."""
+        return (*served_versions(), *self.custom_kinds.served())
+
+    def handlers_for(self, kind: Kind) -> dict[str, VerbHandler]:
+        """What may be done with objects of a kind, by verb."""
+        if kind.custom:
+            return self._create_handlers(kind)  # its definition may have changed
+        key = (kind.key, kind.version)
+        found = self._handlers.get(key)
+        if found is None:
+            found = self._handlers[key] = self._create_handlers(kind)
+        return found
+
+    def _create_handlers(self, kind: Kind) -> dict[str, VerbHandler]:
+        reads, writes = self.reads, self.verbs
+        handlers: dict[str, VerbHandler] = {
+            "get": reads.get,
+            "list": reads.list,
+            "table": reads.table,
+            "create": writes.create,
+            "update": writes.update,
+            "patch": writes.patch,
+            "delete": writes.delete,
+            "delete-collection": partial(writes.delete_collection, reads=reads),
+        }
+        handlers = {verb: handler for verb, handler in handlers.items() if http_verb(verb, {})[0] in kind.verbs}
+        if kind.status:
+            handlers |= {"update-status": writes.update_status, "patch-status": writes.patch_status}
+        if kind.scale:
+            handlers |= {
+                "get-scale": reads.get_scale,
+                "update-scale": writes.update_scale,
+                "patch-scale": writes.patch_scale,
+            }
+        if kind.custom:
+            return {verb: with_version_conversion(kind, handler) for verb, handler in handlers.items()}
+        match kind.kind:
+            case "Event":
+                handlers["create"] = partial(create_events, writes.create)
+            case "Lease":
+                handlers["renew"] = writes.update
+            case "Namespace":
+                handlers["update-finalize"] = writes.finalize
+            case "CertificateSigningRequest":
+                approvals = Approvals(writes, self.host.clock.now)
+                handlers |= {"update-approval": approvals.update, "patch-approval": approvals.patch}
+            case "ServiceAccount":
+                handlers["token"] = _no_token if self.auth is None else self.auth.create_token
+            case "Pod":
+                handlers |= {"patch-ephemeral": writes.patch_ephemeral, "update-ephemeral": writes.update_ephemeral}
+                handlers |= {"patch-resize": writes.patch_resize, "update-resize": writes.update_resize}
+                handlers |= {"bind": writes.bind, "evict": self.evictions.evict}
+        return handlers
+
+    # ── by the clock ─────────────────────────────────────────────────────────────────────────────────────────
+
+    async def _bookmarks(self) -> None:
+        while True:
+            await asyncio.sleep(self.config.timing.bookmark)
+            self.broadcaster.bookmark(self.cache.revision)
+
+    async def _expire_events(self) -> None:
+        """Every apiserver does it; a deletion that another has done already is none."""
+        while True:
+            await asyncio.sleep(self.config.event_ttl / 10)
+            oldest = self.host.clock.now() - self.config.event_ttl
+            for number, stored in enumerate(list(self.cache.objects("Event")), 1):
+                if number % EXPIRY_SLICE == 0:
+                    await asyncio.sleep(0)
+                if _last_seen(stored.obj) < oldest:
+                    await self._forget(stored.obj)
+
+    async def _forget(self, event: dict[str, Any]) -> None:
+        meta = event["metadata"]
+        body = {name: meta[name] for name in ("name", "namespace", "resourceVersion")}
+        call = Call(Arguments(body), asyncio.get_running_loop().time() + self.config.timing.request_timeout)
+        try:
+            await self.verbs.delete(KINDS["Event"], call)
+        except StatusError as error:
+            if error.reason not in ("NotFound", "Conflict"):
+                self.host.note("event-ttl", {"error": str(error)})
+
+
+def _caller(config: Config) -> WebhookCaller:
+    if config.https is None:
+        return unreachable
+    from cluster._kubernetes.apiserver.rest.webhook_client import WebhookClient  # needs sockets
+
+    return WebhookClient().call
+
+
+async def _no_token(kind: Kind, call: Call) -> Any:
+    raise StatusError("NotFound", "this cluster issues no tokens: it has no key to sign them")
+
+
+def _last_seen(event: dict[str, Any]) -> float:
+    meta = event["metadata"]
+    try:
+        return parse_time(event.get("lastTimestamp") or event.get("eventTime") or meta["creationTimestamp"])
+    except (TypeError, ValueError):
+        return parse_time(meta["creationTimestamp"])

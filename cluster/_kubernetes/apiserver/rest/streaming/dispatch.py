@@ -1,0 +1,70 @@
+"""Opens the streams of a pod (log, exec, attach, portforward) in the protocol that the client offers."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from cluster._kubernetes.apiserver import errors
+from cluster._kubernetes.apiserver.rest.http_messages import ByteTunnel, ChannelSession, StreamingResponse
+from cluster._kubernetes.apiserver.rest.streaming import exec as streaming_exec
+from cluster._kubernetes.apiserver.rest.streaming import logs, port_forward, websocket
+from cluster._world.rpc import Rpc
+
+Object = dict[str, Any]
+STREAM_SUBRESOURCES = ("log", "exec", "attach", "portforward")
+UPGRADE_REQUIRED_MESSAGE = "Upgrade request required: a WebSocket (v5.channel.k8s.io or v4.channel.k8s.io)"
+
+
+class StreamRequest:
+    """`query`: the first value of each parameter; `values`: all of them; names of `headers` in lower case."""
+
+    def __init__(
+        self, query: Mapping[str, str], values: Mapping[str, Sequence[str]], headers: Mapping[str, str]
+    ) -> None:
+        self.query = query
+        self.values = values
+        self._headers = headers
+
+    def negotiate_protocol(self, known: Sequence[str]) -> str:
+        """BadRequest if the request does not open a WebSocket, or offers no protocol in `known`."""
+        if not self._is_websocket():
+            raise errors.bad_request(UPGRADE_REQUIRED_MESSAGE)
+        header = self._headers.get("sec-websocket-protocol", "")
+        offered = [part.strip() for part in header.split(",") if part.strip()]
+        protocol = websocket.choose_protocol(offered, known)
+        if protocol is None:
+            raise errors.bad_request(f"none of the protocols {', '.join(offered)} is supported; use {known[0]}")
+        return protocol
+
+    def websocket_protocol(self) -> str | None:
+        """The protocol if a watch or log is requested over a WebSocket, None for a plain HTTP response. BadRequest for
+        an unsupported protocol."""
+        return self.negotiate_protocol(websocket.BINARY_PROTOCOLS) if self._is_websocket() else None
+
+    def _is_websocket(self) -> bool:
+        return self._headers.get("upgrade", "").lower() == "websocket"
+
+
+async def open_stream(
+    verb: str, rpc: Rpc, pod: Object, request: StreamRequest
+) -> StreamingResponse | ChannelSession | ByteTunnel:
+    """StatusError for an invalid request, and the kubelet's own for a log that does not exist."""
+    if verb == "log":
+        request.websocket_protocol()
+        log = logs.PodLogStream(rpc, pod, request.query)
+        await log.begin()
+        return StreamingResponse("text/plain", log.run)
+    name = f"{rpc.host.boot}.{rpc.next_operation_id()}"
+    if verb == "portforward":
+        protocol = request.negotiate_protocol(port_forward.PORT_FORWARD_PROTOCOLS)
+        ports = port_forward.PodDialer(rpc, pod, name)
+        if protocol == port_forward.SPDY:
+            return ByteTunnel(protocol, port_forward.SpdyPortForward(ports).run)
+        numbers = port_forward.ports_of(request.values.get("ports", ()))
+        return ChannelSession(protocol, port_forward.WebSocketPortForward(ports, numbers).run)
+    protocol = request.negotiate_protocol(websocket.CHANNEL_PROTOCOLS)
+    argv = request.values.get("command", ()) if verb == "exec" else ()
+    if verb == "exec" and not argv:
+        raise errors.bad_request("you must specify at least one command for the container")
+    return ChannelSession(protocol, streaming_exec.ExecSession(rpc, pod, request.query, argv, name).run)

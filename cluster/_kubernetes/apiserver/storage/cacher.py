@@ -1,0 +1,225 @@
+"""Keeps the watch cache up to date with one watch of the store, publishes the changes, and lets requests wait for them.
+
+The watch covers the whole store, keys that are no objects too: every write then moves the cache's revision on, and a
+request that waits for one does not have to wait for the next progress notification.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from heapq import heappop, heappush
+
+from cluster._base.backoff import Backoff
+from cluster._base.errors import StatusError
+from cluster._kubernetes.apiserver import errors
+from cluster._kubernetes.apiserver.storage.broadcaster import WatchBroadcaster
+from cluster._kubernetes.apiserver.storage.coalesced_read import CoalescedRead
+from cluster._kubernetes.apiserver.storage.objects import ObjectStorage, decode
+from cluster._kubernetes.apiserver.storage.watch_cache import StoreEvent, WatchCache
+from cluster._world.host import Host
+from store.client.client import WatchBatch
+
+EVERYTHING, NO_END = b"\0", b"\0"
+"""The range of all keys."""
+PAUSE, LONGEST_PAUSE = 0.05, 1.0
+"""Seconds before the next member is watched."""
+BACKOFF = Backoff(PAUSE, LONGEST_PAUSE)
+MAX_LAG = 0.05
+"""Seconds: a cache that is further behind is slower than a read of the store."""
+
+
+class Cacher:
+    """`timeout`: seconds that a wait for a revision may take before the watched member counts as lagging, and the next
+    one is watched. `trace`: note the cache's revisions in the journal, for experiments."""
+
+    def __init__(
+        self,
+        host: Host,
+        storage: ObjectStorage,
+        cache: WatchCache,
+        broadcaster: WatchBroadcaster,
+        *,
+        timeout: float,
+        trace: bool = False,
+    ) -> None:
+        self._host = host
+        self._storage = storage
+        self._cache = cache
+        self._broadcaster = broadcaster
+        self._timeout = timeout
+        self._trace = trace
+        self._filled = asyncio.Event()
+        self._waiting: list[tuple[int, int, asyncio.Future[None]]] = []
+        self._count = 0
+        self._reading: asyncio.Timeout | None = None
+        self._revisions = CoalescedRead(storage.revision)
+        self._freshness = CoalescedRead(self._is_fresh)
+        self._withheld_batches: list[WatchBatch] = []
+        """Batches that have arrived while the cache is frozen by a fault."""
+        host.links.on_change(self._resume)
+
+    @property
+    def filled(self) -> bool:
+        return self._filled.is_set()
+
+    async def run(self, prefer: str) -> None:
+        """For ever. `prefer`: the member to watch first, "" for any."""
+        members = self._storage.store.members
+        member = prefer if prefer in members else members[0]
+        while True:
+            await self._fill()
+            member = await self._follow(member)
+            self._host.note("watch-cache", {"event": "compacted", "revision": self._cache.revision})
+            self._host.mark("watch-cache-refilled")
+            self._filled.clear()
+
+    async def ready(self) -> None:
+        """Wait until the cache is filled, without a timeout."""
+        await self._filled.wait()
+
+    async def wait_for_revision(self, revision: int) -> None:
+        """Wait until the cache has everything up to `revision`, without a timeout."""
+        await self._filled.wait()
+        while self._cache.revision < revision:
+            self._count += 1
+            future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+            heappush(self._waiting, (revision, self._count, future))
+            timer = asyncio.get_running_loop().call_later(self._timeout, self._leave_lagging_member, revision)
+            try:
+                await future
+            finally:
+                timer.cancel()
+
+    async def fresh(self, timeout: float) -> None:
+        """Wait until the cache is as new as the store is now. Concurrent calls share one read of the store's
+        revision."""
+        await self._filled.wait()
+        if self._host.faults.is_cache_frozen():
+            return  # the fault is that old state is served as the newest
+        await self.wait_for_revision(await self._revisions.read(timeout))
+
+    async def try_wait_until_fresh(self, timeout: float) -> bool:
+        """As `fresh`, but False if that takes longer than MAX_LAG, or the cache is frozen by a fault."""
+        if not self._filled.is_set():
+            await self._filled.wait()
+        if self._host.faults.is_cache_frozen():
+            return False
+        return await self._freshness.read(timeout)
+
+    async def _is_fresh(self, timeout: float) -> bool:
+        revision = await self._storage.revision(timeout)
+        if self._cache.revision >= revision:
+            return True
+        try:
+            async with asyncio.timeout(MAX_LAG):
+                await self.wait_for_revision(revision)
+        except TimeoutError:
+            return False
+        return True
+
+    async def _fill(self) -> None:
+        delays = BACKOFF.delays()
+        while True:
+            try:
+                revision, objects = await self._storage._load_lazily(self._timeout)
+                break
+            except StatusError as error:
+                self._host.note("watch-cache", {"event": "not-filled", "error": str(error)})
+                self._host.mark("apiserver-without-store")
+            await asyncio.sleep(next(delays))
+        self._withheld_batches.clear()
+        self._cache.reset(revision, objects)
+        self._filled.set()
+        self._wake()
+
+    async def _follow(self, member: str) -> str:
+        """Watch member after member until the next revision has been compacted. The member to continue with. The
+        members may change meanwhile."""
+        loop = asyncio.get_running_loop()
+        delays = BACKOFF.delays()
+        while True:
+            started = loop.time()
+            try:
+                await self._watch(member)
+            except StatusError as error:
+                if error.reason in ("Compacted", "Expired"):
+                    self._broadcaster.close(
+                        errors.too_old(self._cache.revision, int(error.details.get("compacted", 0)))
+                    )
+                    return member
+                self._host.note("watch-cache", {"event": "broken", "member": member, "error": str(error)})
+            except TimeoutError:
+                self._host.note("watch-cache", {"event": "lags", "member": member})
+                self._host.mark("watch-cache-lags")
+            members = self._storage.store.members
+            at = members.index(member) if member in members else -1
+            member = members[(at + 1) % len(members)]
+            if loop.time() - started > LONGEST_PAUSE:
+                delays = BACKOFF.delays()
+            await asyncio.sleep(next(delays))
+
+    async def _watch(self, member: str) -> None:
+        seen = self._withheld_batches[-1].revision if self._withheld_batches else self._cache.revision
+        watch = self._storage.store.watch(EVERYTHING, NO_END, revision=seen + 1, member=member)
+        try:
+            async with asyncio.timeout(None) as self._reading, watch as batches:
+                async for batch in batches:
+                    self._take(batch)
+        finally:
+            self._reading = None
+
+    def report_stale_read(self, user: str, verb: str, kind: str) -> None:
+        """The cache was read: evidence for the fault if it is frozen."""
+        if self._withheld_batches:
+            self._host.faults.record_stale_read(user, verb, kind, any(batch.events for batch in self._withheld_batches))
+
+    def _resume(self) -> None:
+        """Called when faults have changed."""
+        if self._withheld_batches and not self._host.faults.is_cache_frozen():
+            late, self._withheld_batches = self._withheld_batches, []
+            for batch in late:
+                self._take(batch)
+
+    def _take(self, batch: WatchBatch) -> None:
+        if self._host.faults.is_cache_frozen():
+            self._withheld_batches.append(batch)
+            for event in batch.events:
+                if (held := decode(event.kv.key, None, event.kv.mod_revision)) is not None:
+                    self._host.faults.record_stale_read(self._host.name, "event", held.kind, True)
+            return
+        self._resume()
+        arrived: list[StoreEvent] = []
+        for event in batch.events:
+            value = None if event.deleted else event.kv.value
+            found = self._storage.decode_event(event.kv.key, value, event.kv.mod_revision)
+            if found is not None:
+                arrived.append(found)
+        changes = self._cache.apply(batch.revision, arrived, self._host.clock.monotonic())
+        for each in arrived:
+            if each.unreadable:
+                self._close_unreadable_kind(each)
+        if changes:
+            if self._trace:
+                self._host.note("cached", {"revision": batch.revision})
+            self._broadcaster.publish(changes, self._host.faults.drops_event)
+        self._wake()
+
+    def _close_unreadable_kind(self, arrived: StoreEvent) -> None:
+        """End the watches of a kind with an unreadable object, because they would miss events."""
+        kind = self._cache.kind_of(arrived)
+        error = errors.unreadable(kind, arrived.key, arrived.unreadable)
+        self._host.note("watch-cache", {"event": "unreadable", "kind": kind, "key": arrived.key, "error": str(error)})
+        self._broadcaster.close_kind(kind, error)
+
+    def _wake(self) -> None:
+        while self._waiting and self._waiting[0][0] <= self._cache.revision:
+            future = heappop(self._waiting)[2]
+            if not future.done():
+                future.set_result(None)
+
+    def _leave_lagging_member(self, revision: int) -> None:
+        """A wait took too long: the watched member lags, so watch another one."""
+        if self._withheld_batches:
+            return  # not the member's fault
+        if self._cache.revision < revision and self._reading is not None and not self._reading.expired():
+            self._reading.reschedule(asyncio.get_running_loop().time())

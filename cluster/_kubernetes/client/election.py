@@ -1,0 +1,268 @@
+"""Leader election by a Lease in kube-system, as client-go's.
+
+`Candidate` decides, `lead` does the requests.
+
+    Rule 1: a candidate takes the Lease from its holder only if it has not changed for `leader_lease` seconds. They are
+            measured on the candidate's own monotonic clock, so clocks are never compared.
+    Rule 2: the leader stops `leader_renew_deadline` seconds after it sent its last successful renewal. This is shorter
+            than `leader_lease`, so it has stopped before another candidate starts.
+    Rule 3: every write of the Lease is conditional on the resourceVersion that was read.
+    Rule 4: the client given to `lead` sends a write only while rule 2 allows it. After a pause, a process could
+            otherwise write before its event loop cancels the work.
+    Rule 5: a leader under load stretches both times by one factor, and writes the longer duration into the Lease. It
+            relies on a longer one once that write has succeeded, and on a shorter one as soon as it is sent.
+
+As in Kubernetes, a clock that is slower than another by more than the ratio of the two times breaks rule 2.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from typing import Any
+
+from cluster._base.config import Timing
+from cluster._base.errors import StatusError
+from cluster._kubernetes.api.meta import micro_timestamp
+from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.client.workload import Patience
+from cluster._world.host import Host
+
+Object = dict[str, Any]
+
+NAMESPACE = "kube-system"
+JITTER_FACTOR = 1.2
+"""A retry waits for leader_retry times a random factor in [1, JITTER_FACTOR)."""
+
+
+@dataclass(slots=True)
+class Candidate:
+    """One candidate's view of the Lease. Times are seconds of its monotonic clock."""
+
+    identity: str
+    lease_duration: float
+    """Seconds without a change after which the holder may be replaced."""
+    renew_deadline: float
+    observed: Object | None = None
+    observed_at: float = 0.0
+    leading_since: float | None = None
+    """When the last successful renewal was sent; None if not leading."""
+    has_predecessor: bool = False
+    """The Lease was seen when it was not this candidate's."""
+    stretch: float = 1.0
+    """The factor of rule 5 that the leader relies on."""
+
+    def observe(self, lease: Object | None, now: float) -> None:
+        """The Lease as it was read; a change restarts the wait of rule 1."""
+        if _lease_record(lease) != _lease_record(self.observed):
+            self.observed_at = now
+        self.observed = lease
+        self.has_predecessor |= lease is not None and self.holder != self.identity
+
+    @property
+    def holder(self) -> str:
+        return str(self.observed["spec"].get("holderIdentity") or "") if self.observed else ""
+
+    def may_take(self, now: float) -> bool:
+        """Whether the Lease is free, our own, or has not been renewed in time."""
+        written = (self.observed["spec"].get("leaseDurationSeconds") or 0) if self.observed else 0
+        duration = written if written > math.ceil(self.lease_duration) else self.lease_duration
+        return self.holder in ("", self.identity) or now >= self.observed_at + duration
+
+    def next_lease(self, name: str, wall: float, stretch: float = 1.0) -> Object:
+        """The Lease that takes or renews leadership; `wall`: seconds since 1970."""
+        self.stretch = min(self.stretch, stretch)
+        old = self.observed["spec"] if self.observed else {}
+        ours = self.holder == self.identity
+        stamp = micro_timestamp(wall)
+        spec = {
+            "holderIdentity": self.identity,
+            "leaseDurationSeconds": max(1, math.ceil(self.lease_duration * stretch)),
+            "acquireTime": old.get("acquireTime", stamp) if ours else stamp,
+            "renewTime": stamp,
+            "leaseTransitions": int(old.get("leaseTransitions") or 0) + (0 if ours or not self.observed else 1),
+        }
+        meta = {"name": name, "namespace": NAMESPACE}
+        if self.observed:
+            meta = {**self.observed["metadata"]}
+        return {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": meta, "spec": spec}
+
+    def record_renewal(self, lease: Object, sent: float, now: float) -> None:
+        """The write that was sent at `sent` succeeded: this candidate leads."""
+        self.observe(lease, now)
+        self.leading_since = sent
+        written = lease["spec"].get("leaseDurationSeconds") or 0
+        self.stretch = written / self.lease_duration if written > math.ceil(self.lease_duration) else 1.0
+
+    def stop_leading(self) -> None:
+        self.leading_since = None
+
+    def leading_until(self) -> float:
+        """Rule 2: the end of the leadership, unless it is renewed."""
+        return -math.inf if self.leading_since is None else self.leading_since + self.renew_deadline * self.stretch
+
+
+def _lease_record(lease: Object | None) -> Any:
+    return None if lease is None else (lease["metadata"].get("uid"), lease.get("spec"))
+
+
+async def lead(
+    client: Client,
+    host: Host,
+    name: str,
+    timing: Timing,
+    work: Callable[[], Awaitable[None]],
+    pods: Callable[[], int] = lambda: 0,
+    nodes: Callable[[], int] = lambda: 0,
+) -> None:
+    """Runs `work` whenever this host leads, and cancels it when leadership is lost. If `work` returns or raises, this
+    releases the Lease and does the same. The journal gets "role" {"name", "role": leader or standby, "holder"}.
+
+    From now on `client` writes only while this host leads (rule 4): use another client for other writes."""
+    await Elector(client, host, name, timing, pods, nodes).run(work)
+
+
+class Elector:
+    """Tries to take or renew the Lease every `leader_retry` seconds."""
+
+    def __init__(
+        self,
+        client: Client,
+        host: Host,
+        name: str,
+        timing: Timing,
+        pods: Callable[[], int] = lambda: 0,
+        nodes: Callable[[], int] = lambda: 0,
+    ) -> None:
+        self._pods, self._nodes = pods, nodes
+        self._patience = Patience(timing.leader_lease, timing.leader_renew_deadline)
+        self.candidate = Candidate(host.name, timing.leader_lease, timing.leader_renew_deadline)
+        self._client = client.with_timeout(timing.leader_renew_deadline / 3)
+        self._client.fence = None
+        self._host = host
+        self._name = name
+        self._timing = timing
+        client.fence = self._fence
+
+    def _fence(self) -> str:
+        # The loop's time may be that of the start of its turn, before a pause.
+        if self._host.clock.monotonic() < self.candidate.leading_until():
+            return ""
+        return f"{self._host.name} is not the leader of {self._name}: the write was not sent"
+
+    async def run(self, work: Callable[[], Awaitable[None]]) -> None:
+        while True:
+            await self._acquire()
+            self._note("leader")
+            if await self._while_leading(work):
+                await self._release()
+                return
+            self._host.mark("leadership-lost")
+            self._note("standby")
+
+    async def _acquire(self) -> None:
+        seen = None
+        while not await self._try_acquire_or_renew():
+            if self.candidate.holder != seen:
+                seen = self.candidate.holder
+                self._note("standby")
+            await self._wait_retry_period()
+
+    async def _while_leading(self, work: Callable[[], Awaitable[None]]) -> bool:
+        """True if `work` has returned, False if leadership is lost and `work` was cancelled."""
+        task = asyncio.ensure_future(work())
+        renewal = asyncio.create_task(self._renew())
+        try:
+            await asyncio.wait((task, renewal), return_when=asyncio.FIRST_COMPLETED)
+            if task.done():
+                renewal.cancel()
+                try:
+                    await task
+                except Exception:
+                    await self._release()
+                    raise
+                return True
+            renewal.result()
+            return False
+        finally:
+            self.candidate.stop_leading()
+            for each in (renewal, task):
+                each.cancel()
+            await asyncio.gather(renewal, task, return_exceptions=True)
+
+    async def _renew(self) -> None:
+        """Returns when leadership is lost: the renew deadline is over, or another candidate holds the Lease."""
+        loop = asyncio.get_running_loop()
+        while True:
+            try:
+                async with asyncio.timeout_at(self.candidate.leading_until()):
+                    await self._wait_retry_period()
+                    while not await self._try_acquire_or_renew():
+                        if self.candidate.holder != self._host.name:
+                            return
+                        await self._wait_retry_period()
+            except TimeoutError:
+                return
+            if loop.time() >= self.candidate.leading_until():
+                return
+
+    async def _wait_retry_period(self) -> None:
+        await asyncio.sleep(self._timing.leader_retry * self._host.rng.uniform(1.0, JITTER_FACTOR))
+
+    async def _try_acquire_or_renew(self) -> bool:
+        """One attempt to take or renew the Lease; False if another candidate holds it, or the request failed."""
+        loop = asyncio.get_running_loop()
+        candidate, began = self.candidate, loop.time()
+        stretch = self._patience.stretch(self._pods(), self._nodes())
+        self._client.timeout = self._timing.leader_renew_deadline * stretch / 3
+        try:
+            # A leader knows what it wrote, and needs no read.
+            if candidate.leading_since is None:
+                candidate.observe(await self._read(), loop.time())
+                if not candidate.may_take(loop.time()):
+                    return False
+            sent = loop.time()
+            lease = candidate.next_lease(self._name, self._host.clock.now(), stretch)
+            write = self._client.update if candidate.observed else self._client.create
+            takes_over = candidate.holder not in ("", self._host.name)
+            candidate.record_renewal(await write(lease), sent, loop.time())
+            if takes_over:
+                self._host.mark("leadership-taken-over")
+            return True
+        except StatusError as error:
+            if candidate.leading_since is not None and error.reason in ("Conflict", "NotFound", "Timeout"):
+                await self._refresh_lease()
+            return False
+        finally:
+            self._patience.observe(loop.time() - began)
+
+    async def _refresh_lease(self) -> None:
+        """After a write that failed, or whose outcome is unknown."""
+        try:
+            self.candidate.observe(await self._read(), asyncio.get_running_loop().time())
+        except StatusError:
+            return
+
+    async def _read(self) -> Object | None:
+        try:
+            return await self._client.get("Lease", self._name, NAMESPACE)
+        except StatusError as error:
+            if error.reason == "NotFound":
+                return None
+            raise
+
+    async def _release(self) -> None:
+        """Frees the Lease, so that the next leader need not wait; best effort."""
+        observed = self.candidate.observed
+        if observed is None or self.candidate.holder != self._host.name:
+            return
+        spec = {**observed["spec"], "holderIdentity": "", "renewTime": micro_timestamp(self._host.clock.now())}
+        try:
+            await self._client.update({**observed, "spec": spec})
+        except StatusError:
+            return
+
+    def _note(self, role: str) -> None:
+        self._host.note("role", {"name": self._name, "role": role, "holder": self.candidate.holder})

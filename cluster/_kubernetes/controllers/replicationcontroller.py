@@ -1,0 +1,18 @@
+"""Keeps the number of pods that a ReplicationController specifies, by the rules of ReplicaSets."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from cluster._kubernetes.controllers import replicaset
+from cluster._kubernetes.controllers.controller import Controller, workload_keys
+
+KIND = "ReplicationController"
+
+CONTROLLER = Controller(
+    name="replication-controller",
+    kinds=(KIND, "Pod"),
+    keys=workload_keys(KIND),
+    reconcile=partial(replicaset.reconcile, kind=KIND),
+    paced=True,
+)

@@ -1,0 +1,41 @@
+"""Deletes Jobs some time after they have finished (spec.ttlSecondsAfterFinished), with their pods.
+
+The time counts from the stamp of the condition, by the clock of the manager that leads now.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.job import finished
+from cluster.controllers.plan import DONE, Delete, Object, Plan, Verify
+
+
+def reconcile(view: View, key: str, ctx: Context) -> Plan:
+    job = view.get("Job", *meta.split_key(key))
+    end = None if job is None or meta.deleting(job) else _end_of_life(job)
+    if job is None or end is None:
+        return DONE
+    if end > ctx.now:
+        return Plan((), end - ctx.now)
+    place = ("Job", meta.namespace_of(job), meta.name_of(job))
+    # The TTL may have been extended meanwhile.
+    check = Verify(*place, "unchanged", resource_version=job["metadata"]["resourceVersion"])
+    return Plan((check, Delete(*place, uid=meta.uid_of(job), propagation="Foreground")))
+
+
+def _end_of_life(job: Object) -> float | None:
+    """In seconds since 1970; None for a Job that goes on, or stays."""
+    ttl, end = job["spec"].get("ttlSecondsAfterFinished"), finished(job)
+    since = (meta.condition(job, end) or {}).get("lastTransitionTime") if end else None
+    return None if ttl is None or not since else meta.parse_time(str(since)) + float(ttl)
+
+
+def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterator[str]:
+    if new is not None and new["spec"].get("ttlSecondsAfterFinished") is not None and finished(new):
+        yield meta.key_of(new)
+
+
+CONTROLLER = Controller(name="ttl-after-finished-controller", kinds=("Job",), keys=_keys, reconcile=reconcile)

@@ -1,0 +1,44 @@
+"""Carries out a decision: binds the pod to its node, and finds out what happened if no answer comes."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+
+from cluster._base.config import Timing
+from cluster._base.errors import StatusError
+from cluster._kubernetes.api import meta, views
+from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.scheduler.snapshot import PodInfo
+
+Object = dict[str, Any]
+
+
+class Binder:
+    def __init__(self, client: Client, timing: Timing) -> None:
+        self._client = client
+        self._timing = timing
+
+    async def bind(self, pod: PodInfo, node: str) -> Object | None:
+        """The pod once it is bound, None if it was not. After an indefinite failure the pod itself says which."""
+        namespace, name = meta.split_key(pod.key)
+        try:
+            return await self._client.bind(namespace, name, node, pod.uid)
+        except StatusError as error:
+            self._client.rpc.host.mark("binding-refused" if error.definite else "binding-in-doubt")
+            if error.definite:
+                return None
+        found = await self._look(namespace, name)
+        # A binding that is still under way will find the pod as it then is: bound elsewhere, or by us again.
+        same = found is not None and meta.uid_of(found) == pod.uid and views.pod_node(found) == node
+        return found if same else None
+
+    async def _look(self, namespace: str, name: str) -> Object | None:
+        """The pod as it is now, None if it is gone; asks until an apiserver answers."""
+        while True:
+            try:
+                return await self._client.get("Pod", name, namespace)
+            except StatusError as error:
+                if error.reason == "NotFound":
+                    return None
+            await asyncio.sleep(self._timing.scheduler_backoff_start)

@@ -1,0 +1,134 @@
+"""One decision: filter, score, choose, or say in Kubernetes' words why a pod fits nowhere."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from random import Random
+
+from cluster._kubernetes.api.scheduling.profiles import Profile
+from cluster._kubernetes.scheduler import scores, volumes
+from cluster._kubernetes.scheduler.filters import Reasons, StaticVerdicts
+from cluster._kubernetes.scheduler.pod_filters import PodFilters
+from cluster._kubernetes.scheduler.preemption import NOT_HELPFUL, Preemption, fit_error, preempt
+from cluster._kubernetes.scheduler.reservations import VolumePlan
+from cluster._kubernetes.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
+
+MIN_FEASIBLE_NODES = 100
+"""From so many nodes on, a share of those that fit is enough (Kubernetes: percentageOfNodesToScore)."""
+
+
+@dataclass(frozen=True, slots=True)
+class ScheduleResult:
+    """`node`: "" if it fits nowhere, and then `message` says why. `feasible_nodes`: nodes that were rated.
+    `preemption`: what was found about making room, None if that was not the question. `volumes`: what has to be bound
+    before the pod is."""
+
+    node: str
+    message: str = ""
+    feasible_nodes: int = 0
+    preemption: Preemption | None = None
+    volumes: VolumePlan | None = None
+
+
+class SchedulingCycle:
+    """Decides for one pod at a time; remembers static verdicts and where in the list of nodes it last stopped."""
+
+    def __init__(self, snapshot: Snapshot, rng: Random, strategy: str | Profile = "least", percentage: int = 0) -> None:
+        self._profile = profile = scores._as_profile(strategy)
+        self._percentage = percentage if profile.percentage is None else profile.percentage
+        self._snapshot = snapshot
+        self._rng = rng
+        self._static = StaticVerdicts(profile)
+        self._start = 0
+
+    def schedule(self, pod: PodInfo) -> ScheduleResult:
+        snapshot = self._snapshot
+        if not snapshot.nodes:
+            return ScheduleResult("", "no nodes available to schedule pods")
+        check = self.filters(pod)
+        if check.blocked:
+            count = len(snapshot.nodes)
+            message = f"0/{count} nodes are available: {check.blocked}."
+            if self._profile.preemption:
+                message += f" preemption: {fit_error(count, {NOT_HELPFUL: count})}"
+            return ScheduleResult("", message)
+        nominated = snapshot.nodes.get(snapshot.nominated_node(pod.key))
+        if nominated is not None and not check(nominated):
+            return self._chosen(nominated, 1, check)
+        rejected: dict[str, Reasons] = {}
+        only = pod.only_nodes if self._profile.named_nodes_only else None
+        named = [snapshot.nodes[name] for name in only or () if name in snapshot.nodes]
+        fitting = [node for node in named if not check(node)] or self._find_feasible_nodes(pod, check, rejected)
+        if not fitting:
+            return self._make_room(pod, rejected)
+        if len(fitting) == 1:
+            return self._chosen(fitting[0], 1, check)
+        totals = scores.score_nodes(pod, fitting, snapshot, self._profile)
+        best = max(totals)
+        ties = [node for node, total in zip(fitting, totals, strict=True) if total == best]
+        return self._chosen(self._rng.choice(ties), len(fitting), check)
+
+    @staticmethod
+    def _chosen(node: NodeInfo, feasible: int, check: PodFilters) -> ScheduleResult:
+        return ScheduleResult(node.name, feasible_nodes=feasible, volumes=check.volume_plan(node))
+
+    def filters(self, pod: PodInfo) -> PodFilters:
+        return PodFilters(pod, self._snapshot, self._static.of(pod), self._profile)
+
+    def _make_room(self, pod: PodInfo, rejected: dict[str, Reasons]) -> ScheduleResult:
+        counts: dict[str, int] = {}
+        for reasons in rejected.values():
+            for reason in reasons:
+                counts[reason] = counts.get(reason, 0) + 1
+        message = fit_error(len(self._snapshot.nodes), counts)
+        if not self._profile.preemption:
+            return ScheduleResult("", message)
+        budgets = self._snapshot.objects.list("PodDisruptionBudget")
+        found = preempt(pod, self._snapshot, rejected, lambda node: self.filters(pod)(node), budgets)
+        return ScheduleResult("", f"{message} {found.message}".rstrip(), preemption=found)
+
+    def _find_feasible_nodes(self, pod: PodInfo, check: PodFilters, rejected: dict[str, Reasons]) -> list[NodeInfo]:
+        nodes, names = self._snapshot.nodes, self._snapshot.names
+        enough = feasible_nodes_to_find(len(nodes), self._percentage)
+        start = self._start % len(nodes) if enough < len(nodes) else 0
+        found: list[NodeInfo] = []
+        seen, is_simple, cpu, memory = 0, check._needs_only_room(), pod.cpu, pod.memory
+        for place in range(start - len(names), start):
+            node = nodes[names[place]]
+            seen += 1
+            # The calls of the filters would be a third of a common pod's decision.
+            surely_fits = (
+                is_simple
+                and not (node.hard_taints or node.unschedulable)
+                and len(node.pods) < node.max_pods
+                and cpu <= node.cpu - node.used_cpu
+                and memory <= node.memory - node.used_memory
+            )
+            if not surely_fits and (against := check(node)):
+                rejected[node.name] = against
+                continue
+            found.append(node)
+            if len(found) >= enough:
+                break
+        self._start = start + seen
+        return found
+
+
+def kinds_needed(pod: PodInfo, snapshot: Snapshot) -> Iterator[str]:
+    """Kinds of objects besides pods and nodes that the decision about this pod depends on."""
+    if snapshot.has_priority_below(pod.priority):
+        yield "PodDisruptionBudget"
+    if snapshot.by_namespace_labels or (pod.terms is not None and pod.terms.by_namespace_labels):
+        yield "Namespace"
+    if pod.claims:
+        yield from volumes.KINDS
+
+
+def feasible_nodes_to_find(count: int, percentage: int = 0) -> int:
+    """How many fitting nodes are worth rating: all of up to 100; else 50 % less 1 % per 125 nodes, at least 5 % and at
+    least 100 (Kubernetes: numFeasibleNodesToFind). `percentage`: a fixed share instead."""
+    if count <= MIN_FEASIBLE_NODES:
+        return count
+    percent = percentage or max(5, 50 - count // 125)
+    return max(MIN_FEASIBLE_NODES, count * percent // 100)

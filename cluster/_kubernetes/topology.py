@@ -1,0 +1,424 @@
+"""From a ClusterSpec to its hosts: which component runs on which machine, and with which configuration.
+
+Components are named by strings and not imported: each world loads them from a `Spec`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass, fields
+from pathlib import PurePath
+from typing import Any
+
+from cluster._base.addresses import (
+    _API_PORT,
+    _ETCD_CLIENT_PORT,
+    BALANCER,
+    CLOUD,
+    CLOUD_HOST,
+    _host_ip,
+    dns_ip,
+    load_balancer_cidr,
+    machine_ip,
+    pod_cidr,
+    service_cidr,
+    split_machine,
+)
+from cluster._base.cluster_names import HUB
+from cluster._base.config import (
+    _LAB_PARTS,
+    _UPSTREAM,
+    _UPSTREAM_COMPONENTS,
+    PROFILES,
+    ClusterSpec,
+    Etcd,
+    _labs_in,
+    _Member,
+    default_pack,
+)
+from cluster._world.host import Address
+from cluster._world.interface import Spec
+from store.engines import ENGINES
+
+PORTS = {
+    "store": 7001,
+    "apiserver": 7002,
+    "controller-manager": 7003,
+    "scheduler": 7004,
+    "kubelet": 7005,
+    "proxy": 7006,
+    "balancer": 7007,
+    "cloud": 7008,
+    "cloud-controller-manager": 7009,
+    "federation-manager": 7010,
+    "federation-agent": 7011,
+}
+"""Bus port of each component, on its machine's address."""
+
+MODULES = (
+    "store.member",
+    "store.engines.eventual.member",
+    "cluster._kubernetes.apiserver.component",
+    "cluster._kubernetes.apiserver.rest.server",
+    "cluster._kubernetes.apiserver.auth.bootstrap_roles",
+    "cluster._kubernetes.apiserver.auth.plugins",
+    "cluster._kubernetes.pki.ca",
+    "cluster._kubernetes.balancer.component",
+    "cluster._kubernetes.controllers.manager",
+    "cluster._kubernetes.scheduler.component",
+    "nodes._kubelet.component",
+    "nodes._proxy.component",
+    "nodes._proxy.programmer",
+    "nodes._network.datapath.component",
+    "nodes._runtime.programs.nginx",
+    "nodes._runtime.programs.redis",
+    "nodes._runtime.programs.hello",
+    "nodes._runtime.programs.placeholder",
+    "nodes._runtime.programs.shim",
+)
+"""Imported once by the fork server, so that each process starts with them."""
+ENGINE_MODULES = {"etcd": ("store.engines.etcd.client",), "raftos": ("store.engines.raftos.member",)}
+"""Also imported when the cluster has that engine, which may need packages that are not always installed."""
+_FEDERATION = "cluster._kubernetes.controllers.federation.manager"
+REPLACEMENT = "cluster._world.replacement:run"
+_LAB_TARGETS = {
+    "store": "cluster._course.labs.hosts.raft:run",
+    "scheduler": "cluster._course.labs.hosts.scheduler:run",
+    "controller-manager": "cluster._course.labs.hosts.manager:run",
+    "proxy": "nodes._proxy.lab:run",
+}
+"""The components that run a student's solution."""
+UNINITIALIZED = {"key": "node.cloudprovider.kubernetes.io/uninitialized", "value": "true", "effect": "NoSchedule"}
+"""The taint with which a kubelet registers its node in a cloud."""
+
+_LARGE_STORE = {"snapshot_bytes": 16 << 20, "snapshot_share": 0.4, "retain_bytes": 4 << 20}
+"""The log in a member's memory grows until the next snapshot. A large cluster pays for a shorter one with more
+snapshots."""
+_REPORT_DELAY = 0.25
+"""Seconds for which a packed kubelet of a large cluster holds back its reports. It halves their number."""
+
+MEMBER_TARGETS = {name: engine.target for name, engine in ENGINES.items()}
+"""Maps each engine to the component that its members run, or to "" if that is not one of Capstan's."""
+GLOBAL_REVISION_ENGINES = tuple(name for name, engine in ENGINES.items() if "shared" in engine.promises)
+"""Engines whose revisions mean the same on every member. With the others an apiserver stays with one member."""
+
+
+EXERCISE_KEYS: Mapping[str, Any] = {
+    "apiVersion": "apiserver.config.k8s.io/v1",
+    "kind": "EncryptionConfiguration",
+    "resources": [
+        {
+            "resources": ["secrets"],
+            "providers": [
+                {"aesgcm": {"keys": [{"name": "exercise", "secret": "Y2Fwc3RhbiBleGVyY2lzZSBrZXksIG5vIHNlY3JldCE="}]}}
+            ],
+        }
+    ],
+}
+"""For clusters without a folder for keys, that is simulations and runs whose data is deleted: Secrets take the same way
+through encryption, with a key that is no secret."""
+
+
+@dataclass(frozen=True, slots=True)
+class Placement:
+    name: Address
+    machine: str
+    spec: Spec
+
+    @property
+    def component(self) -> str:
+        return self.name.rpartition("-")[0]
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterPaths:
+    """Paths for real processes; empty in the simulator."""
+
+    containers: str = ""
+    container_socket: str = ""
+    pki: str = ""
+    """The folder of certificates; with them the apiservers serve HTTPS."""
+    audit: Mapping[str, Any] | None = None
+    """The policy of the apiservers' audit logs; None: no logs."""
+    registry: str = ""
+    """The folder of the images that were built."""
+
+
+def masters(spec: ClusterSpec) -> list[str]:
+    return [f"master-{i}" for i in range(spec.masters)]
+
+
+def workers(spec: ClusterSpec) -> list[str]:
+    return [f"worker-{i}" for i in spec.worker_numbers or range(spec.workers)]
+
+
+def members(spec: ClusterSpec) -> tuple[Address, ...]:
+    """Returns the names of the store's members. Those of an etcd outside of the cluster are not its hosts."""
+    if spec.etcd is not None:
+        return tuple(f"etcd-{i}" for i in range(len(spec.etcd.endpoints)))
+    return tuple(store_machines(spec))
+
+
+def store_machines(spec: ClusterSpec) -> dict[Address, str]:
+    """Each member that the cluster runs, with its machine, in the order of their numbers."""
+    if spec.stores:
+        return dict(sorted(spec.stores.items(), key=lambda pair: (len(pair[0]), pair[0])))
+    return {f"store-{i}": f"master-{i}" for i in range(spec.members)}
+
+
+def apiservers(spec: ClusterSpec, first: int = 0) -> tuple[Address, ...]:
+    """All of them, beginning with number `first` (modulo their count), which a client uses first."""
+    return tuple(f"apiserver-{(first + i) % spec.masters}" for i in range(spec.masters))
+
+
+def placements(spec: ClusterSpec, folders: ClusterPaths | None = None) -> list[Placement]:
+    """Every host of the cluster, in the order in which to start them."""
+    result = [
+        Placement(name, machine, _etcd_member(spec, name, folders) if spec._runs_etcd else store_spec(spec, name))
+        for name, machine in store_machines(spec).items()
+    ]
+    for i in range(spec.masters):
+        result += master_hosts(spec, i, folders)
+    for machine in workers(spec):
+        result += worker_hosts(spec, machine, folders)
+    result += balancer_hosts(spec, folders) + cloud_hosts(spec, folders)
+    order = list(PORTS)
+    return sorted(result, key=lambda p: order.index(p.component))
+
+
+def _as_chosen(spec: ClusterSpec, hosts: list[Placement]) -> list[Placement]:
+    """After --replace and --without."""
+    kept = (host for host in hosts if host.component not in spec.without)
+    return [Placement(host.name, host.machine, _replaced(spec, host.component, host.name, host.spec)) for host in kept]
+
+
+def _replaced(spec: ClusterSpec, component: str, name: Address, ours: Spec) -> Spec:
+    if folders := {part: folder for part, folder in _labs_in(spec.replace).items() if _LAB_PARTS[part] == component}:
+        return Spec(_LAB_TARGETS[component], {"folders": folders, "config": ours.config})
+    target = spec.replace.get(name) or spec.replace.get(component)
+    if not target or target == _UPSTREAM:
+        return ours
+    return Spec(REPLACEMENT, {"target": target, "original": ours.target, "config": ours.config})
+
+
+def _configured(spec: Spec, **more: Any) -> Spec:
+    """Returns the spec with more fields in its configuration, or in that of the component that it replaces."""
+    if spec.target in (REPLACEMENT, *_LAB_TARGETS.values()):
+        return Spec(spec.target, {**spec.config, "config": {**spec.config["config"], **more}})
+    return Spec(spec.target, {**spec.config, **more})
+
+
+def _programs(spec: ClusterSpec) -> dict[Address, str]:
+    """Returns the hosts that run a program of Kubernetes' own, each with the name of that program."""
+    found = dict.fromkeys(store_machines(spec), "etcd") if spec._runs_etcd else {}
+    for component in (each for each in _UPSTREAM_COMPONENTS if each not in spec.without):
+        for name in (f"{component}-{i}" for i in range(spec.masters)):
+            if (spec.replace.get(name) or spec.replace.get(component)) == _UPSTREAM:
+                found[name] = f"kube-{component}"
+    return found
+
+
+def _program_spec(spec: ClusterSpec, name: Address, folders: ClusterPaths | None, **more: Any) -> Spec:
+    program = _programs(spec)[name]
+    config = {
+        "program": program,
+        "folder": str(PurePath(folders.pki).parent) if folders else "",
+        "address": _host_ip(spec.subnet, name),
+        "timing": asdict(spec.timing),
+    }
+    return Spec(f"cluster._kubernetes.upstream.hosts:{program.removeprefix('kube-').replace('-', '_')}", config | more)
+
+
+def _etcd_member(spec: ClusterSpec, name: Address, folders: ClusterPaths | None) -> Spec:
+    addresses = {member: _host_ip(spec.subnet, member) for member in members(spec)}
+    return _program_spec(spec, name, folders, members=addresses, options=dict(spec.store_options))
+
+
+def _etcd_of(spec: ClusterSpec, pki: str) -> Etcd | None:
+    """Returns how clients reach the cluster's etcd, or None for another engine. `pki` is its folder of certificates."""
+    if not spec._runs_etcd:
+        return spec.etcd
+    placed = store_machines(spec).items()
+    urls = tuple(f"{machine}=https://{_host_ip(spec.subnet, name)}:{_ETCD_CLIENT_PORT}" for name, machine in placed)
+    return Etcd(urls, f"{pki}/ca.crt", f"{pki}/etcd-client.crt", f"{pki}/etcd-client.key", hosted=True)
+
+
+API_PORT = _API_PORT
+"""HTTPS port of each apiserver, on its machine's address."""
+
+
+def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None) -> list[Placement]:
+    """The hosts of a master, except its member of the store."""
+    timing = asdict(spec.timing if spec.federation is None else spec.timing._federated(spec.masters))
+    machine = f"master-{i}"
+    prefer, etcd = nearest(spec, i), _etcd_of(spec, folders.pki if folders else "")
+    server: dict[str, Any] = {
+        "store": members(spec) if spec.engine in GLOBAL_REVISION_ENGINES else (prefer,),
+        "prefer": prefer,
+        "timing": timing,
+        "service_cidr": service_cidr(spec.subnet),
+        "engine": spec.engine,
+        "etcd": None if etcd is None else asdict(etcd),
+        "encryption": {"configuration": EXERCISE_KEYS},
+    }
+    common = {"apiservers": apiservers(spec, i), "timing": timing}
+    manager: dict[str, Any] = dict(common)
+    scheduler: dict[str, Any] = dict(common)
+    if spec.scheduler_config:
+        scheduler["configuration"] = dict(spec.scheduler_config)
+    if default_pack(spec.workers):  # a large cluster, in either world
+        server["window_seconds"] = 5 * spec.timing.watch_keepalive  # a broken watch is noticed within four
+        scheduler["percentage_of_nodes_to_score"] = 2  # 100 nodes, also of 5,000
+        # A new leader needs seconds to fill its caches, which only a long Lease outlasts.
+        if spec.masters > 1 and spec.timing.leader_lease >= PROFILES["kubernetes"].leader_lease:
+            manager["warm_standby"] = scheduler["warm_standby"] = False
+    if folders is not None and folders.pki:
+        pki = folders.pki
+        server |= {
+            "encryption": {"file": f"{pki}/encryption.yaml"},
+            "access": {"signing_key": f"{pki}/sa.key", "token_file": f"{pki}/tokens.csv"},
+            "disable_admission": ("NoCloudHint",) if spec.cloud else (),
+            "advertise": machine_ip(spec.subnet, BALANCER),
+            "audit": None if folders.audit is None else dict(folders.audit),
+            "https": {
+                "address": machine_ip(spec.subnet, machine),
+                "port": API_PORT,
+                "cert": f"{pki}/apiserver-{i}.crt",
+                "key": f"{pki}/apiserver-{i}.key",
+                "client_ca": f"{pki}/ca.crt",
+            },
+        }
+        manager["identity"] = {
+            "ca_cert": f"{pki}/ca.crt",
+            "ca_key": f"{pki}/ca.key",
+            "signing_key": f"{pki}/sa.key",
+        }
+    hosts = [
+        Placement(f"apiserver-{i}", machine, Spec("cluster._kubernetes.apiserver.component:run", server)),
+        Placement(f"controller-manager-{i}", machine, Spec("cluster._kubernetes.controllers.manager:run", manager)),
+        Placement(f"scheduler-{i}", machine, Spec("cluster._kubernetes.scheduler.component:run", scheduler)),
+    ]
+    for at, host in enumerate(hosts):
+        if host.name in _programs(spec):
+            url = f"https://{machine_ip(spec.subnet, machine)}:{API_PORT}"
+            options = dict(spec.scheduler_config) if host.component == "scheduler" else {}
+            upstream = _program_spec(spec, host.name, folders, **common, server=url, options=options)
+            hosts[at] = Placement(host.name, machine, upstream)
+    if spec.cloud:
+        cloud = Spec("cluster._kubernetes.controllers.cloud.manager:run", common)
+        hosts.append(Placement(f"cloud-controller-manager-{i}", machine, cloud))
+    if spec.federation is not None:
+        manager["hub"] = True
+        config = {**common, "settings": asdict(spec.federation.settings(spec.profile))}
+        hosts[2] = Placement(f"federation-manager-{i}", machine, Spec(f"{_FEDERATION}:run_manager", config))
+    return _as_chosen(spec, hosts)
+
+
+def _member_spec(hub: ClusterSpec, member: _Member, subnet: int) -> ClusterSpec:
+    """Returns the spec of a new member. It takes from its hub what a federation's clusters have in common."""
+    names = ("profile", "runtime", "bus_curve", "strict_images", "dns", "dns_upstream", "pull")
+    shared, timing = {name: getattr(hub, name) for name in names}, hub.timing._federated(member.masters)
+    return ClusterSpec(member.masters, member.workers, subnet=subnet, timing=timing, **shared)
+
+
+def _agent_hosts(hub: ClusterSpec, member: ClusterSpec) -> list[Placement]:
+    """Returns the hosts, under the member's names, that a member has in addition if it pulls."""
+    assert hub.federation is not None
+    hosts = []
+    for i, machine in enumerate(masters(member)):
+        config = {
+            "apiservers": apiservers(member, i),
+            "timing": asdict(member.timing),
+            "settings": asdict(hub.federation.settings(hub.profile)),
+            "hub_apiservers": tuple(f"{HUB}.{name}" for name in apiservers(hub, i)),
+        }
+        hosts.append(Placement(f"federation-agent-{i}", machine, Spec(f"{_FEDERATION}:run_agent", config)))
+    return hosts
+
+
+def cloud_hosts(spec: ClusterSpec, folders: ClusterPaths | None) -> list[Placement]:
+    if not spec.cloud:
+        return []
+    socket = folders.container_socket if folders is not None and spec.runtime != "simulated" else ""
+    config = {"addresses": load_balancer_cidr(spec.subnet), "timing": asdict(spec.timing), "container_socket": socket}
+    return _as_chosen(spec, [Placement(CLOUD_HOST, CLOUD, Spec("nodes._cloud.component:run", config))])
+
+
+def balancer_hosts(spec: ClusterSpec, folders: ClusterPaths | None) -> list[Placement]:
+    """Where the apiservers serve HTTPS: one address in front of them all, on a machine of its own."""
+    if folders is None or not folders.pki:
+        return []
+    servers = [{"machine": m, "address": machine_ip(spec.subnet, m), "port": API_PORT} for m in masters(spec)]
+    here = {"address": machine_ip(spec.subnet, BALANCER), "port": API_PORT}
+    config = {**here, "servers": servers, "ca": f"{folders.pki}/ca.crt"}
+    return _as_chosen(
+        spec, [Placement("balancer-0", BALANCER, Spec("cluster._kubernetes.balancer.component:run", config))]
+    )
+
+
+def nearest(spec: ClusterSpec, i: int) -> Address:
+    """The member of the store that master `i` uses first: the one on its machine, if there is one."""
+    store = members(spec)
+    if spec.etcd is not None:
+        named = [word.partition("=")[0] for word in spec.etcd.endpoints]
+        return store[named.index(f"master-{i}") if f"master-{i}" in named else i % len(store)]
+    here = (name for name, machine in store_machines(spec).items() if machine == f"master-{i}")
+    return next(here, store[i % len(store)])
+
+
+def store_spec(spec: ClusterSpec, name: Address = "") -> Spec:
+    """The component that each member of the store runs."""
+    return _replaced(spec, "store", name, Spec(MEMBER_TARGETS[spec.engine], store_config(spec)))
+
+
+def store_config(spec: ClusterSpec) -> dict[str, Any]:
+    """Configuration of each member of the store. Once members have been added or removed it names none: a member finds
+    them in its log then, or learns them from a leader."""
+    founders = () if spec.stores else members(spec)
+    # A spec that was read from a file has only floats here, which a member refuses for a count.
+    options = {name: int(value) if value % 1 == 0 else value for name, value in spec.store_options.items()}
+    large = _LARGE_STORE if spec.engine == "raft" and default_pack(spec.workers) else {}
+    return {**ENGINES[spec.engine].config(founders, spec.timing), **large, **options}
+
+
+def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None = None) -> list[Placement]:
+    """A worker's two hosts; also for a worker that joins a running cluster."""
+    _, i = split_machine(machine)
+    timing = {each.name: getattr(spec.timing, each.name) for each in fields(spec.timing)}  # asdict is slow
+    real = folders is not None and spec.runtime != "simulated"
+    kubelet: dict[str, Any] = {
+        "apiservers": apiservers(spec, i),
+        "timing": timing,
+        "node": machine,
+        "node_ip": machine_ip(spec.subnet, machine),
+        "pod_cidr": pod_cidr(spec.subnet, machine),
+        "runtime": spec.runtime if real else "simulated",
+        "zone": spec.zones[i % len(spec.zones)] if spec.zones else "",
+        "images": {"registry": folders.registry if folders else "", "strict": spec.strict_images},
+        "cluster_dns": dns_ip(spec.subnet) if real and spec.dns else "",
+    }
+    if real and spec.pull:
+        kubelet["images"]["pull"] = True
+    if spec.cloud:
+        kubelet["taints"] = (UNINITIALIZED,)
+    if real and folders is not None:
+        kubelet |= {"root": f"{folders.containers}/{machine}", "container_socket": folders.container_socket}
+    packed = folders is not None and spec.pack > 0
+    if packed:
+        kubelet["service_links"] = False  # a list of all Services for each start, which no simulated container reads
+        kubelet["packed"] = True
+        kubelet["report_delay"] = _REPORT_DELAY if default_pack(spec.workers) else 0.0
+    proxy = {
+        "apiservers": apiservers(spec, i),
+        "timing": timing,
+        "node": machine,
+        "node_ip": machine_ip(spec.subnet, machine),
+        "forward": real,
+        "container_socket": kubelet.get("container_socket", ""),
+    }
+    module = "packed" if packed and not spec.cloud else "component"  # the cloud asks each proxy for its health
+    hosts = [
+        Placement(f"kubelet-{i}", machine, Spec("nodes._kubelet.component:run", kubelet)),
+        Placement(f"proxy-{i}", machine, Spec(f"nodes._proxy.{module}:run", proxy)),
+    ]
+    return _as_chosen(spec, hosts)

@@ -1,0 +1,17 @@
+"""What a component may use, and the two worlds in which it runs.
+
+The contract:
+
+- A component is `async def run(host, config)`. It uses the clock, bus, disk and random numbers of its host and no
+  others. Waiting is plain asyncio; each world has its own event loop.
+- The bus promises nothing: a message may be lost, late, repeated or overtaken. Bodies are packed when they are sent, in
+  both worlds. Messages of one link arrive in order unless a fault reorders them; components must not rely on that.
+- What the disk has synced survives any crash. What it has not may be lost, or torn at any byte.
+- A crash runs no `finally`. A paused component does not notice its pause. A message may outlive its reader's restart.
+- A fault is data and acts on messages by sender, receiver and kind. Once `World.fault` has returned it is in force.
+- A scenario uses `World` (interface.py) and never a component.
+
+`sim/` implements this on virtual time from one seed, `proc/` with OS processes, ZeroMQ and files. `tests/conformance`
+runs the same tests on both. `wire` packs messages, and `rpc`, `rpc_batching` and `stream` build requests and streams on
+the bus.
+"""

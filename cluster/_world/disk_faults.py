@@ -1,0 +1,81 @@
+"""What the disk faults in force do to one sync of one file, in both worlds."""
+
+from __future__ import annotations
+
+import errno
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from random import Random
+
+from cluster._world.faults import DiskFault
+from cluster._world.ruleset import RuleSet
+
+_MESSAGES = {errno.ENOSPC: "No space left on device", errno.EIO: "Input/output error"}
+
+
+@dataclass(frozen=True, slots=True)
+class DiskFaultEffect:
+    """`write`, `sync`: an errno to fail with, or 0. `seconds`: how much slower. `lie`: report success without a sync.
+    `flip`: damage a bit. `tear`: write only a part."""
+
+    write: int = 0
+    sync: int = 0
+    seconds: float = 0.0
+    lie: bool = False
+    flip: bool = False
+    tear: bool = False
+
+    def check(self) -> None:
+        """Raise the OSError with which the write or the sync fails, if one does."""
+        code = self.write or self.sync
+        if code:
+            raise OSError(code, _MESSAGES[code])
+
+    def apply_to(self, data: bytes, rng: Random) -> bytes:
+        """What reaches the disk of `data`."""
+        if self.write or not data:
+            return b""
+        if self.flip:
+            at = rng.randrange(len(data))
+            data = data[:at] + bytes((data[at] ^ 1 << rng.randrange(8),)) + data[at + 1 :]
+        return data[: rng.randrange(len(data))] if self.tear else data
+
+
+NO_DISK_FAULT = DiskFaultEffect()
+
+
+@dataclass(slots=True)
+class DiskFaultInjector:
+    """The disk faults of one host. `now` returns the world's time."""
+
+    rules: RuleSet
+    host: str
+    machine: str
+    now: Callable[[], float]
+    rng: Random
+
+    def any(self) -> bool:
+        return bool(self.rules.rules) and bool(self._rules())
+
+    def effect_on_sync(self, file: str) -> DiskFaultEffect:
+        """On one sync of `file`, which counts as evidence."""
+        if not self.rules.rules:
+            return NO_DISK_FAULT
+        acting: dict[str, float] = {}
+        for rule in self._rules():
+            if rule.matches_kind(file):
+                hit = self.rng.random() < rule.probability
+                self.rules.count(rule.id, self.host, file.rpartition("/")[0], hit)
+                if hit:
+                    acting[rule.way] = rule.seconds
+        write = errno.ENOSPC if "full" in acting else errno.EIO if "write-error" in acting else 0
+        sync = errno.EIO if "sync-error" in acting or "tear" in acting else 0
+        return DiskFaultEffect(
+            write, sync, acting.get("slow", 0.0), "lie" in acting, "flip" in acting, "tear" in acting
+        )
+
+    def _rules(self) -> Sequence[DiskFault]:
+        """Those that concern this host now."""
+        now = self.now()
+        rules = self.rules.rules
+        return [r for r in rules if isinstance(r, DiskFault) and r.concerns(self.host, self.machine, now)]

@@ -1,0 +1,142 @@
+"""Everything that a scenario may do to hosts and machines: the `World` interface. Components come by name, as a
+`Spec`."""
+
+from __future__ import annotations
+
+import asyncio
+import importlib
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Literal, Protocol
+
+from cluster._base.config import parse
+from cluster._world.faults import Rule
+from cluster._world.host import Address, Component, Host
+from cluster._world.journal import Record
+from cluster._world.member_host import as_member
+from cluster._world.ruleset import Count
+
+
+@dataclass(frozen=True, slots=True)
+class Spec:
+    """What runs on a host. `target`: "package.module:function" of an `async def function(host: Host, config: Config)`.
+
+    `config` is parsed into the dataclass `Config` of that module; unknown keys are errors."""
+
+    target: str
+    config: Mapping[str, Any] = field(default_factory=dict)
+
+
+def resolve(spec: Spec) -> Component:
+    """The component that `spec` names, bound to its parsed config. UsageError if the config is wrong."""
+    module_name, _, function_name = spec.target.partition(":")
+    module = importlib.import_module(module_name)
+    function = getattr(module, function_name)
+    config = parse(module.Config, spec.config, place=spec.target)
+
+    async def component(host: Host) -> None:
+        await function(as_member(host), config)
+
+    return component
+
+
+@dataclass(frozen=True, slots=True)
+class HostStatus:
+    """One host as it is now."""
+
+    machine: str
+    state: Literal["running", "paused", "down"]
+    boot: int
+
+
+class World(Protocol):
+    """Implemented by `cluster._world.sim.SimWorld` and `cluster._world.proc.world.ProcWorld`."""
+
+    async def start(self, name: Address, machine: str, spec: Spec) -> None:
+        """First boot of a host, on `machine`."""
+
+    async def crash(self, name: Address, *, lose_unsynced: bool = False) -> None:
+        """SIGKILL. What was not synced may be lost, and certainly is with `lose_unsynced`."""
+
+    async def restart(self, name: Address, *, wipe: bool = False) -> None:
+        """Crash it if it runs, then boot it again with its disk, or with an empty one (`wipe`)."""
+
+    async def remove(self, name: Address) -> None:
+        """Crash it and forget it; its name is free again."""
+
+    async def pause(self, name: Address) -> None:
+        """SIGSTOP."""
+
+    async def resume(self, name: Address) -> None: ...
+
+    async def skew(self, machine: str, *, offset: float = 0.0, rate: float = 1.0) -> None:
+        """The machine's wall clock is off by `offset` seconds and runs `rate` times as fast."""
+
+    async def drift(self, machine: str, rate: float) -> None:
+        """The monotonic clock and all timers of the machine's hosts run `rate` times as fast from now on (`skew`
+        changes the wall clock only). UsageError in a world that cannot do this."""
+
+    async def poweroff(self, machine: str) -> None:
+        """Crash all hosts of the machine at once. What they kept under `cluster._world.host.VOLATILE` is lost."""
+
+    async def poweron(self, machine: str) -> None:
+        """Boot all hosts of the machine that are down, with their disks."""
+
+    async def fault(self, rule: Rule, *, duration: float = 0.0) -> str:
+        """Install a rule; on return it is in force on every host that runs. Ends by itself after `duration` seconds, or
+        not (0). Returns its id, a new one if the rule has none."""
+
+    async def faults(self, rules: Sequence[Rule], *, duration: float = 0.0) -> list[str]:
+        """Install several at once. Returns their ids."""
+
+    async def heal(self, rule_id: str | None = None) -> None:
+        """Remove one rule, or all."""
+
+    async def _rules_in_force(self) -> Sequence[Rule]: ...
+
+    async def join(self, name: Address, machine: str) -> Host:
+        """A host of the scenario's own, on `machine`: with it a scenario sends requests, and partitions apply to it."""
+
+    async def leave(self, name: Address) -> None:
+        """End what `join` began."""
+
+    async def host_statuses(self) -> Mapping[Address, HostStatus]:
+        """All hosts that were started and not removed, by name."""
+
+    async def wait_ended(self, name: Address) -> None:
+        """Wait until the host does not run."""
+
+    async def fault_counts(self) -> Mapping[str, Sequence[Count]]:
+        """How many messages each rule changed and did not change on each link, healed rules included."""
+
+    async def latest_peer(self, name: Address, pattern: str) -> Address:
+        """The host matching `pattern` (fnmatch) to which its latest request went, by its journal; "" if there is none.
+        Pings of streams count only if there are no requests. UsageError if the journal has no messages."""
+
+    async def journal(self) -> Sequence[Record]:
+        """Everything that was recorded so far, causes before effects."""
+
+    def hosts(self) -> Sequence[Address]:
+        """Sorted names of all hosts that were started and not removed."""
+
+    def running(self, name: Address) -> bool: ...
+
+    def time(self) -> float:
+        """True time in seconds, without the skew of any host."""
+
+
+async def eventually(
+    holds: Callable[[], bool | Awaitable[bool]], *, within: float, every: float = 0.05, what: str = ""
+) -> None:
+    """Wait until `holds()`; AssertionError naming `what` after `within` seconds of the running loop's time."""
+    loop = asyncio.get_running_loop()
+    end = loop.time() + within
+    while True:
+        result = holds()
+        if not isinstance(result, bool):
+            result = await result
+        if result:
+            return
+        if loop.time() >= end:
+            raise AssertionError(f"not within {within} s: {what or holds}")
+        await asyncio.sleep(every)

@@ -1,0 +1,108 @@
+"""A world under the names of one member of a federation, so that what acts on a cluster acts on that member."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+
+from cluster._base import cluster_names as names
+from cluster._world.faults import Rule
+from cluster._world.host import Address, Host
+from cluster._world.interface import HostStatus, Spec, World
+from cluster._world.journal import DELIVER, DROP, SEND, Record
+from cluster._world.member_host import as_member
+from cluster._world.ruleset import Count
+
+
+class MemberWorld:
+    """A `World` that only renames. The hosts of the other clusters are in it too, as `hub.store-0` and so on."""
+
+    def __init__(self, whole: World, cluster: str) -> None:
+        self.whole = whole
+        self.cluster = cluster
+        self._outward = partial(names.in_world, cluster)
+        self._inward = partial(names.seen_from, cluster)
+
+    async def start(self, name: Address, machine: str, spec: Spec) -> None:
+        await self.whole.start(self._outward(name), self._outward(machine), spec)
+
+    async def crash(self, name: Address, *, lose_unsynced: bool = False) -> None:
+        await self.whole.crash(self._outward(name), lose_unsynced=lose_unsynced)
+
+    async def restart(self, name: Address, *, wipe: bool = False) -> None:
+        await self.whole.restart(self._outward(name), wipe=wipe)
+
+    async def remove(self, name: Address) -> None:
+        await self.whole.remove(self._outward(name))
+
+    async def pause(self, name: Address) -> None:
+        await self.whole.pause(self._outward(name))
+
+    async def resume(self, name: Address) -> None:
+        await self.whole.resume(self._outward(name))
+
+    async def skew(self, machine: str, *, offset: float = 0.0, rate: float = 1.0) -> None:
+        await self.whole.skew(self._outward(machine), offset=offset, rate=rate)
+
+    async def drift(self, machine: str, rate: float) -> None:
+        await self.whole.drift(self._outward(machine), rate)
+
+    async def poweroff(self, machine: str) -> None:
+        await self.whole.poweroff(self._outward(machine))
+
+    async def poweron(self, machine: str) -> None:
+        await self.whole.poweron(self._outward(machine))
+
+    async def fault(self, rule: Rule, *, duration: float = 0.0) -> str:
+        return await self.whole.fault(_renamed(rule, self._outward), duration=duration)
+
+    async def faults(self, rules: Sequence[Rule], *, duration: float = 0.0) -> list[str]:
+        return await self.whole.faults([_renamed(rule, self._outward) for rule in rules], duration=duration)
+
+    async def heal(self, rule_id: str | None = None) -> None:
+        await self.whole.heal(rule_id)
+
+    async def _rules_in_force(self) -> Sequence[Rule]:
+        return [_renamed(rule, self._inward) for rule in await self.whole._rules_in_force()]
+
+    async def join(self, name: Address, machine: str) -> Host:
+        return as_member(await self.whole.join(self._outward(name), self._outward(machine)))
+
+    async def leave(self, name: Address) -> None:
+        await self.whole.leave(self._outward(name))
+
+    async def host_statuses(self) -> Mapping[Address, HostStatus]:
+        found = (await self.whole.host_statuses()).items()
+        return {self._inward(name): replace(status, machine=self._inward(status.machine)) for name, status in found}
+
+    async def wait_ended(self, name: Address) -> None:
+        await self.whole.wait_ended(self._outward(name))
+
+    async def fault_counts(self) -> Mapping[str, Sequence[Count]]:
+        """Returns the counts under the world's names, since a row may also name a folder, a user or a verb."""
+        return await self.whole.fault_counts()
+
+    async def latest_peer(self, name: Address, pattern: str) -> Address:
+        return self._inward(await self.whole.latest_peer(self._outward(name), self._outward(pattern)))
+
+    async def journal(self) -> Sequence[Record]:
+        return [self._record(record) for record in await self.whole.journal()]
+
+    def _record(self, record: Record) -> Record:
+        if record[4] in (SEND, DELIVER, DROP):
+            record = (*record[:6], self._inward(record[6]), *record[7:])
+        return (*record[:2], self._inward(record[2]), *record[3:])
+
+    def hosts(self) -> Sequence[Address]:
+        return sorted(map(self._inward, self.whole.hosts()))
+
+    def running(self, name: Address) -> bool:
+        return self.whole.running(self._outward(name))
+
+    def time(self) -> float:
+        return self.whole.time()
+
+
+def _renamed(rule: Rule, rename: Callable[[str], str]) -> Rule:
+    return replace(rule, src=tuple(map(rename, rule.src)), dst=tuple(map(rename, rule.dst)))

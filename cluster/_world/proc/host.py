@@ -1,0 +1,138 @@
+"""Builds the `Host` of a process from its settings: clock, links, bus, disk and journal."""
+
+from __future__ import annotations
+
+import socket
+import time
+from collections.abc import Callable, Mapping
+from contextlib import closing
+from dataclasses import dataclass
+from pathlib import Path
+from random import Random
+from typing import Any
+
+from cluster._base.addresses import _host_ip, machine_ip
+from cluster._world.api_faults import ApiFaultInjector
+from cluster._world.disk_faults import DiskFaultInjector
+from cluster._world.host import Host, power_of
+from cluster._world.proc.disk.disk import ProcDisk
+from cluster._world.proc.journal import Journal
+from cluster._world.proc.layout import NETWORK_SOCKET
+from cluster._world.proc.network.client import _ensure_data_path, connect
+from cluster._world.proc.supervisor.control_protocol import ControlClient
+from cluster._world.proc.text_log import EventHook
+from cluster._world.proc.transport.bus import BusOptions, ZmqBus
+from cluster._world.proc.transport.curve_auth import CurveAuth
+from cluster._world.proc.transport.curve_keys import KeyPair
+from cluster._world.proc.transport.network_state import NetworkState
+
+
+class ProcClock:
+    """Real time with the machine's skew."""
+
+    def __init__(self, network: NetworkState) -> None:
+        self._network = network
+
+    def now(self) -> float:
+        now = self._network.time()
+        offset, rate, since = self._network.skew
+        return now + offset + (now - since) * (rate - 1.0)
+
+    def monotonic(self) -> float:
+        """Like the loop's time, which however stands still during a turn."""
+        loop = self._network.drifting_loop
+        return time.monotonic() if loop is None else loop.time()
+
+
+class ProcLinks:
+    def __init__(self, network: NetworkState, control: Path | None = None) -> None:
+        self._network = network
+        self._control = control
+
+    async def _connect(self, ip: str, port: int) -> socket.socket | None:
+        """Opens a TCP connection over the data path, where faults reach it.
+
+        Returns None on a machine outside of the cluster, such as the observer's, which is to connect directly."""
+        network = self._network
+        if self._control is None or not network.machine.startswith(("master-", "worker-")):
+            return None
+        subnet = int(ip.split(".")[1])
+        source = _host_ip(subnet, network.name) or machine_ip(subnet, network.machine)
+        path = self._control.with_name(NETWORK_SOCKET)
+        await _ensure_data_path(path)
+        return await connect(ip, port, source, path)
+
+    @property
+    def network(self) -> NetworkState:
+        """For the data path, which applies every rule itself."""
+        return self._network
+
+    def connected(self, machine: str) -> bool:
+        return self._network.connected(machine)
+
+    def on_change(self, callback: Callable[[], None]) -> None:
+        self._network.on_rules(callback)
+
+
+@dataclass(slots=True)
+class HostHandle:
+    """A host, and what must be closed when it leaves."""
+
+    host: Host
+    bus: ZmqBus
+    disk: ProcDisk
+    journal: Journal
+    network: NetworkState
+
+    def close(self) -> None:
+        self.bus.close()
+        self.network.close()
+        self.disk.close()
+        self.journal.close()
+
+
+def build_host(
+    network: NetworkState, settings: Mapping[str, Any], auth: CurveAuth, log_event: EventHook | None = None
+) -> HostHandle:
+    """`settings`: those of `Supervisor.host_settings`. The loop must be running."""
+    name, boot, seed = settings["name"], settings["boot"], settings["seed"]
+    network.configure(settings)
+    where = settings["journal"]
+    journal = Journal(
+        Path(where["path"]),
+        where["level"],
+        where["cap"],
+        log_event,
+        numbered=where.get("numbered", False),
+        on_error=lambda error: network.send({"op": "journal-failed", "error": error}),
+    )
+    keys = KeyPair.read(Path(settings["key"])) if settings.get("key") else None
+    bus = ZmqBus(auth, BusOptions(name, boot, seed, keys, settings.get("batch", False)), network, journal)
+    network.attach(bus.loop)
+    journal.attach(bus.loop)
+    scope = (network.rules, name, settings["machine"], network.time)
+    disk_faults = DiskFaultInjector(*scope, Random(f"{seed}/disk/{name}/{boot}"))
+    disk = ProcDisk(Path(settings["data"]), in_thread=settings["sync_in_thread"], rules=disk_faults)
+
+    def note(event: str, data: Mapping[str, Any]) -> None:
+        bus.note(event, dict(data))
+
+    async def power(machine: str) -> str:
+        with closing(await ControlClient.open(Path(settings["control"]))) as supervisor:
+            hosts = (await supervisor.call("hosts")).values()
+        return power_of([each["state"] not in ("dead", "exited") for each in hosts if each["machine"] == machine])
+
+    host = Host(
+        name=name,
+        machine=settings["machine"],
+        boot=boot,
+        clock=ProcClock(network),
+        rng=Random(f"{seed}/{name}/{boot}"),
+        bus=bus,
+        disk=disk,
+        links=ProcLinks(network, Path(settings["control"])),
+        note=note,
+        power=power,
+        faults=ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}")),
+    )
+    return HostHandle(host, bus, disk, journal, network)

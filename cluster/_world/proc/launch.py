@@ -1,0 +1,225 @@
+"""Starts the process tree of a cluster and ends it: blocking functions for the command line."""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import shlex
+import signal
+import time
+from collections.abc import Callable, Mapping
+from contextlib import ExitStack, suppress
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+
+from cluster._base.config import parse
+from cluster._base.durable import replace_file
+from cluster._base.errors import UsageError
+from cluster._world.proc.layout import _HALF_WIPED, Layout
+from cluster._world.proc.leftovers import clear_leftovers
+from cluster._world.proc.platform import require_linux
+from cluster._world.proc.process_table import FORK_SERVER, RootProcess, root_processes
+from cluster._world.proc.remove_tree import remove_tree
+from cluster._world.proc.supervisor.control_protocol import call_blocking
+from cluster._world.proc.supervisor.os_process import descendants, is_alive
+from cluster._world.proc.supervisor.prefork import PreforkProcess, prefork_pool
+from cluster._world.proc.supervisor.registry import ProcConfig, default_address, is_free
+from cluster._world.proc.supervisor.strays import end_strays_of_cluster
+from cluster._world.proc.world import ProcWorld
+
+TIMEOUT = 30.0
+"""Seconds for the tree to start or to end."""
+
+
+def launch(
+    directory: Path | str, config: ProcConfig | Mapping[str, Any] | None = None, *, cores: str = ""
+) -> ProcWorld:
+    """Start a tree in `directory` and wait until its supervisor answers. It outlives the calling process.
+
+    UsageError if it is up already, a port is in use, the folder is of another version, or the tree fails."""
+    require_linux()
+    layout = Layout.of(directory)
+    config = config if isinstance(config, ProcConfig) else parse(ProcConfig, config or {}, place="proc")
+    layout._refuse_member("does not start alone", "federation up")
+    end_orphans(layout)
+    lock = take_folder(layout)
+    try:
+        layout.check_version()
+        _check_ports(config)
+        end_strays_of_cluster(layout.root)
+        layout.prepare()
+        _start(layout, config, lock, cores)
+    finally:
+        os.close(lock)
+    return ProcWorld(layout.root)
+
+
+def is_running(layout: Layout) -> bool:
+    """Also if its lock file, or its whole folder, was deleted."""
+    return layout.is_up() or bool(root_processes(layout.root))
+
+
+def take_folder(layout: Layout) -> int:
+    """`Layout.take_lock`, which alone does not notice a cluster whose lock file was deleted."""
+    try:
+        str(layout.root).encode()
+    except UnicodeEncodeError:
+        shown = os.fsencode(layout.root).decode(errors="backslashreplace")
+        raise UsageError(
+            "the path is not UTF-8", place=shown, remedy="rename it, or work in another folder", status=1
+        ) from None
+    if not layout.lock.exists() and root_processes(layout.root):
+        raise layout._up_already()
+    return layout.take_lock()
+
+
+def end_orphans(layout: Layout) -> bool:
+    """End the processes of an earlier cluster whose folder had this name and was deleted. Whether there were any."""
+    orphans = [process for process in root_processes(layout.root) if process.orphaned]
+    _terminate(orphans)
+    return bool(orphans)
+
+
+def _terminate(roots: list[RootProcess]) -> None:
+    """Without the supervisor's help: on SIGTERM a fork server ends all processes of its tree."""
+    for process in roots:
+        if process.name == FORK_SERVER:
+            _signal(process.pid, signal.SIGTERM)
+        _signal(process.pid, signal.SIGCONT)
+    if not _wait(lambda: any(is_alive(process.pid) for process in roots)):
+        for pid in [pid for process in roots for pid in (*descendants(process.pid), process.pid)]:
+            _signal(pid, signal.SIGKILL)
+
+
+def _signal(pid: int, number: int) -> None:
+    with suppress(ProcessLookupError):
+        os.kill(pid, number)
+
+
+def _check_ports(config: ProcConfig) -> None:
+    """Before anything starts: the ports that the configuration names must be free."""
+    for name, machine in config.places.items():
+        port = config.ports.get(name)
+        ip = config.machines.get(machine) or default_address(machine, config.subnet)
+        if port is not None and not is_free(ip, port):
+            raise UsageError(
+                f"the port of {name} is in use",
+                place=f"{ip}:{port}",
+                remedy="end the process that has it, or choose another subnet or port",
+                status=1,
+            )
+
+
+def _start(layout: Layout, config: ProcConfig, lock: int, cores: str) -> None:
+    ready, on_ready = os.pipe()
+    log = layout.log("supervisor")
+    with open(log, "ab") as out:
+        begin = out.tell()
+        prefork = prefork_pool.pop() if prefork_pool else PreforkProcess(cores=cores)
+        prefork.configure(layout.root, asdict(config), (lock, on_ready, out.fileno()))
+    os.close(on_ready)
+    process = prefork.process
+    with open(ready, "rb") as pipe:
+        answer = pipe.read()
+    if answer == b"up":
+        process.returncode = 0  # it outlives this process: no warning when this object is deleted
+        return
+    process.wait(TIMEOUT)
+    lines = log.read_bytes()[begin:].decode(errors="replace").strip().splitlines() or ["its log is empty"]
+    raise UsageError(f"the cluster's processes did not start: {lines[-1]}", place=str(log), status=1)
+
+
+def down(directory: Path | str, *, wipe: bool = False) -> None:
+    """SIGKILL to all processes, and wait until they have ended. Then it clears up after the containers, or with `wipe`
+    removes the folder. UsageError if the cluster is not up, unless there is something to wipe, and if the wipe leaves
+    something."""
+    layout = Layout.of(directory)
+    layout._refuse_member("does not stop alone", "federation down")
+    members = layout._members().values()
+    if not is_running(layout):
+        (_end_strays if wipe else clear_up)(layout)
+    roots = root_processes(layout.root)
+    if roots or layout.is_up():
+        end_orphans(layout)
+        try:
+            call_blocking(layout.control, "down", timeout=TIMEOUT)
+        except (UsageError, OSError):  # its socket is gone, it is stopped, or it hangs
+            _terminate(root_processes(layout.root))
+        if not _wait(lambda: layout.is_up() or any(is_alive(process.pid) for process in roots)):
+            raise UsageError(f"processes still run after {TIMEOUT:g} s", place=str(layout.root), status=1)
+    elif not wipe:
+        raise UsageError("no cluster is up here", place=str(layout.root), remedy="start it with `up`", status=1)
+    for process in roots:
+        with suppress(ChildProcessError):  # a child of this process if it called `launch`: leave no zombie
+            os.waitpid(process.pid, 0)
+    if wipe:
+        for each in (*members, layout):
+            _wipe(each)
+    else:
+        _clear_files(layout)
+
+
+def clear_up(layout: Layout) -> None:
+    """Ends the stray processes of a cluster that is down, however it ended, and clears up its folder as `down` does."""
+    _end_strays(layout)
+    if layout.version.exists():
+        _clear_files(layout)
+
+
+def _end_strays(layout: Layout) -> None:
+    for each in (layout, *layout._members().values()):
+        end_strays_of_cluster(each.root)
+
+
+def _clear_files(layout: Layout) -> None:
+    """Removes the sockets and the containers' leftovers, of a hub's members too."""
+    with ExitStack() as stack:
+        try:
+            # A shared lock keeps `up` from starting containers meanwhile, and does not make the cluster seem up.
+            with suppress(FileNotFoundError):
+                fcntl.flock(stack.enter_context(layout.lock.open("rb")), fcntl.LOCK_SH | fcntl.LOCK_NB)
+        except BlockingIOError:  # an `up` has come in between, and the files are in use again
+            return
+        layout.clear_all()
+        for each in (layout, *layout._members().values()):
+            clear_leftovers(each.root)
+
+
+def _wipe(layout: Layout) -> None:
+    """Removes the cluster's folder and the folder of its sockets; raises UsageError that names what is left."""
+    root = layout.root
+    left = [error for folder in layout._socket_folders_outside() for error in remove_tree(folder)]
+    if root.is_symlink():
+        raise UsageError(
+            f"the cluster is down, but its files are left: its folder is a link to {root.resolve()}",
+            place=str(root),
+            remedy=f"links are not followed; remove both with `rm -rf {shlex.join([str(root.resolve()), str(root)])}`",
+            status=1,
+        )
+    if root.is_dir():
+        # The version file goes last. While anything is left, it marks the folder as a cluster's for the next
+        # `down --wipe`, and keeps `up` from starting on half of the data.
+        with suppress(OSError):
+            replace_file(layout.version, f"{_HALF_WIPED}\n".encode(), sync=False)
+        left += [error for path in sorted(root.iterdir()) if path != layout.version for error in remove_tree(path)]
+        left = left or remove_tree(root)
+    if left:
+        shown = ", ".join(f"{error.filename} ({error.strerror})" for error in left[:3])
+        more = f" and {len(left) - 3} more" if len(left) > 3 else ""
+        raise UsageError(
+            f"the cluster is down, but not all of its files could be removed. Left: {shown}{more}",
+            place=str(root),
+            remedy="unmount what is mounted there, or remove the files as their owner; then repeat `down --wipe`",
+            status=1,
+        )
+
+
+def _wait(running: Callable[[], bool]) -> bool:
+    """Whether it has become False in time."""
+    end = time.monotonic() + TIMEOUT
+    while running():
+        if time.monotonic() > end:
+            return False
+        time.sleep(0.002)
+    return True

@@ -1,0 +1,71 @@
+"""Connections over the data path for the cluster's own processes, which are not intercepted: probes and workloads."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import socket
+from contextlib import suppress
+from pathlib import Path
+
+from cluster._base.errors import UsageError
+from cluster._world.proc.layout import CONTROL_SOCKET
+from cluster._world.proc.network.link import TICK, TIMEOUT, UNREACHABLE, start_request
+from cluster._world.proc.network.ports import bind_source, local_port
+from cluster._world.proc.supervisor.control_protocol import ControlClient, Message
+
+
+async def ask(path: Path, op: str, request: Message | None = None) -> Message:
+    """Sends one request to the data path at `path`. Returns its answer, or {} if none runs or it is stopped."""
+    try:
+        client = await ControlClient.open(path)
+        try:
+            return dict(await client.call(op, **request or {}) or {})
+        finally:
+            client.close()
+    except UsageError:
+        return {}
+
+
+def _has_started(path: Path) -> bool:
+    """Returns whether the cluster has a data path. One that has ended leaves its socket behind."""
+    return path.exists()
+
+
+async def _ensure_data_path(path: Path) -> None:
+    """Has the supervisor start the data path, unless it runs, and waits until it has made its socket."""
+    await ask(path.with_name(CONTROL_SOCKET), "daemon", start_request(path))
+    while not _has_started(path):  # noqa: ASYNC110
+        await asyncio.sleep(TICK / 10)
+
+
+async def _open(path: Path, request: Message) -> Message:
+    """Waits for a data path that is away, as the interceptor does."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(TIMEOUT):
+            while True:
+                if answer := await ask(path, "open", request):
+                    return answer
+                await asyncio.sleep(TICK)
+    return UNREACHABLE
+
+
+async def connect(ip: str, port: int, source: str = "", path: Path | None = None) -> socket.socket:
+    """A TCP connection from the address `source`. Without `path` only a Service's address leads over the data path."""
+    answer: Message = {}
+    local = ip.startswith("127.")
+    if path is not None and source and local and _has_started(path):
+        answer = await _open(path, {"protocol": "TCP", "from": source, "to": [ip, port]})
+    if "errno" in answer:
+        raise OSError(answer["errno"], os.strerror(answer["errno"]))
+    sock = socket.socket(socket.AF_INET6 if ":" in ip else socket.AF_INET)
+    try:
+        sock.setblocking(False)
+        if source and local:
+            bind_source(sock, source)
+        await asyncio.get_running_loop().sock_connect(sock, (ip, answer.get("port") or local_port(port)))
+        await asyncio.sleep(answer.get("handshake", 0))
+    except BaseException:
+        sock.close()
+        raise
+    return sock

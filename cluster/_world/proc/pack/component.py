@@ -1,0 +1,127 @@
+"""The process of a pack: carries out the supervisor's orders, and passes messages and faults on to its guests.
+
+    directive {op: guests, orders: [[name, {op: boot, ...settings} | {op: kill | pause | resume | poweroff}], ...]}
+    report    {op: guests, reports: [[name, what a process says | {op: exited, code, signal} | {op: done}], ...]}
+
+Each order is answered by `done`, in their order.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Coroutine
+from dataclasses import dataclass
+from typing import Any
+
+from cluster._world.host import Address, Envelope, Host
+from cluster._world.proc.child import failure_reason
+from cluster._world.proc.host import ProcLinks
+from cluster._world.proc.pack.guest import Guest
+from cluster._world.proc.supervisor.control_protocol import Message
+from cluster._world.proc.text_log import logger
+from cluster._world.proc.transport.bus import ZmqBus
+
+
+@dataclass(frozen=True, slots=True)
+class Config:
+    """Everything comes with the orders."""
+
+
+async def run(host: Host, config: Config) -> None:
+    async with asyncio.TaskGroup() as group:
+        await Pack(host, group).obey()
+
+
+class Pack:
+    def __init__(self, host: Host, group: asyncio.TaskGroup) -> None:
+        assert isinstance(host.bus, ZmqBus)
+        assert isinstance(host.links, ProcLinks)
+        self.host = host
+        self.bus = host.bus
+        self.network = host.links.network
+        self.loop = asyncio.get_running_loop()
+        self.guests: dict[Address, Guest] = {}
+        self.volatile: dict[Address, dict[str, bytes]] = {}
+        self.shared: dict[str, Any] = {}
+        """What the components of its guests keep once for all of them."""
+        self._group = group
+        self._peers = dict(self.network.peers)
+        self._reports: list[tuple[Address, Message]] = []
+        self._directives: asyncio.Queue[Message] = asyncio.Queue()
+        """They may be read in the middle of a guest's turn."""
+        self.bus.forward = self._forward
+        self.network.lossless = True
+        self.network.on_directive = self._directives.put_nowait
+        self.network.on_peers(self._peer_changed)
+        self.network.on_rules(self._rules_changed)
+
+    def spawn(self, work: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        """Work for all guests, which outlasts each. If it fails, the pack ends."""
+        self.loop.call_soon(lambda: self._group.create_task(work()))
+
+    async def obey(self) -> None:
+        while True:
+            directive = await self._directives.get()
+            for name, order in directive.get("orders", ()):
+                self._carry_out(name, order)
+                self.report(name, {"op": "done"})
+                await asyncio.sleep(0)
+            if directive["op"] in ("skew", "drift"):
+                self._set_clocks(directive)
+
+    def _carry_out(self, name: Address, order: Message) -> None:
+        match order["op"], self.guests.get(name):
+            case "boot", None:
+                try:
+                    self.guests[name] = Guest(self, order)
+                except Exception as error:  # an import may raise anything
+                    logger.exception("cannot start %s", name)
+                    self.report(name, {"op": "failed", "error": failure_reason(error)})
+                    self.report(name, {"op": "exited", "code": 1, "signal": 0})
+            case "poweroff", None:
+                self.volatile.pop(name, None)
+            case "kill", Guest() as guest:
+                guest.kill()
+            case "pause", Guest() as guest:
+                guest.loop.paused = True
+            case "resume", Guest() as guest:
+                guest.loop.resume()
+
+    def _set_clocks(self, directive: Message) -> None:
+        for guest in self.guests.values():
+            if guest.host.machine != directive["machine"]:
+                continue
+            if directive["op"] == "skew":
+                guest.clock.skew = directive["skew"]
+            else:
+                guest.loop.set_rate(directive["rate"])
+
+    def report(self, name: Address, message: Message) -> None:
+        if not self._reports:
+            self.loop.call_soon(self._send_reports)
+        self._reports.append((name, message))
+
+    def _send_reports(self) -> None:
+        reports, self._reports = self._reports, []
+        self.network.send({"op": "guests", "reports": reports})
+
+    def _forward(self, envelope: Envelope) -> None:
+        guest = self.guests.get(envelope.dst)
+        if guest is None:
+            self.bus.lost(envelope.kind, envelope.src, envelope.id, "host is down")
+        else:
+            guest.bus.arrive(envelope)
+
+    def _peer_changed(self, name: Address) -> None:
+        """A peer that is new concerns no guest."""
+        old, new = self._peers.pop(name, None), self.network.peers.get(name)
+        if new is not None:
+            self._peers[name] = new
+        if old is not None and old != new:
+            for guest in self.guests.values():
+                guest.bus.peer_changed(name)
+
+    def _rules_changed(self) -> None:
+        for guest in self.guests.values():
+            for callback in guest.links.callbacks:
+                guest.loop.call_soon(callback)

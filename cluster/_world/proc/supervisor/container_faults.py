@@ -1,0 +1,305 @@
+"""Applies the rules for containers (cluster/_world/container_rules.py) to real processes, in the fork server.
+
+Nothing here waits: stress and tracing happen in processes of their own, and the supervisor asks again until they have
+begun.
+"""
+
+from __future__ import annotations
+
+import errno
+import os
+import selectors
+import signal
+import socket
+import sys
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
+from typing import Protocol
+
+from cluster._world.container_rules import (
+    KEPT_DOWN,
+    OUT_OF_REACH,
+    ContainerClock,
+    ContainerRule,
+    KillContainer,
+    PauseContainer,
+    StressContainer,
+    VolumeFault,
+    any_rule_from_data,
+    container_label,
+)
+from cluster._world.faults import to_data
+from cluster._world.proc.supervisor.control_protocol import Message, SelectorConnection, encode_frame
+from cluster._world.proc.tracing.tracer import start_tracer
+
+_STRESS = str(Path(__file__).with_name("stress.py"))
+
+
+class Container(Protocol):
+    """What faults need of a container that runs. `pod` is "namespace/name"."""
+
+    id: str
+    pod: str
+    name: str
+
+    @property
+    def contained(self) -> bool: ...
+
+    @property
+    def mounts(self) -> Mapping[str, str]:
+        """For each mountPath, the path by which its processes reach it."""
+
+    def processes(self) -> list[int]: ...
+
+
+@dataclass(slots=True)
+class _Stress:
+    """A process of `stress.py`. It writes a byte to `report` once it has begun, or has all the memory."""
+
+    pid: int
+    report: int
+    effect: str
+
+
+@dataclass(slots=True)
+class _Struck:
+    """A running container, and what the rules that have met it do to it."""
+
+    container: Container
+    rules: dict[str, ContainerRule] = field(default_factory=dict)
+    paused: bool = False
+    stress: dict[str, list[_Stress]] = field(default_factory=dict)
+    tracer: SelectorConnection | None = None
+    asked: int = 0
+    answered: int = 0
+    """The versions of the last message to its tracer, and from it."""
+
+    @property
+    def traced_rules(self) -> list[ContainerRule]:
+        return [rule for rule in self.rules.values() if isinstance(rule, ContainerClock | VolumeFault)]
+
+
+class ContainerFaults:
+    """Keeps the rules in force, applies them to containers and counts their hits. `running` returns the containers that
+    run now."""
+
+    def __init__(self, selector: selectors.BaseSelector, running: Callable[[], Iterable[Container]]) -> None:
+        self._selector, self._running = selector, running
+        self._rules: dict[str, ContainerRule] = {}
+        self._version = 0
+        self._struck: dict[str, _Struck] = {}
+        self._leaving: set[SelectorConnection] = set()
+        """Tracers that have no rules any more, and have not ended yet."""
+        self._counts: dict[tuple[str, str, str], list[int]] = {}
+        """Hit and passed, by rule, container and effect."""
+
+    # ── the supervisor ───────────────────────────────────────────────────────────────────────────────────────
+
+    def update(self, message: Message) -> Message:
+        """Takes {version, rules} and returns {settled, counts}. `settled`: all rules hold, and the counts are fresh."""
+        if message["version"] > self._version:
+            self._version, before = message["version"], self._rules
+            rules = map(any_rule_from_data, message["rules"])
+            self._rules = {rule.id: rule for rule in rules if isinstance(rule, ContainerRule)}
+            new = [rule for rule in self._rules.values() if rule.id not in before]
+            for container in list(self._running()):
+                self._apply(container, new)
+        counts: dict[str, list[tuple[str, str, int, int]]] = {}
+        for (rule, label, effect), (hit, passed) in self._counts.items():
+            counts.setdefault(rule, []).append((label, effect, hit, passed))
+        waiting = self._leaving or any(each.tracer and each.answered < each.asked for each in self._struck.values())
+        return {"settled": not waiting, "counts": counts}
+
+    # ── the life of a container ──────────────────────────────────────────────────────────────────────────────
+
+    def refuses_start(self, pod: str, name: str) -> str:
+        """Returns the error for the kubelet if a fault keeps this container down, and else ""."""
+        for rule in self._rules.values():
+            if isinstance(rule, KillContainer) and rule.keep_down and rule.concerns(pod, name):
+                self._count(rule.id, container_label(pod, name), "kept from starting")
+                return f"{KEPT_DOWN}: the fault {rule.id} keeps it down"
+        return ""
+
+    def check_exec(self, container: Container) -> None:
+        """Raises OSError if the container is paused, as runc does."""
+        if container.id in self._struck and self._struck[container.id].paused:
+            raise OSError(errno.EBUSY, "cannot exec in a paused container", container.name)
+
+    def started(self, container: Container) -> None:
+        """Applies what outlasts a restart: clock and volume faults, and a keeping down that began during the start."""
+        kills = [rule for rule in self._rules.values() if isinstance(rule, KillContainer) and rule.keep_down]
+        traced = [rule for rule in self._rules.values() if isinstance(rule, ContainerClock | VolumeFault)]
+        self._apply(container, [*kills, *traced])
+
+    def hands_over(self, container: Container, pid: int, gate: int) -> bool:
+        """Returns whether a tracer takes a new process of the container, and will let it begin by a byte on `gate`."""
+        struck = self._struck.get(container.id)
+        if struck is None or struck.tracer is None:
+            return False
+        try:
+            socket.send_fds(struck.tracer.sock, [encode_frame({"pids": [pid]})], [gate])
+        except OSError:
+            return False
+        return True
+
+    def ended(self, container: Container, *, out_of_memory: bool = False) -> None:
+        struck = self._struck.pop(container.id, None)
+        if struck is not None:
+            for rule in struck.stress if out_of_memory else ():
+                self._count(rule, container_label(container.pod, container.name), "OOMKilled")
+            struck.rules.clear()
+            self._end_stress(struck)
+            self._tell_tracer(struck)
+
+    def stress_processes(self, container: Container) -> list[int]:
+        """Returns the processes whose CPU time and memory count as the container's."""
+        struck = self._struck.get(container.id)
+        return [each.pid for some in struck.stress.values() for each in some if each.pid] if struck else []
+
+    def reaped(self, pid: int) -> None:
+        for struck in self._struck.values():
+            for each in (each for some in struck.stress.values() for each in some if each.pid == pid):
+                each.pid = 0
+
+    # ── one container ────────────────────────────────────────────────────────────────────────────────────────
+
+    def _apply(self, container: Container, new: Iterable[ContainerRule]) -> None:
+        new = [rule for rule in new if rule.concerns(container.pod, container.name)]
+        if not new and container.id not in self._struck:
+            return
+        struck = self._struck.setdefault(container.id, _Struck(container))
+        struck.rules = {rule.id: rule for rule in (*struck.rules.values(), *new) if rule.id in self._rules}
+        label = container_label(container.pod, container.name)
+        self._end_stress(struck)
+        for rule in new:
+            if isinstance(rule, StressContainer):
+                self._begin_stress(struck, rule)
+            elif isinstance(rule, KillContainer) and self._signal(struck, signal.SIGKILL):
+                self._count(rule.id, label, "killed")
+        pauses = [rule for rule in struck.rules.values() if isinstance(rule, PauseContainer)]
+        if (pauses and new) or bool(pauses) != struck.paused:
+            struck.paused = bool(pauses)
+            if self._signal(struck, signal.SIGSTOP if pauses else signal.SIGCONT):
+                for rule in (rule for rule in pauses if rule in new):
+                    self._count(rule.id, label, "paused")
+        self._tell_tracer(struck)
+        if not struck.rules:
+            del self._struck[container.id]
+
+    def _signal(self, struck: _Struck, number: int) -> bool:
+        """Signals all its processes, until a look finds none that was forked meanwhile. Returns whether it had any."""
+        seen: set[int] = set()
+        for _ in range(100):
+            found = {*struck.container.processes(), *self.stress_processes(struck.container)} - seen
+            if not found:
+                break
+            seen |= found
+            for pid in sorted(found):
+                with suppress(ProcessLookupError):
+                    os.kill(pid, number)
+        return bool(seen)
+
+    def _count(self, rule: str, label: str, effect: str, hit: int = 1, passed: int = 0) -> None:
+        pair = self._counts.setdefault((rule, label, effect), [0, 0])
+        pair[0], pair[1] = pair[0] + hit, pair[1] + passed
+
+    def _out_of_reach(self, struck: _Struck, rules: Iterable[str], why: str) -> None:
+        for rule in rules:
+            self._counts[rule, container_label(struck.container.pod, struck.container.name), OUT_OF_REACH + why] = [
+                0,
+                1,
+            ]
+
+    # ── stress ───────────────────────────────────────────────────────────────────────────────────────────────
+
+    def _begin_stress(self, struck: _Struck, rule: StressContainer) -> None:
+        """Starts the processes of a stress rule. Each process is a new interpreter: a fork of this one would add its
+        whole memory to the container's."""
+        jobs = [("CPU", min(1.0, rule.cpu - core)) for core in range(64) if rule.cpu > core]
+        for kind, amount in (*jobs, *([("memory", rule.memory)] if rule.memory else [])):
+            report, theirs = os.pipe()
+            argv = [sys.executable, "-I", "-S", _STRESS, str(os.getpid()), kind, str(amount)]
+            try:
+                pid = os.posix_spawn(argv[0], argv, {}, file_actions=[(os.POSIX_SPAWN_DUP2, theirs, 1)])
+            except OSError as error:
+                os.close(report)
+                return self._out_of_reach(struck, [rule.id], f"no process could be started: {error.strerror}")
+            finally:
+                os.close(theirs)
+            stress = _Stress(pid, report, f"under {kind} pressure")
+            struck.stress.setdefault(rule.id, []).append(stress)
+            self._selector.register(report, selectors.EVENT_READ, partial(self._on_stress, struck, rule.id, stress))
+        return None
+
+    def _on_stress(self, struck: _Struck, rule: str, stress: _Stress, events: int) -> None:
+        if stress.report < 0:  # it was ended by what was handled just before
+            return
+        said, label = os.read(stress.report, 1), container_label(struck.container.pod, struck.container.name)
+        self._close_report(stress)
+        if said == b"+":
+            self._counts[rule, label, stress.effect] = [1, 0]
+        elif said:
+            self._out_of_reach(struck, [rule], "this machine has not so much memory to spare")
+
+    def _close_report(self, stress: _Stress) -> None:
+        if stress.report >= 0:
+            self._selector.unregister(stress.report)
+            os.close(stress.report)
+            stress.report = -1
+
+    def _end_stress(self, struck: _Struck) -> None:
+        """Ends the processes of rules that are no longer on the container."""
+        for rule in struck.stress.keys() - struck.rules.keys():
+            for stress in struck.stress.pop(rule):
+                self._close_report(stress)
+                if stress.pid:
+                    os.kill(stress.pid, signal.SIGKILL)
+
+    # ── clock and volumes ────────────────────────────────────────────────────────────────────────────────────
+
+    def _tell_tracer(self, struck: _Struck) -> None:
+        rules = struck.traced_rules
+        if rules and struck.tracer is None:
+            self._start_tracer(struck)
+        if (tracer := struck.tracer) is None:
+            return
+        own = self.stress_processes(struck.container)
+        pids = [pid for pid in struck.container.processes() if pid not in own] if rules else []
+        struck.asked = self._version
+        if not rules:
+            self._leaving.add(tracer)
+            struck.tracer = None
+        tracer.send({"version": self._version, "rules": list(map(to_data, rules)), "pids": pids})
+
+    def _start_tracer(self, struck: _Struck) -> None:
+        ids = [rule.id for rule in struck.traced_rules]
+        if os.uname().machine != "x86_64":
+            return self._out_of_reach(struck, ids, "clocks and volumes of containers are reached on x86_64 only")
+        try:
+            link = start_tracer(struck.container.mounts, struck.container.contained)
+        except OSError as error:
+            return self._out_of_reach(struck, ids, f"no tracer could be started: {error.strerror}")
+        on_counts = partial(self._on_counts, struck, {})
+        struck.tracer = SelectorConnection(self._selector, link, on_counts, partial(self._on_tracer_end, struck))
+        return None
+
+    def _on_counts(
+        self, struck: _Struck, known: dict[tuple[str, str], list[int]], tracer: SelectorConnection, message: Message
+    ) -> None:
+        """Adds what is new in a tracer's report. Its counts are totals, and `known` has those that it reported
+        before."""
+        if tracer is struck.tracer:
+            struck.answered = message["version"]
+        label = container_label(struck.container.pod, struck.container.name)
+        for rule, effect, hit, passed in message["counts"]:
+            before, known[rule, effect] = known.get((rule, effect), [0, 0]), [hit, passed]
+            self._count(rule, label, effect, hit - before[0], passed - before[1])
+
+    def _on_tracer_end(self, struck: _Struck, tracer: SelectorConnection) -> None:
+        self._leaving.discard(tracer)
+        if tracer is struck.tracer:
+            struck.tracer = None
+            self._out_of_reach(struck, [rule.id for rule in struck.traced_rules], "its tracer has ended")

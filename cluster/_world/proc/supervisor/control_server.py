@@ -1,0 +1,294 @@
+"""The supervisor's server on run/control.sock.
+
+Operations, each {op, req, ...} -> ok:
+
+    configure {name, target, config} -> {}, for its next boot        daemon {name, target, config} -> {}
+    start {name, machine, target, config} -> {pid, boot}     crash | restart | remove | pause | resume {name} -> {}
+    (restart {wipe}: with an empty disk)                     ended {name} -> {}, once it does not run
+    poweroff | poweron {machine} -> {}                       skew {machine, offset, rate} -> {}
+    drift {machine, rate} -> {}                              evidence {} -> {rule: [[src, dst, hit, passed], ...]}
+    fault {rules: [data], for: seconds} -> {ids, silent}     heal {id: str | None} -> {healed, silent}
+    rules {} -> [data], those in force
+    join {name, machine} -> settings (this connection is the new host's control socket from now on)   leave {name} -> {}
+    leash {end} -> {}: do "down" or "heal" when this connection ends; "": nothing
+    hosts {} -> {name: {machine, ip, port, state, boot, reached, reason}}     address {machine} -> {ip}
+    guest {machine, pid} -> {}: the descendants of pid pause and end with the machine; then event: {event: off}
+    attach {folder, config} -> {}: its cluster becomes a member       detach {member} -> bool: it ends, its disks stay
+    clear {limits} -> {}: remove old journals now (`retention.py`), unless a run needs them
+    status {} -> {hosts: {...}, daemons, seats, rules: [...], started, now, config, ...}   ping {} -> {pid, time, epoch}
+    wait-events {after: n, timeout} -> {events: [...], last: n}                          down {} -> {}
+"""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import os
+import socket
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from dataclasses import asdict
+from typing import Any
+
+from cluster._base.errors import UsageError
+from cluster._world.proc.retention import Retention
+from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message, error_body
+from cluster._world.proc.supervisor.members import Members
+from cluster._world.proc.supervisor.os_process import resident_bytes, set_process_name
+from cluster._world.proc.supervisor.registry import HostRecord, ProcessChannel
+from cluster._world.proc.supervisor.supervisor import Supervisor, SupervisorContext
+from cluster._world.proc.text_log import logger
+from cluster._world.wire import pack
+
+Handler = Callable[["Connection", Message], Awaitable[Any]]
+HOUSEKEEPING = 2.0
+"""Seconds between two looks at the cluster's folder."""
+
+
+class Connection:
+    """One client of the control socket. With `join` it becomes a host."""
+
+    def __init__(self, service: ControlServer) -> None:
+        self.service = service
+        self.channel: ProcessChannel | None = None
+        self.leash = ""
+        self.protocol = FrameProtocol(self._receive, self._ended)
+
+    def _receive(self, message: Message) -> None:
+        if "req" in message:
+            self.service.spawn(self._answer(message))
+        elif self.channel is not None:
+            self.service.supervisor.on_message(self.channel, message)
+
+    async def _answer(self, message: Message) -> None:
+        try:
+            handler = self.service.verbs.get(message.get("op", ""))
+            if handler is None:
+                raise UsageError(f"unknown operation {message.get('op')!r}")
+            answer: Message = {"ok": await handler(self, message)}
+            pack(answer)
+        except UsageError as error:
+            answer = {"error": error_body(error)}
+        except (KeyError, TypeError, ValueError, OSError) as error:
+            answer = {"error": error_body(error)}
+        self.protocol.send({"req": message["req"], **answer})
+
+    def _ended(self) -> None:
+        self.service.runs.discard(self)
+        self.service.supervisor._guests.remove(self.protocol)
+        if self.channel is not None:
+            self.service.spawn(self.service.supervisor.leave(self.channel.record.name))
+        if self.leash == "down":
+            self.service.spawn(self.service.end())
+        elif self.leash == "heal":
+            self.service.spawn(self.service.supervisor.heal_all())
+
+
+class ControlServer:
+    def __init__(self, supervisor: Supervisor) -> None:
+        self.supervisor = supervisor
+        self.over = asyncio.Event()
+        self.runs: set[Connection] = set()
+        """Connections with a leash: runs, whose checks need every record of the journals."""
+        self._tasks: set[asyncio.Task[Any]] = set()
+        s, members = supervisor, Members(supervisor)
+        self.verbs: dict[str, Handler] = {
+            "attach": lambda c, m: members.attach(m["folder"], m["config"]),
+            "detach": lambda c, m: members.detach(m["member"]),
+            "start": self._start,
+            "daemon": lambda c, m: s.daemon(m["name"], m["target"], m["config"]),
+            "configure": self._configure,
+            "crash": lambda c, m: s.crash(m["name"]),
+            "restart": lambda c, m: s.restart(m["name"], wipe=bool(m.get("wipe"))),
+            "ended": lambda c, m: s.wait_ended(m["name"]),
+            "evidence": self._evidence,
+            "drift": lambda c, m: s.faults.drift(m["machine"], float(m["rate"])),
+            "leash": self._leash,
+            "guest": self._guest,
+            "clear": self._clear,
+            "remove": lambda c, m: s.remove(m["name"]),
+            "pause": lambda c, m: s.pause(m["name"]),
+            "resume": lambda c, m: s.resume(m["name"]),
+            "poweroff": lambda c, m: s.poweroff(m["machine"]),
+            "poweron": lambda c, m: s.poweron(m["machine"]),
+            "skew": lambda c, m: s.faults.skew(m["machine"], float(m["offset"]), float(m["rate"])),
+            "fault": lambda c, m: s.faults.fault(m["rules"], float(m.get("for") or 0.0)),
+            "heal": lambda c, m: s.faults.heal(m.get("id")),
+            "rules": self._rules,
+            "join": self._join,
+            "leave": lambda c, m: s.leave(m["name"]),
+            "hosts": self._hosts,
+            "address": self._address,
+            "status": self._status,
+            "ping": self._ping,
+            "wait-events": self._wait_events,
+            "down": self._down,
+        }
+
+    def spawn(self, work: Any) -> None:
+        task = asyncio.get_running_loop().create_task(work)
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+
+    async def _start(self, connection: Connection, message: Message) -> Message:
+        record = await self.supervisor.start(
+            message["name"], message["machine"], message["target"], message.get("config") or {}
+        )
+        return {"pid": record.pid, "boot": record.boot}
+
+    async def _configure(self, connection: Connection, message: Message) -> Message:
+        record = self.supervisor.registry.get(message["name"])
+        record.target, record.config = message["target"], message["config"]
+        return {}
+
+    async def _join(self, connection: Connection, message: Message) -> Message:
+        if connection.channel is not None:
+            raise UsageError("this connection has joined already")
+        record, channel = await self.supervisor.join(message["name"], message["machine"], connection.protocol)
+        connection.channel = channel
+        return self.supervisor.host_settings(record)
+
+    async def _leash(self, connection: Connection, message: Message) -> Message:
+        if message["end"] not in ("", "down", "heal"):
+            raise UsageError(f"unknown end {message['end']!r}")
+        connection.leash = message["end"]
+        (self.runs.add if connection.leash else self.runs.discard)(connection)
+        return {}
+
+    async def _guest(self, connection: Connection, message: Message) -> Message:
+        self.supervisor._guests.add(connection.protocol, message["machine"], int(message["pid"]))
+        return {}
+
+    async def _clear(self, connection: Connection, message: Message) -> Message:
+        if not self.runs:
+            self.supervisor.clear_old(Retention(**message["limits"]))
+        return {}
+
+    async def keep_house(self) -> None:
+        """A cluster whose folder was deleted or moved ends: no command finds it, and its processes, which know their
+        files by name, would write into those of the next cluster."""
+        s = self.supervisor
+        for turn in itertools.count():
+            await asyncio.sleep(HOUSEKEEPING)
+            s._note_standstills()
+            with suppress(OSError):
+                if not s.layout.is_working_directory():
+                    break
+            # It looks at the files of every host, so a cluster with thousands does it less often.
+            if s.config.retention and not self.runs and turn % (1 + len(s.registry.records) // 500) == 0:
+                s.clear_old(Retention())
+        logger.error("%s was deleted or moved: the cluster ends", s.layout.root)
+        await self.end()
+
+    async def _evidence(self, connection: Connection, message: Message) -> Any:
+        """The counts as of now: every process that runs reports them first."""
+        await self.supervisor.broadcaster.send({"op": "poll"})
+        return self.supervisor.broadcaster.counts()
+
+    async def _rules(self, connection: Connection, message: Message) -> list[Message]:
+        return self.supervisor.faults.data()
+
+    async def _hosts(self, connection: Connection, message: Message) -> Message:
+        return {
+            r.name: {
+                "machine": r.machine,
+                "ip": r.ip,
+                "port": r.port,
+                "state": r.state,
+                "boot": r.boot,
+                "reached": r.reached,
+                "reason": r.reason or r.failure or r.ending,
+            }
+            for r in self.supervisor.registry.sorted()
+        }
+
+    async def _address(self, connection: Connection, message: Message) -> Message:
+        return {"ip": self.supervisor.registry.address(message["machine"])}
+
+    async def _ping(self, connection: Connection, message: Message) -> Message:
+        s = self.supervisor
+        return {"pid": os.getpid(), "fork_server": os.getppid(), "time": s.time(), "epoch": s.time.epoch}
+
+    async def _status(self, connection: Connection, message: Message) -> Message:
+        s = self.supervisor
+        s._note_standstills()
+        silent = await s.broadcaster.send({"op": "poll"})
+        return {
+            **await self._ping(connection, message),
+            "started": s.started,
+            "now": s.time(),
+            "directory": str(s.layout.root),
+            "hosts": {r.name: describe(r) for r in s.registry.sorted()},
+            "daemons": {r.name: {**describe(r), "ended": s._last_ends.get(r.name)} for r in s._daemons()},
+            "seats": {
+                r.name: {"machine": r.machine, "ip": r.ip, "port": r.port} for r in s.registry.sorted(client=True)
+            },
+            "machines": {r.machine: r.ip for r in s.registry.sorted()},
+            "skews": {machine: list(skew) for machine, skew in s.faults.skews.items()},
+            "rules": [{**rule, **s.broadcaster.rule_totals(rule["id"])} for rule in s.faults.data()],
+            "silent": silent,
+            "journal_error": s.journal_error,
+            "config": asdict(s.config),
+        }
+
+    async def _wait_events(self, connection: Connection, message: Message) -> Message:
+        return await self.supervisor.event_log.after(
+            int(message.get("after") or 0), float(message.get("timeout") or 0.0)
+        )
+
+    async def _down(self, connection: Connection, message: Message) -> Message:
+        await self.end()
+        return {}
+
+    async def end(self) -> None:
+        """End every process of the cluster."""
+        s = self.supervisor
+        for record in s.registry.records.values():
+            record.killed = True
+        await s.fork.call("shutdown")
+        s.event_log.close()
+        if s.config.retention and s.layout.is_working_directory():
+            s.clear_old(Retention())
+        s.layout.clear_own()
+        asyncio.get_running_loop().call_later(0.01, self.over.set)
+
+
+def describe(record: HostRecord) -> Message:
+    """One host in `status`; `state` is running | starting | stopped | dead | "exit 1" | "signal 11"."""
+    return {
+        "name": record.name,
+        "machine": record.machine,
+        "pid": record.pid if record.lives else 0,
+        "boot": record.boot,
+        "state": record.ending if record.state == "exited" else record.state,
+        "reason": record.reason or record.failure,
+        "since": record.since,
+        "rss": sum(map(resident_bytes, record._pids())) if record.lives and not record.pack else 0,
+        **({"program": record._program} if record._program else {}),
+        **({"lab": record._lab} if record._lab else {}),
+        **({"pack": record.pack.name} if record.pack else {}),
+        "ip": record.ip,
+        "port": record.port,
+        "target": record.target,
+        "unheard": dict(record.rejected_peers),
+    }
+
+
+async def serve(context: SupervisorContext, ready: Callable[[], None]) -> None:
+    """Listen, call `ready`, and serve until `down`."""
+    set_process_name("supervisor")
+    if context.config.pack:
+        from cluster._world.proc.supervisor.packs import PackSupervisor
+    service = ControlServer(PackSupervisor(context) if context.config.pack else Supervisor(context))
+    listener = socket.socket(socket.AF_UNIX)
+    mask = os.umask(0o177)
+    try:
+        listener.bind(str(context.layout.control))
+    finally:
+        os.umask(mask)
+    loop = asyncio.get_running_loop()
+    server = await loop.create_unix_server(lambda: Connection(service).protocol, sock=listener, backlog=256)
+    ready()
+    service.spawn(service.keep_house())
+    await service.over.wait()
+    server.close()

@@ -1,0 +1,270 @@
+"""The fork server: the parent of every process of a cluster, which it reaps and whose exits it reports.
+
+It has no event loop, no ZeroMQ and no threads, because a process with any of these cannot be forked safely.
+
+The supervisor's requests come over a socketpair (control_protocol.py):
+
+    {op: spawn, req, name, log}  with one end of the child's control socket as SCM_RIGHTS  -> {req, ok: {pid}}
+    {op: signal, req, pid, signal, group} -> {req, ok: true}, or ok: false when it has ended
+    {op: poweroff, req, machine, forget}  -> {req, ok: number of containers killed}
+    {op: container-faults, req, version, rules}  -> {req, ok: {settled, counts}}     see container_faults.py
+    {op: shutdown, req}                   -> {req, ok: true} after all have been killed and reaped
+    event: {event: exited, pid, code, signal, at, cpu, maxrss}    a child has ended; cpu in seconds, maxrss in bytes
+    event: {event: container | container-exited, id, machine, pid}
+"""
+
+from __future__ import annotations
+
+import os
+import selectors
+import signal
+import socket
+import sys
+import time
+import traceback
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any, NoReturn
+
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.network.interceptor import Interceptor, Origin
+from cluster._world.proc.supervisor.containers import Containers, kill_group
+from cluster._world.proc.supervisor.control_protocol import Message, SelectorConnection, error_body
+from cluster._world.proc.supervisor.log_timestamps import LogTimestamps
+from cluster._world.proc.supervisor.os_process import adopt_orphans, default_signals, descendants, die_with, redirect
+
+TEARDOWN = 5.0
+"""Seconds to wait for processes to end after SIGKILL."""
+
+
+@dataclass(frozen=True, slots=True)
+class ForkServerContext:
+    """What the fork server is given at its start."""
+
+    layout: Layout
+    lock: int
+    supervisor: int
+    link: socket.socket
+    """The fork server's end of the socketpair with the supervisor."""
+    child_main: Callable[[socket.socket, str], None]
+    """Body of a host process. Returning means exit status 0."""
+
+
+class ForkServer:
+    def __init__(self, context: ForkServerContext, listener: socket.socket) -> None:
+        self._context = context
+        self._selector = selectors.DefaultSelector()
+        self._children: set[int] = set()
+        self._peers: list[SelectorConnection] = []
+        self._ending = False
+        self._wake, self._woken = socket.socketpair()
+        self._listener = listener
+        self._timestamps = LogTimestamps(self._selector)
+        self._interceptor = Interceptor(self._selector, context.layout.network)
+        self._containers = Containers(self._in_child, self._report, self._timestamps, self._interceptor)
+        self._supervisor = SelectorConnection(self._selector, context.link, self._handle, self._on_supervisor_end)
+
+    def run(self) -> NoReturn:
+        """Serve until the supervisor ends, then kill everything and exit."""
+        adopt_orphans()
+        for sock in (self._wake, self._woken, self._listener):
+            sock.setblocking(False)
+        signal.set_wakeup_fd(self._wake.fileno(), warn_on_full_buffer=False)
+        signal.signal(signal.SIGCHLD, lambda number, frame: None)
+        signal.signal(signal.SIGTERM, self._terminated)
+        self._selector.register(self._woken, selectors.EVENT_READ, self._on_child_signal)
+        self._selector.register(self._listener, selectors.EVENT_READ, self._accept)
+        while not self._ending:
+            pauses = (self._timestamps.pause(), self._containers._watch_memory())
+            for key, events in self._selector.select(min((each for each in pauses if each is not None), default=None)):
+                key.data(events)
+        self._teardown(spare=0)
+        self._context.layout.clear_own()
+        os._exit(0)
+
+    def _terminated(self, number: int, frame: Any) -> None:
+        self._ending = True
+
+    def _on_supervisor_end(self, peer: SelectorConnection) -> None:
+        self._ending = True
+
+    def _report(self, event: Message) -> None:
+        self._supervisor.send(event)
+
+    def _accept(self, events: int) -> None:
+        try:
+            sock, _ = self._listener.accept()
+        except BlockingIOError:
+            return
+        self._peers.append(SelectorConnection(self._selector, sock, self._on_client_message, self._on_client_end))
+
+    def _on_client_message(self, peer: SelectorConnection, message: Message) -> None:
+        match message:
+            case {"op": "intercept", "origin": [str(), str(), str(), str(), str()] as origin}:
+                self._interceptor.add(Origin(*origin), peer.fds.popleft() if peer.fds else None)
+            case {"op": "announce-pods"}:
+                self._interceptor.announce_pods()
+            case {"op": "localhost", "ip": str(ip), "port": int(port)}:
+                peer.send({"req": message.get("req", 0), "address": self._interceptor._localhost_of(ip, port)})
+            case _:
+                self._containers.handle(peer, message)
+
+    def _on_client_end(self, peer: SelectorConnection) -> None:
+        self._peers.remove(peer)
+        self._containers.ended(peer)
+
+    # ── requests of the supervisor ───────────────────────────────────────────────────────────────────────────
+
+    def _handle(self, peer: SelectorConnection, message: Message) -> None:
+        verbs: dict[str, Callable[[Message], Any]] = {
+            "spawn": self._spawn,
+            "signal": self._signal,
+            "poweroff": self._poweroff,
+            "container-faults": self._containers._faults.update,
+            "shutdown": self._shutdown,
+        }
+        try:
+            answer: Message = {"ok": verbs[message["op"]](message)}
+        except OSError as error:  # such as too many processes: the supervisor reports it
+            answer = {"error": error_body(error)}
+        peer.send({"req": message["req"], **answer})
+
+    def _spawn(self, message: Message) -> Message:
+        fd = self._supervisor.fds.popleft()
+        parent = os.getpid()
+        try:
+            pid = os.fork()
+            if pid == 0:
+                self._become(message, fd, parent)
+        finally:
+            os.close(fd)
+        self._children.add(pid)
+        return {"pid": pid}
+
+    def _become(self, message: Message, fd: int, parent: int) -> NoReturn:
+        """In the child. Never returns to the fork server's code."""
+        status = 1
+        try:
+            os.setsid()
+            die_with(parent)
+            default_signals()
+            self._in_child()
+            redirect(message["log"])
+            self._context.child_main(socket.socket(fileno=fd), message["name"])
+            status = 0
+        except SystemExit as end:
+            status = end.code if isinstance(end.code, int) else 1
+        except BaseException:
+            traceback.print_exc()
+        finally:
+            sys.stdout.flush()
+            sys.stderr.flush()
+            os._exit(status)
+
+    def _in_child(self) -> None:
+        """Close the descriptors of the fork server."""
+        self._selector.close()
+        for peer in (self._supervisor, *self._peers):
+            peer.close()
+        for sock in (self._wake, self._woken, self._listener):
+            sock.close()
+        self._timestamps.close()
+        self._containers.close()
+        self._interceptor.close()
+        os.close(self._context.lock)
+
+    def _signal(self, message: Message) -> bool:
+        if message["pid"] not in self._children:
+            return False
+        os.kill(message["pid"], message["signal"])
+        if message.get("group"):
+            with suppress(ProcessLookupError):  # it has not called setsid yet
+                os.killpg(message["pid"], message["signal"])
+        return True
+
+    def _poweroff(self, message: Message) -> int:
+        self._interceptor.poweroff(message["machine"])
+        return self._containers.kill(message["machine"], forget=message["forget"])
+
+    def _shutdown(self, message: Message) -> bool:
+        return self._teardown(spare=self._context.supervisor)
+
+    # ── processes that ended ─────────────────────────────────────────────────────────────────────────────────
+
+    def _on_child_signal(self, events: int) -> None:
+        try:
+            while self._woken.recv(4096):
+                pass
+        except BlockingIOError:
+            pass
+        self._reap()
+
+    def _reap(self) -> None:
+        while (ended := self._wait()) is not None:
+            pid, status, usage = ended
+            container = self._containers.owns(pid)
+            self._containers._faults.reaped(pid)
+            number = os.WTERMSIG(status) if os.WIFSIGNALED(status) else 0
+            code = os.WEXITSTATUS(status) if os.WIFEXITED(status) else 0
+            if container:
+                self._containers.reaped(pid, code, number, self._children)
+            elif pid == self._context.supervisor:
+                self._ending = True
+            elif pid in self._children:
+                self._children.discard(pid)
+                cpu = usage.ru_utime + usage.ru_stime
+                event = {"event": "exited", "pid": pid, "code": code, "signal": number, "at": time.time()}
+                self._report({**event, "cpu": cpu, "maxrss": usage.ru_maxrss * 1024})
+            else:
+                self._containers._command_reaped(pid, 128 + number if number else code, self._children)
+
+    def _wait(self) -> tuple[int, int, Any] | None:
+        """Reap one child: (pid, status, rusage). A container's process group is killed before, while the zombie of its
+        leader still holds the group's number (where the platform has waitid)."""
+        try:
+            if not hasattr(os, "waitid"):
+                ended = os.wait4(-1, os.WNOHANG)
+                if ended[0] and self._containers._ends_its_group(ended[0]):
+                    kill_group(ended[0])
+                return ended if ended[0] else None
+            found = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+            if found is None:
+                return None
+            if self._containers._ends_its_group(found.si_pid):
+                kill_group(found.si_pid)
+            return os.wait4(found.si_pid, 0)
+        except ChildProcessError:
+            return None
+
+    def _teardown(self, spare: int) -> bool:
+        """Kill and reap all descendants but `spare`. Returns whether none is left."""
+        end = time.monotonic() + TEARDOWN
+        while True:
+            self._containers.kill()
+            spared = {spare, *(descendants(spare) if spare else ())}
+            left = sorted({*descendants(os.getpid()), *self._children} - spared)
+            for pid in left:
+                try:
+                    os.kill(pid, signal.SIGKILL)
+                except ProcessLookupError:
+                    continue
+            self._reap()
+            if not left:
+                return True
+            if time.monotonic() > end:
+                print(f"still there after SIGKILL: {left}", file=sys.stderr, flush=True)
+                return False
+            time.sleep(0.002)
+
+
+def listen(layout: Layout) -> socket.socket:
+    """The containers' socket. Only its owner may connect."""
+    sock = socket.socket(socket.AF_UNIX)
+    mask = os.umask(0o177)
+    try:
+        sock.bind(str(layout.containers))
+    finally:
+        os.umask(mask)
+    sock.listen(256)
+    return sock

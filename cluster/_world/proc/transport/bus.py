@@ -1,0 +1,368 @@
+"""The bus on ZeroMQ: a ROUTER for incoming messages and a DEALER for each peer, driven through ZMQ_FD.
+
+Faults act on the sending side; partitions also on the receiving side.
+
+The traps of ZMQ_FD: it signals edges (commands, not messages). So a socket must be read until EAGAIN, or read again
+later without a signal. `getsockopt(EVENTS)` and a failed `recv` process commands; a failed `send` may not.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import signal
+from collections import deque
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from random import Random
+from typing import Any
+
+import zmq
+
+from cluster._base.errors import UsageError
+from cluster._world.faults import Corrupt, Link
+from cluster._world.host import Address, Envelope, Receiver
+from cluster._world.journal import DELIVER, DROP, SEND
+from cluster._world.proc.journal import Journal
+from cluster._world.proc.transport.curve_auth import OVERHEAD, CurveAuth, SocketAuth
+from cluster._world.proc.transport.curve_keys import KeyPair
+from cluster._world.proc.transport.network_state import NetworkState, PeerAddress
+from cluster._world.proc.transport.peer_socket import NOBLOCK, QUEUE, SHARED_QUEUE, Outlet, PeerSocket, SharedWay
+from cluster._world.wire import MAX_FRAME, WireError, decode, encode
+
+BATCH = 1000
+"""Most deliveries in one turn of the loop."""
+SEND_EVERY = 64
+"""After so many deliveries, what their receiver has sent goes out."""
+BACKLOG, GATHER = 2, 0.01
+"""With `batch`: after so many messages at once, the next gather for so many seconds. Together they cost less."""
+MAX_LAMPORT = 1 << 62
+EVENTS, POLLIN = int(zmq.EVENTS), int(zmq.POLLIN)
+KILL_LINGER = 300
+"""Milliseconds for the messages of a host that kills itself to leave. A peer that is up takes far less."""
+
+
+@dataclass(frozen=True, slots=True)
+class BusOptions:
+    """`seed`: of the rules' random numbers. With `keys` all sockets are encrypted, and accept only keys of the
+    cluster."""
+
+    name: Address
+    boot: int
+    seed: str
+    keys: KeyPair | None = None
+    batch: bool = False
+
+
+class ZmqBus:
+    """`cluster._world.host.Bus`. UsageError if the address cannot be bound."""
+
+    def __init__(
+        self,
+        auth: CurveAuth,
+        options: BusOptions,
+        network: NetworkState,
+        journal: Journal,
+        carrier: ZmqBus | None = None,
+    ) -> None:
+        """`carrier`: the bus whose sockets this one uses, in a pack."""
+        self.forward: Receiver | None = None
+        """Gets the messages for other hosts, in a pack."""
+        self._carrier = carrier
+        self._machine = network.peers[options.name].machine
+        self.context = auth.context
+        self.loop = asyncio.get_running_loop()
+        self.keys = options.keys
+        self.ip = network.peers[options.name].ip
+        self.counts: dict[str, int] = {}
+        """Frames that were dropped, by reason."""
+        self._auth = auth
+        self._socket_auth: SocketAuth | None = None
+        self._name = options.name
+        self._boot = options.boot
+        self._batch = options.batch
+        self._ids = options.boot << 32
+        self._rng = Random(f"{options.seed}/network/{options.name}/{options.boot}")
+        self._network = network
+        self._journal = journal
+        self._peer_sockets: dict[Address, Outlet] = {}
+        self._links_in: dict[Address, Link] = {}
+        self._receiver: Receiver | None = None
+        self._early: deque[Envelope] = deque(maxlen=QUEUE)
+        self._closed = False
+        self._ending = False
+        """`_end_turn` is scheduled: it sends what is posted and calls what is deferred."""
+        self._deferred: deque[Callable[[], None]] = deque()
+        self._posted: list[tuple[Outlet, bytes, str, int]] = []
+        if carrier is not None:
+            return
+        self._router = self._bind(network.peers[options.name])
+        self._recv: Callable[[int], bytes] = zmq.backend.Socket.recv.__get__(self._router)
+        self._getsockopt: Callable[[int], int] = zmq.backend.Socket.get.__get__(self._router)
+        self._fd = int(self._router.getsockopt(zmq.FD))
+        self.loop.add_reader(self._fd, self._drain)
+        self.loop.call_soon(self._drain)
+        network.on_peers(self.peer_changed)
+
+    def _bind(self, me: PeerAddress) -> zmq.Socket[bytes]:
+        sock: zmq.Socket[bytes] = self.context.socket(zmq.ROUTER)
+        sock.setsockopt(zmq.LINGER, 0)
+        sock.setsockopt(zmq.RCVHWM, QUEUE)
+        sock.setsockopt(zmq.MAXMSGSIZE, MAX_FRAME + (OVERHEAD if self.keys else 0))
+        if self.keys is not None:
+            self._socket_auth = self._auth.protect(sock, self.keys, self._network, self.note)
+        try:
+            sock.bind(me.endpoint)
+        except zmq.ZMQError as error:
+            self._unbind(sock)
+            remedy = f"end the process that has it, or choose another port for {self._name}"
+            raise UsageError(str(error), place=f"{me.ip}:{me.port}", remedy=remedy, status=1) from None
+        return sock
+
+    def _unbind(self, sock: zmq.Socket[bytes]) -> None:
+        if self._socket_auth is not None:
+            self._socket_auth.close()
+        sock.close(0)
+
+    # ── sending ──────────────────────────────────────────────────────────────────────────────────────────────
+
+    def send(self, dst: Address, kind: str, body: Any, *, corr: int = 0, timeout: float = 0.0) -> int:
+        network, journal = self._network, self._journal
+        lamport = network.lamport + 1
+        id = self._ids + 1
+        frame = encode(kind, self._name, dst, self._boot, id, corr, timeout, lamport, body)
+        self._ids, network.lamport = id, lamport
+        if self._closed:
+            return id
+        if journal.messages:
+            journal.add((network.time(), lamport, self._name, self._boot, SEND, kind, dst, id, corr, len(frame)))
+        if network.cell[0] != network.version:
+            network.catch_up()
+        peer_socket = self._peer_sockets.get(dst)
+        if peer_socket is None:
+            peer_socket = self._open(dst)
+        if peer_socket is None or len(frame) > MAX_FRAME:
+            self.lost(kind, dst, id, "too large" if peer_socket else "no such host")
+        elif network.rules.rules:
+            self._apply_rules(peer_socket, frame, kind, id)
+        elif dst == self._name:
+            self.loop.call_soon(self._receive, frame)
+        else:
+            self._post(peer_socket, frame, kind, id)
+        return id
+
+    def _post(self, peer_socket: Outlet, frame: bytes, kind: str, id: int) -> None:
+        """Send at the end of this turn, or of this batch of deliveries. One by one, each message would wake the
+        socket's thread and be a packet of its own."""
+        if not self._ending:
+            self._ending = True
+            self.loop.call_soon(self._end_turn)
+        self._posted.append((peer_socket, frame, kind, id))
+
+    def defer(self, callback: Callable[[], None]) -> None:
+        if not self._ending:
+            self._ending = True
+            self.loop.call_soon(self._end_turn)
+        self._deferred.append(callback)
+
+    def flush(self) -> None:
+        posted, self._posted = self._posted, []
+        for peer_socket, frame, kind, id in posted:
+            peer_socket.send(frame, kind, id)
+
+    def _end_turn(self) -> None:
+        """Callbacks that are deferred by deferred ones still belong to this turn."""
+        self._ending = True
+        try:
+            while self._deferred:
+                self._deferred.popleft()()
+        finally:
+            self._ending = False
+            self.flush()
+
+    def _apply_rules(self, peer_socket: Outlet, frame: bytes, kind: str, id: int) -> None:
+        rules = self._network.rules
+        verdict = rules.verdict(peer_socket.link, kind, len(frame), self._network.time(), self._rng)
+        if not verdict.deliveries:
+            self.lost(kind, peer_socket.link.dst, id, verdict.rule)
+            if any(isinstance(rule, Corrupt) and rule.id == verdict.rule for rule in rules.rules):
+                # The first byte is damaged, so that no receiver can take the frame for a good one.
+                self._dispatch(peer_socket, bytes((frame[0] ^ 0xFF,)) + frame[1:], kind, id)
+        for delay in verdict.deliveries:
+            if delay > 0:
+                self.loop.call_later(delay, self._dispatch, peer_socket, frame, kind, id)
+            else:
+                self._dispatch(peer_socket, frame, kind, id)
+        if verdict.kill:
+            self._kill_self(verdict.kill)
+
+    def _kill_self(self, rule: str) -> None:
+        """SIGKILL to itself, after the end of the ZeroMQ context: that waits until all that was sent is with the
+        kernel."""
+        self.note("crash", {"rule": rule})
+        self._journal.flush()
+        self._network.report_counts()
+        self.flush()
+        for peer_socket in self._peer_sockets.values():
+            peer_socket.close(linger=KILL_LINGER)
+        self._unbind(self._router)
+        with suppress(zmq.ZMQError):
+            self._auth.close()
+        os.kill(os.getpid(), signal.SIGKILL)
+
+    def _dispatch(self, peer_socket: Outlet, frame: bytes, kind: str, id: int) -> None:
+        if self._closed:
+            return
+        if peer_socket.link.dst == self._name:
+            self.loop.call_soon(self._receive, frame)
+        elif self._peer_sockets.get(peer_socket.link.dst) is peer_socket:
+            self._post(peer_socket, frame, kind, id)
+        else:
+            self.lost(kind, peer_socket.link.dst, id, "no such host")
+
+    def _open(self, dst: Address) -> Outlet | None:
+        peer = self._network.peers.get(dst)
+        if peer is None:
+            return None
+        link = Link(self._name, self._machine, dst, peer.machine)
+        peer_socket: Outlet
+        if peer.pack or self._carrier:
+            carrier, process = self._carrier or self, peer.pack or dst
+            socket = carrier._peer_sockets.get(process) or carrier._open(process)
+            assert isinstance(socket, PeerSocket)
+            peer_socket = SharedWay(self, peer, link, socket)
+        else:
+            shared = self.forward or any(other.pack == dst for other in self._network.peers.values())
+            peer_socket = PeerSocket(self, peer, link, SHARED_QUEUE if shared else QUEUE)
+        self._peer_sockets[dst] = peer_socket
+        return peer_socket
+
+    def peer_changed(self, name: Address) -> None:
+        self._links_in.pop(name, None)
+        peer_socket = self._peer_sockets.get(name)
+        if peer_socket is not None and peer_socket.peer != self._network.peers.get(name):
+            del self._peer_sockets[name]
+            peer_socket.close()
+
+    def lost(self, kind: str, peer: Address, id: int, why: str) -> None:
+        """Record that a message was dropped. `why`: the id of a rule, or a reason."""
+        if self._journal.messages:
+            network = self._network
+            self._journal.add((network.time(), network.lamport, self._name, self._boot, DROP, kind, peer, id, why))
+
+    # ── receiving ────────────────────────────────────────────────────────────────────────────────────────────
+
+    def listen(self, receiver: Receiver) -> None:
+        self._receiver = receiver
+        while self._early:
+            receiver(self._early.popleft())
+
+    def _drain(self) -> None:
+        """Receive what has arrived, and schedule another turn if there may be more, also after an exception."""
+        if self._closed:
+            return
+        recv, receive, flags = self._recv, self._receive, NOBLOCK
+        more = True
+        self._ending = True
+        try:
+            for n in range(1, BATCH + 1):
+                recv(flags)  # the sender's identity
+                receive(recv(flags))
+                if n == 1 and not self._closed and not self._getsockopt(EVENTS) & POLLIN:
+                    more = False  # there is often just one, and this costs a third of the exception below
+                    break
+                if n % SEND_EVERY == 0:
+                    self.flush()
+        except zmq.Again:
+            more = False
+        finally:
+            self._end_turn()
+            if more:
+                self.loop.call_soon(self._drain)
+            elif self._batch and n > BACKLOG and not self._closed:
+                self.loop.remove_reader(self._fd)
+                self.loop.call_later(GATHER, self._read_again)
+
+    def _read_again(self) -> None:
+        if not self._closed:
+            self.loop.add_reader(self._fd, self._drain)
+            self._drain()
+
+    def _receive(self, frame: bytes) -> None:
+        network = self._network
+        if network.cell[0] != network.version:
+            network.refresh()
+        if self._closed:
+            return
+        try:
+            envelope = decode(frame)
+            if envelope.lamport > MAX_LAMPORT:
+                raise WireError("its Lamport time is too large")
+        except WireError as error:
+            self._drop("malformed", str(error))
+            self._resynchronise()
+            return
+        if envelope.dst == self._name:
+            self._deliver(envelope)
+        elif self.forward is not None:
+            self.forward(envelope)
+        else:
+            self._drop("misdirected", f"{envelope.kind} from {envelope.src} to {envelope.dst}")
+
+    def _deliver(self, envelope: Envelope) -> None:
+        network, src = self._network, envelope.src
+        # The time is read first. Read after the comparison, it could lie within a cut that began in between.
+        now = network.time()
+        if network.cell[0] != network.version:
+            now = network.catch_up()
+            if self._closed:
+                return
+        link = self._links_in.get(src)
+        if link is None:
+            peer = network.peers.get(src)
+            if peer is None:
+                self._drop("unknown sender", f"{envelope.kind} from {src}")
+                return
+            link = self._links_in[src] = Link(src, peer.machine, self._name, self._machine)
+        if network.rules.rules:
+            rule = network.rules.blocking_partition(link, envelope.kind, now, count=True)
+            if rule:
+                self.lost(envelope.kind, src, envelope.id, rule)
+                return
+        lamport = network.lamport = max(network.lamport, envelope.lamport) + 1
+        journal = self._journal
+        if journal.messages:
+            head = (now, lamport, self._name, self._boot)
+            journal.add((*head, DELIVER, envelope.kind, src, envelope.boot, envelope.id))
+        if self._receiver is not None:
+            self._receiver(envelope)
+        else:
+            self._early.append(envelope)
+
+    def _resynchronise(self) -> None:
+        """Drop the rest of a message with more than two parts, which would be taken for the next message."""
+        while self._router.getsockopt(zmq.RCVMORE):
+            self._router.recv(NOBLOCK)
+
+    def _drop(self, reason: str, detail: str) -> None:
+        """Count a dropped frame. The first with this reason is recorded."""
+        count = self.counts[reason] = self.counts.get(reason, 0) + 1
+        if count == 1:
+            self.note("bad-frame", {"reason": reason, "detail": detail[:200]})
+
+    def note(self, event: str, data: dict[str, Any]) -> None:
+        network = self._network
+        network.lamport += 1
+        self._journal.note((network.time(), network.lamport, self._name, self._boot), event, data)
+
+    def close(self) -> None:
+        """Close all sockets. Nothing is sent or delivered any more."""
+        if self._closed:
+            return
+        self._closed = True
+        self.loop.remove_reader(self._fd)
+        for peer_socket in self._peer_sockets.values():
+            peer_socket.close()
+        self._peer_sockets.clear()
+        self._unbind(self._router)

@@ -1,0 +1,256 @@
+"""ProcWorld: what a scenario, a test or a command may do to a running cluster of processes."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+import time
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Literal
+
+from cluster._base.errors import UsageError
+from cluster._world.container_rules import any_rule_from_data
+from cluster._world.faults import Rule, to_data
+from cluster._world.host import Address, Host
+from cluster._world.interface import HostStatus, Spec
+from cluster._world.journal import Record, latest_peer
+from cluster._world.proc.host import HostHandle, build_host
+from cluster._world.proc.journal import GATHER, read_all, read_one
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.process_table import root_processes
+from cluster._world.proc.supervisor.control_protocol import ControlClient, call_blocking, encode_frame, error_from
+from cluster._world.proc.supervisor.standstill import StandstillWatch
+from cluster._world.proc.transport.curve_auth import CurveAuth
+from cluster._world.proc.transport.network_state import NetworkState
+from cluster._world.ruleset import Count
+
+STATES: Mapping[str, Literal["running", "paused", "down"]] = {
+    "starting": "running",
+    "running": "running",
+    "stopped": "paused",
+}
+PING_TIMEOUT = 60.0
+"""Seconds, for a supervisor that hangs although it is not stopped."""
+
+
+class ProcWorld:
+    """`cluster._world.interface.World` for a cluster that is up. Use it on one event loop.
+
+    world = await ProcWorld.connect(directory); ...; await world.close()
+    """
+
+    def __init__(self, directory: Path | str) -> None:
+        self.layout = Layout.of(directory)
+        self._client: ControlClient | None = None
+        self._auth: CurveAuth | None = None
+        self._joined_hosts: dict[Address, HostHandle] = {}
+        self._epoch: float | None = None
+        self._since = time.monotonic()
+
+    @classmethod
+    async def connect(cls, directory: Path | str) -> ProcWorld:
+        """UsageError if no cluster is up in `directory`."""
+        world = cls(directory)
+        if world.layout._member:
+            from cluster._world.proc.member_world import MemberProcWorld
+
+            world = MemberProcWorld(world.layout)
+        try:
+            await asyncio.wait_for(world.call("ping"), PING_TIMEOUT)
+        except TimeoutError:
+            await world.close()
+            text = f"the supervisor has not answered for {PING_TIMEOUT:g} s"
+            remedy = "the machine may be overloaded or its disk may hang; `down` ends the cluster"
+            raise UsageError(text, place=str(world.layout.root), remedy=remedy, status=1) from None
+        except BaseException:
+            await world.close()
+            raise
+        return world
+
+    async def close(self) -> None:
+        """Leave with all hosts that joined, and close the connection. The cluster goes on."""
+        for name in list(self._joined_hosts):
+            await self.leave(name)
+        if self._client is not None:
+            self._client.close()
+            self._client = None
+        if self._auth is not None:
+            self._auth.close()
+            self._auth = None
+
+    async def call(self, op: str, **fields: Any) -> Any:
+        """Any operation of `supervisor/control_server.py`."""
+        if self._client is None:
+            opened = await self._open()
+            self._client = self._client or opened
+            if self._client is not opened:  # a call at the same time was first
+                opened.close()
+        return await self._client.call(op, **fields)
+
+    def _has_lost_supervisor(self) -> bool:
+        return self._client is not None and self._client._protocol.transport is None
+
+    async def _open(self) -> ControlClient:
+        try:
+            return await ControlClient.open(self.layout.control)
+        except UsageError:
+            if not (found := root_processes(self.layout.root)):
+                raise
+        text = f"the cluster runs (pid {found[0].pid}), but its control socket is missing"
+        remedy = "unless it is just starting or ending: `down`, then `up`"
+        raise UsageError(text, place=str(self.layout.control), remedy=remedy, status=1)
+
+    # ── World ────────────────────────────────────────────────────────────────────────────────────────────────
+
+    async def start(self, name: Address, machine: str, spec: Spec) -> None:
+        """Returns once its bus is bound. Start many at once with asyncio.gather."""
+        await self.call("start", name=name, machine=machine, target=spec.target, config=dict(spec.config))
+
+    async def crash(self, name: Address, *, lose_unsynced: bool = False) -> None:
+        """What was not synced is lost in any case, because it never left the process."""
+        await self.call("crash", name=name)
+
+    async def restart(self, name: Address, *, wipe: bool = False) -> None:
+        await self.call("restart", name=name, wipe=wipe)
+
+    async def remove(self, name: Address) -> None:
+        await self.call("remove", name=name)
+
+    async def pause(self, name: Address) -> None:
+        await self.call("pause", name=name)
+
+    async def resume(self, name: Address) -> None:
+        await self.call("resume", name=name)
+
+    async def poweroff(self, machine: str) -> None:
+        """Crash all hosts of a machine, and end its containers."""
+        await self.call("poweroff", machine=machine)
+
+    async def poweron(self, machine: str) -> None:
+        await self.call("poweron", machine=machine)
+
+    async def skew(self, machine: str, *, offset: float = 0.0, rate: float = 1.0) -> None:
+        await self.call("skew", machine=machine, offset=offset, rate=rate)
+
+    async def drift(self, machine: str, rate: float) -> None:
+        """Needs a cluster started with `ProcConfig.drifting`."""
+        await self.call("drift", machine=machine, rate=rate)
+
+    async def fault(self, rule: Rule, *, duration: float = 0.0) -> str:
+        return (await self.faults([rule], duration=duration))[0]
+
+    async def faults(self, rules: Sequence[Rule], *, duration: float = 0.0) -> list[str]:
+        """Install several at once, in one round. Returns their ids."""
+        if duration:
+            rules = [replace(rule, expires=self.time() + duration) for rule in rules]
+        answer = await self.call("fault", rules=[to_data(rule) for rule in rules])
+        ids: list[str] = answer["ids"]
+        return ids
+
+    async def heal(self, rule_id: str | None = None) -> None:
+        await self.call("heal", id=rule_id)
+
+    async def _rules_in_force(self) -> Sequence[Rule]:
+        return [any_rule_from_data(data) for data in await self.call("rules")]
+
+    async def join(self, name: Address, machine: str) -> Host:
+        sock = socket.socket(socket.AF_UNIX)
+        sock.setblocking(False)
+        loop = asyncio.get_running_loop()
+        try:
+            await loop.sock_connect(sock, str(self.layout.control))
+            await loop.sock_sendall(sock, encode_frame({"op": "join", "req": 1, "name": name, "machine": machine}))
+            network = NetworkState(sock, on_end=lambda: self._supervisor_gone(name))
+            answer = await StandstillWatch(sock).wait(loop.create_task(network.receive_settings_async()))
+            if "error" in answer:
+                raise error_from(answer["error"])
+            if self._auth is None:
+                self._auth = CurveAuth()
+            handle = build_host(network, answer["ok"], self._auth)
+        except BaseException:
+            sock.close()
+            raise
+        self._joined_hosts[name] = handle
+        return handle.host
+
+    async def leave(self, name: Address) -> None:
+        handle = self._joined_hosts.pop(name, None)
+        if handle is None:
+            raise UsageError(
+                f"no host {name!r} has joined from here",
+                remedy=f"one of: {', '.join(sorted(self._joined_hosts)) or 'none'}",
+            )
+        handle.close()
+        try:
+            await self.call("leave", name=name)
+        except UsageError:  # no error if the cluster has ended
+            if self.layout.is_up():
+                raise
+
+    def _supervisor_gone(self, name: Address) -> None:
+        handle = self._joined_hosts.get(name)
+        if handle is not None:
+            handle.bus.close()
+
+    async def host_statuses(self) -> Mapping[Address, HostStatus]:
+        hosts = await self.call("hosts")
+        return {
+            n: HostStatus(h["machine"], STATES.get(h["state"], "down"), h["boot"]) for n, h in sorted(hosts.items())
+        }
+
+    async def wait_ended(self, name: Address) -> None:
+        await self.call("ended", name=name)
+
+    async def fault_counts(self) -> Mapping[str, Sequence[Count]]:
+        found = await self.call("evidence")
+        return {rule: [(row[0], row[1], row[2], row[3]) for row in rows] for rule, rows in found.items()}
+
+    async def latest_peer(self, name: Address, pattern: str) -> Address:
+        status = await self.call("status")
+        if status["config"]["journal"] != "messages":
+            raise UsageError(f"the journal of {name} has no messages", remedy="use a cluster with journal: messages")
+        await asyncio.sleep(2 * GATHER)
+        boot = (await self.host_statuses())[name].boot
+        return latest_peer(read_one(self.layout.journal(name, boot)), pattern)
+
+    async def journal(self) -> Sequence[Record]:
+        """Every process writes first what it still holds. UsageError if records were lost during this connection."""
+        status = await self.call("status")
+        lost = status.get("journal_error")
+        if lost and lost["time"] >= self._since + status["epoch"]:
+            raise UsageError(f"the journal is incomplete: {lost['error']}", status=1)
+        await asyncio.sleep(2 * GATHER)
+        return list(read_all(self.layout))
+
+    def hosts(self) -> Sequence[Address]:
+        return sorted(call_blocking(self.layout.control, "hosts"))
+
+    def running(self, name: Address) -> bool:
+        hosts = call_blocking(self.layout.control, "hosts")
+        if name not in hosts:
+            raise UsageError(f"no host {name!r}", remedy=f"one of: {', '.join(sorted(hosts))}")
+        return hosts[name]["state"] in ("starting", "running", "stopped")
+
+    def time(self) -> float:
+        if self._epoch is None:
+            self._epoch = float(call_blocking(self.layout.control, "ping")["epoch"])
+        return time.monotonic() + self._epoch
+
+    # ── more than a scenario needs ───────────────────────────────────────────────────────────────────────────
+
+    async def status(self) -> Mapping[str, Any]:
+        """As in `ControlServer._status`: hosts by name with pid, boot, state, since, rss; rules with their evidence."""
+        answer: Mapping[str, Any] = await self.call("status")
+        return answer
+
+    async def address(self, machine: str) -> str:
+        """The IP address of a machine; a new machine gets one."""
+        return str((await self.call("address", machine=machine))["ip"])
+
+    async def events(self, after: int = 0, timeout: float = 0.0) -> tuple[list[Mapping[str, Any]], int]:
+        """The events of hosts after number `after`, waiting up to `timeout` seconds for the first, and the number of
+        the last."""
+        answer = await self.call("wait-events", after=after, timeout=timeout)
+        return answer["events"], answer["last"]

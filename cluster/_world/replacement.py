@@ -1,0 +1,72 @@
+"""A component of the user's in the place of one of ours (`up --replace`)."""
+
+from __future__ import annotations
+
+import difflib
+import importlib
+import inspect
+import sys
+import traceback
+from collections.abc import Mapping
+from dataclasses import dataclass, fields, is_dataclass
+from typing import Any
+
+from cluster._base.config import _UPSTREAM, parse
+from cluster._base.errors import UsageError
+from cluster._world.host import Component, Host
+
+SIGNATURE = "async def {}(host, config)"
+
+
+@dataclass(frozen=True, slots=True)
+class Config:
+    """`target`: "FOLDER/module:function". `original` and `config`: the Spec that it replaces."""
+
+    target: str
+    original: str
+    config: Mapping[str, Any]
+
+
+async def run(host: Host, config: Config) -> None:
+    await load(config)(host)
+
+
+def load(config: Config) -> Component:
+    """It gets the original's Config, or if its module has a dataclass of that name, the fields that this names."""
+    folder, _, target = config.target.rpartition("/")
+    name, _, attribute = target.partition(":")
+    if folder not in sys.path:
+        sys.path.append(folder)  # last, so that a user's queue.py or store/ does not hide ours
+    try:
+        module = importlib.import_module(name)
+    except (Exception, SystemExit) as error:
+        raise _import_error(error, folder, name) from None
+    function: Any = getattr(module, attribute, None)
+    if not _is_component(function):
+        place = getattr(module, "__file__", None) or name
+        raise UsageError(f"{attribute!r} is not a component there", place=place, remedy=SIGNATURE.format(attribute))
+    kind: Any = getattr(module, "Config", None)
+    if not (isinstance(kind, type) and is_dataclass(kind)):
+        kind = importlib.import_module(config.original.partition(":")[0]).Config
+    given = {each.name: config.config[each.name] for each in fields(kind) if each.name in config.config}
+    parsed = parse(kind, given, place=f"{name}.Config")
+    return lambda host: function(host, parsed)
+
+
+def _is_component(function: Any) -> bool:
+    try:
+        inspect.signature(function).bind("host", "config")
+    except (TypeError, ValueError):
+        return False
+    return inspect.iscoroutinefunction(function)
+
+
+def _import_error(error: BaseException, folder: str, name: str) -> UsageError:
+    if isinstance(error, ModuleNotFoundError) and f"{name}.".startswith(f"{error.name}."):
+        remedy = f"a file {name.replace('.', '/')}.py in {folder}, or `--replace none`"
+        if difflib.get_close_matches(name.lower(), [_UPSTREAM]):
+            remedy = f"did you mean {_UPSTREAM!r}, which is Kubernetes' own program?"
+        return UsageError(f"there is no module {name!r}", place="--replace", remedy=remedy)
+    own = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.name == "<module>"]
+    place = f"{own[0].filename}:{own[0].lineno}" if own else name
+    return UsageError(f"{type(error).__name__}: {error}", place=place, remedy="mend it, so that it can be imported")

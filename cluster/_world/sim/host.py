@@ -1,0 +1,388 @@
+"""The simulated network, and what a host has of it in one boot: its bus, clock and links.
+
+Bodies are packed when they are sent and unpacked when they arrive, so hosts share no objects.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from random import Random
+from typing import Any, Final
+
+from cluster._base.spool import Spool
+from cluster._world.api_faults import ApiFaultInjector
+from cluster._world.disk_faults import DiskFaultInjector
+from cluster._world.faults import Link
+from cluster._world.host import Address, Envelope, Host, Receiver, _ignore_mark, power_of
+from cluster._world.journal import _JOURNAL, DELIVER, DROP, SEND, Digest, Record
+from cluster._world.ruleset import RuleSet
+from cluster._world.sim.disk import DiskState, SimDisk
+from cluster._world.sim.loop import SimLoop
+from cluster._world.sim.owner import Owner
+from cluster._world.sim.schedule import Schedule
+from cluster._world.wire import MAX_FRAME, pack, unpack
+
+EPOCH = 1767225600.0
+"""Wall time at the start of every run: 2026-01-01T00:00:00Z."""
+KEPT_EARLY = 1000
+"""Most messages kept for a host that does not listen yet or is paused, as in a socket's buffer."""
+OUTLIVE = 0.1
+"""Probability that a message to a host that is down waits for its next boot, as in a real queue."""
+BATCH = 512
+"""Records that go into the digest at once."""
+EVERY: Final = 0xFF
+"""A mask: how often deliveries check whether a batch is complete."""
+
+# Compiled code reads a constant directly, but looks up every other global name when it needs it.
+_new: Final = tuple.__new__
+_Envelope: Final = Envelope
+_SEND: Final = SEND
+_DELIVER: Final = DELIVER
+_MAX_FRAME: Final = MAX_FRAME
+
+
+@dataclass(slots=True)
+class Machine:
+    name: str
+    offset: float = 0.0
+    rate: float = 1.0
+    since: float = 0.0
+    """World time since when `rate` applies."""
+    drift: float = 1.0
+    """Rate of the monotonic clock and of all timers."""
+
+    def wall(self, now: float) -> float:
+        return EPOCH + now + self.offset + (now - self.since) * (self.rate - 1.0)
+
+
+InFlightMessage = tuple[Any, ...]
+"""Wire, receiving host, kind, sender's boot, id, correlation id, timeout, Lamport time, packed body."""
+
+
+class Boot(Owner):
+    """One incarnation, the owner of its callbacks. `run_as` runs a function as this owner; None for a scenario's own
+    host."""
+
+    __slots__ = ("disk", "early", "ids", "lamport", "number", "receiver", "run_as")
+
+    def __init__(self, name: str, number: int, rate: float = 1.0) -> None:
+        super().__init__(name, rate)
+        self.number = number
+        self.receiver: Receiver | None = None
+        self.run_as: Callable[..., Any] | None = None
+        self.early: list[Envelope] = []
+        self.disk: SimDisk | None = None
+        self.lamport = 0
+        self.ids = number << 32
+
+
+@dataclass(slots=True)
+class SimHost:
+    """What a host keeps between boots."""
+
+    name: Address
+    machine: Machine
+    disk_state: DiskState
+    is_client: bool = False
+    """A scenario's own: no latency, no crashes."""
+    boots: int = 0
+    boot: Boot | None = None
+    waiting: list[InFlightMessage] = field(default_factory=list)
+    links: dict[Address, Wire] = field(default_factory=dict)
+    watching: list[Callable[[], None]] = field(default_factory=list)
+
+
+class Wire:
+    """One direction between two hosts. Messages arrive in order, as on a TCP connection, unless a fault delays them."""
+
+    __slots__ = ("host", "last", "length", "link", "src")
+
+    def __init__(self, src: SimHost, dst: SimHost) -> None:
+        self.link = Link(src.name, src.machine.name, dst.name, dst.machine.name)
+        self.src = src.name
+        self.host = dst
+        self.length = 0.0 if src.is_client or dst.is_client else 0.2 if src.machine is dst.machine else 1.0
+        """The factor for the network's latency."""
+        self.last = 0.0
+        """Arrival of the latest message so far."""
+
+
+class SimNetwork:
+    """Carries messages between hosts under the faults in force, and keeps the journal."""
+
+    def __init__(self, loop: SimLoop, seed: int, *, keep: bool) -> None:
+        self.loop = loop
+        self.seed = seed
+        self.rng = Random(f"{seed}/network")
+        self.random = self.rng.random
+        self.rules = RuleSet()
+        self.hosts: dict[Address, SimHost] = {}
+        self.latency = (0.0002, 0.001)
+        """Seconds between two machines, uniform; on one machine a fifth of it."""
+        self.delivered = 0
+        self.kill: Callable[[SimHost, str], None] = lambda host, rule: None
+        """Called when a fault kills the sender of a message."""
+        self.receiving: Boot | None = None
+        """The host that is receiving a message now."""
+        self.deferred: Callable[[], None] | None = None
+        """What it has deferred."""
+        self.schedule: Schedule | None = None
+        """Decides how long messages take, instead of `latency`."""
+        self.records: Spool[Record] = Spool(_JOURNAL)
+        """All so far, if they are kept; else those that are not in the digest yet."""
+        self._recent: list[Record] = self.records.recent
+        self.record = self._recent.append
+        """Add one record. Not a method, because it is called twice for each message."""
+        self._keep = keep
+        self._digest = Digest()
+        self._digested = 0
+        """The number of records in `_recent` that are in the digest."""
+        self._housekeeping: Callable[[], None] = lambda: None
+        """It is called now and then, while no host has its turn."""
+        loop.carry = self._arrive
+
+    def true_time(self) -> float:
+        return self.loop._now
+
+    # ── journal ──────────────────────────────────────────────────────────────────────────────────────────────
+
+    def _flush(self, least: int = BATCH) -> None:
+        """Add records to the digest, in batches of the same size. `least`: the size of the last batch at least."""
+        records = self._recent
+        while len(records) - self._digested >= least:
+            part = records[self._digested : self._digested + BATCH]
+            self._digest.add(tuple(part))
+            if self._keep:
+                self._digested += len(part)
+            else:
+                del records[: len(part)]
+
+    def hexdigest(self) -> str:
+        self._flush()
+        self._flush(1)
+        return self._digest.hexdigest()
+
+    def note(self, host: SimHost, boot: Boot, event: str, data: Mapping[str, Any]) -> None:
+        if not boot.dead:
+            boot.lamport += 1
+            self.record((self.loop._now, boot.lamport, host.name, boot.number, event, dict(data)))
+
+    # ── messages ─────────────────────────────────────────────────────────────────────────────────────────────
+
+    def wire(self, src: SimHost, dst: Address) -> Wire | None:
+        """The wire from `src` to `dst`; None if there is no such host."""
+        host = self.hosts.get(dst)
+        if host is None:
+            return None
+        src.links[dst] = found = Wire(src, host)
+        return found
+
+    def send_with_faults(
+        self, wire: Wire, message: InFlightMessage, size: int, sender: tuple[Address, int, int]
+    ) -> str:
+        """Send a message under the faults in force. Returns the fault that kills its sender, or "". `sender`: name,
+        boot, Lamport time."""
+        now = self.loop._now
+        verdict = self.rules.verdict(wire.link, message[2], size, now, self.rng)
+        if not verdict.deliveries:
+            name, boot, lamport = sender
+            self.record((now, lamport, name, boot, DROP, message[2], wire.link.dst, message[4], verdict.rule))
+        for delay in verdict.deliveries:
+            when = now + delay + self.travel(wire)
+            if not delay:
+                wire.last = when = max(when, wire.last)
+            self.loop.post(when, message)
+        return verdict.kill
+
+    def travel(self, wire: Wire) -> float:
+        if not wire.length:
+            return 0.0
+        if self.schedule is not None:
+            return self.schedule.latency(wire.link)
+        low, high = self.latency
+        return (low + (high - low) * self.random()) * wire.length
+
+    def _arrive(self, message: InFlightMessage) -> None:
+        wire: Wire = message[0]
+        host: SimHost = message[1]
+        kind, src_boot, id, link = message[2], message[3], message[4], wire.link
+        boot = host.boot
+        if boot is None:
+            if self.rng.random() < OUTLIVE and len(host.waiting) < KEPT_EARLY:
+                host.waiting.append(message)
+            else:
+                self._lost(host, link, kind, id, "host is down")
+            return
+        if boot.parked is not None:
+            # The kernel keeps it until the process goes on. Then faults are checked again.
+            if len(host.waiting) < KEPT_EARLY:
+                host.waiting.append(message)
+            else:
+                self._lost(host, link, kind, id, "queue is full")
+            return
+        if self.rules.rules:
+            rule = self.rules.blocking_partition(link, kind, self.loop._now, count=True)
+            if rule:
+                self._lost(host, link, kind, id, rule)
+                return
+        sent: int = message[7]
+        boot.lamport = (sent if sent > boot.lamport else boot.lamport) + 1
+        lamport = boot.lamport
+        self.delivered = delivered = self.delivered + 1
+        src = wire.src
+        self.record((self.loop._now, lamport, host.name, boot.number, _DELIVER, kind, src, src_boot, id))
+        if not delivered & EVERY:
+            self._flush()
+            self._digested -= self.records.spill(self._digested)
+            self._housekeeping()
+        fields = (kind, src, host.name, src_boot, id, message[5], message[6], lamport, unpack(message[8]))
+        envelope = _new(_Envelope, fields)  # Envelope(...) at half the cost
+        receiver, run_as = boot.receiver, boot.run_as
+        if receiver is None:
+            if len(boot.early) < KEPT_EARLY:
+                boot.early.append(envelope)
+        elif run_as is None:
+            receiver(envelope)
+        else:
+            self.receiving = boot
+            run_as(receiver, envelope)
+            self.receiving = None
+            callback = self.deferred
+            if callback is not None:
+                self.deferred = None
+                if not boot.dead:
+                    run_as(callback)
+
+    def _lost(self, host: SimHost, link: Link, kind: str, id: int, why: str) -> None:
+        self.record((self.loop._now, 0, host.name, host.boots, DROP, kind, link.src, id, why))
+
+    def redeliver(self, host: SimHost) -> None:
+        """Deliver the messages that waited for a boot, or for a paused host."""
+        messages, host.waiting = host.waiting, []
+        wire = Wire(host, host)
+        for message in messages:
+            self.loop.post(self.loop._now + self.travel(wire), message)
+
+    def rules_changed(self) -> None:
+        for host in self.hosts.values():
+            boot = host.boot
+            if boot is not None and not boot.dead:
+                for callback in host.watching:
+                    callback()
+
+
+class SimBus:
+    def __init__(self, network: SimNetwork, host: SimHost, boot: Boot) -> None:
+        self._network = network
+        self._loop = network.loop
+        self._host = host
+        self._boot = boot
+
+    def send(self, dst: Address, kind: str, body: Any, *, corr: int = 0, timeout: float = 0.0) -> int:
+        boot, network, host = self._boot, self._network, self._host
+        data = pack(body)
+        if boot.dead:
+            return 0
+        boot.ids = id = boot.ids + 1
+        boot.lamport = lamport = boot.lamport + 1
+        now, name, number = self._loop._now, host.name, boot.number
+        network.record((now, lamport, name, number, _SEND, kind, dst, id, corr, len(data)))
+        wire = host.links.get(dst) or network.wire(host, dst)
+        if wire is None or len(data) > _MAX_FRAME:
+            why = "no such host" if wire is None else "too large"
+            network.record((now, lamport, name, number, DROP, kind, dst, id, why))
+            return id
+        message = (wire, wire.host, kind, number, id, corr, timeout, lamport, data)
+        if network.rules.rules:
+            killer = network.send_with_faults(wire, message, len(data), (name, number, lamport))
+            if killer:
+                network.kill(host, killer)
+            return id
+        if wire.length:
+            if network.schedule is None:  # the code of `travel`, because nearly every message takes this path
+                low, high = network.latency
+                now += (low + (high - low) * network.random()) * wire.length
+            else:
+                now += network.schedule.latency(wire.link)
+        if now < wire.last:
+            now = wire.last
+        else:
+            wire.last = now
+        self._loop.post(now, message)
+        return id
+
+    def defer(self, callback: Callable[[], None]) -> None:
+        """Right after the message that is being delivered, if no callback is ready: then it would be next anyway."""
+        network = self._network
+        if network.receiving is self._boot and network.deferred is None and not self._loop._ready:
+            network.deferred = callback
+        else:
+            self._loop.call_soon(callback)
+
+    def listen(self, receiver: Receiver) -> None:
+        boot = self._boot
+        boot.receiver = receiver
+        early, boot.early = boot.early, []
+        for envelope in early:
+            receiver(envelope)
+
+    def flush(self) -> None:
+        """Nothing to do: every message leaves when it is sent."""
+
+
+class SimClock:
+    def __init__(self, loop: SimLoop, machine: Machine) -> None:
+        self._loop = loop
+        self._machine = machine
+        self.monotonic: Callable[[], float] = loop.time
+
+    def now(self) -> float:
+        return self._machine.wall(self._loop._now)
+
+
+class SimLinks:
+    def __init__(self, network: SimNetwork, host: SimHost, boot: Boot) -> None:
+        self._network = network
+        self._host = host
+        self._boot = boot
+
+    def connected(self, machine: str) -> bool:
+        mine, now = self._host.machine.name, self._network.loop._now
+        if machine == mine:
+            return True
+        out = self._network.rules.blocking_partition(Link("", mine, "", machine), "tcp.data", now)
+        return not out and not self._network.rules.blocking_partition(Link("", machine, "", mine), "tcp.data", now)
+
+    def on_change(self, callback: Callable[[], None]) -> None:
+        run_as = self._boot.run_as
+        self._host.watching.append(callback if run_as is None else lambda: run_as(callback))
+
+
+def make_host(
+    network: SimNetwork, host: SimHost, boot: Boot, rng: Random, *, _mark: Callable[[str], None] = _ignore_mark
+) -> Host:
+    host.watching.clear()
+
+    def note(event: str, data: Mapping[str, Any]) -> None:
+        network.note(host, boot, event, data)
+
+    async def power(machine: str) -> str:
+        return power_of([each.boot is not None for each in network.hosts.values() if each.machine.name == machine])
+
+    mine = (network.rules, host.name, host.machine.name, network.true_time)
+    boot.disk = SimDisk(host.disk_state, DiskFaultInjector(*mine, host.disk_state.rng))
+    return Host(
+        name=host.name,
+        machine=host.machine.name,
+        boot=boot.number,
+        clock=SimClock(network.loop, host.machine),
+        rng=rng,
+        bus=SimBus(network, host, boot),
+        disk=boot.disk,
+        links=SimLinks(network, host, boot),
+        note=note,
+        power=power,
+        mark=_mark,
+        faults=ApiFaultInjector(*mine, Random(f"{network.seed}/faults/{host.name}/{boot.number}")),
+    )

@@ -1,0 +1,17 @@
+"""Writes to a simulated disk that leave a run's digest as it is: they take no time and draw no random number."""
+
+from __future__ import annotations
+
+from cluster._world.host import Disk
+from cluster._world.sim.disk import SimDisk, SimFile
+
+
+def replace_instantly(disk: Disk, name: str, data: bytes | None) -> bool:
+    """Replaces a file durably, or removes it if `data` is None. Returns False, and does nothing, on a real disk."""
+    if not isinstance(disk, SimDisk):
+        return False
+    if data is None:
+        disk._state.files.pop(name, None)
+    else:
+        disk._state.files[name] = SimFile(bytearray(data), len(data))
+    return True

@@ -1,0 +1,375 @@
+"""SimWorld: all hosts in one process on virtual time; one seed decides everything.
+
+A crash runs no `finally` that has an effect. The garbage collector would run such blocks at any time, so it is off, and
+the tasks of killed hosts are kept. Long runs release them now and then, when their host can touch nothing any more.
+
+    with SimWorld(seed=7) as world:
+        world.run(scenario(world))
+        print(world.digest())
+"""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+from collections.abc import Callable, Coroutine, Mapping, Sequence
+from contextvars import Context, copy_context
+from dataclasses import replace
+from random import Random
+from types import TracebackType
+from typing import Any, Literal, TypeVar
+
+from cluster._base.errors import InvariantViolation, UsageError
+from cluster._world.faults import Rule
+from cluster._world.host import VOLATILE, Address, Component, Host
+from cluster._world.interface import HostStatus, Spec, resolve
+from cluster._world.journal import _JOURNAL, SEND, Record, latest_peer
+from cluster._world.ruleset import Count
+from cluster._world.sim.disk import DiskState
+from cluster._world.sim.host import Boot, Machine, SimHost, SimNetwork, make_host
+from cluster._world.sim.loop import SimLoop, set_rate
+from cluster._world.sim.mark_log import MarkLog
+from cluster._world.sim.owner import OWNER
+from cluster._world.sim.schedule import parse_schedule
+from cluster._world.sim.task import SimTask
+
+T = TypeVar("T")
+
+RELEASE_INTERVAL = 30.0
+RELEASE_BOOTS = 6
+"""Killed boots are released after so many virtual seconds, if there are so many: a collection is not cheap."""
+_LONG_RUN = 300.0
+"""After so many virtual seconds, or once the journal has outgrown the memory, memory counts for more than speed. The
+journal leaves the memory, and even a single killed boot is released, since it may hold a store's whole history. Other
+garbage is collected at this interval, and the disks are compressed."""
+
+
+class SimWorld:
+    def __init__(
+        self, seed: int, *, keep_records: bool = True, tolerate_exits: bool = False, schedule: str = ""
+    ) -> None:
+        """`keep_records`: keep the journal. `tolerate_exits`: the run goes on when a component ends with an
+        exception (such as a full disk). `schedule`: how long messages take (schedule.py); "": random latencies."""
+        self.seed = seed
+        self.loop = SimLoop()  # type: ignore[abstract]  # without sockets and threads
+        self.network = SimNetwork(self.loop, seed, keep=keep_records)
+        self.network.kill = self._killed_by
+        self.network._housekeeping = self._save_memory
+        self._spill_more: Callable[[], None] = lambda: None
+        """A long run calls this now and then, so that the scenario can move its own records out of memory."""
+        self.network.schedule = parse_schedule(schedule, seed)
+        self.tolerate_exits = tolerate_exits
+        self.exits: dict[Address, BaseException] = {}
+        self.marks = MarkLog()
+        self._machines: dict[str, Machine] = {}
+        self._components: dict[Address, Component] = {}
+        self._killed_tasks: list[SimTask] = []
+        self._isolated: set[Address] = set()
+        """Hosts that were started from a Spec: unlike a test's function they share no object with the scenario."""
+        self._releasable: list[list[SimTask]] = []
+        """The tasks of each of their killed boots."""
+        self._released_at = 0.0
+        self._boots: dict[Address, int] = {}
+        """Of hosts that were removed: a later host of that name counts on."""
+        self._rule_number = 0
+        self._collecting = False
+        self._ends: dict[Address, asyncio.Future[None]] = {}
+
+    def __enter__(self) -> SimWorld:
+        self._collecting = gc.isenabled()
+        gc.disable()  # a collection before `close` would go through the whole world and free little
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, _: TracebackType | None) -> None:
+        try:
+            self.close()
+        finally:
+            if self._collecting:
+                gc.enable()
+
+    def run(self, scenario: Coroutine[Any, Any, T]) -> T:
+        """Run the scenario to its end; raises what it raises, or the first failure of a component."""
+        collecting = gc.isenabled()
+        gc.disable()  # abandoned coroutines must not be closed in the middle of a run
+        try:
+            result: T = self.loop.run_until_complete(scenario)
+        finally:
+            if collecting:
+                gc.enable()
+        return result
+
+    def close(self) -> None:
+        for host in self.network.hosts.values():
+            if host.boot is not None:
+                host.boot.dead = True
+        tasks = [t for t in asyncio.all_tasks(self.loop) if isinstance(t, SimTask)]
+        self.network.hexdigest()
+        self.loop.discard(sorted(set(tasks).union(self._killed_tasks, *self._releasable), key=lambda t: t.serial))
+        self._killed_tasks.clear()
+        self._releasable.clear()
+        self.loop.close()
+
+    # ── state and journal ────────────────────────────────────────────────────────────────────────────────────
+
+    def digest(self) -> str:
+        return self.network.hexdigest()
+
+    def notes(self, event: str) -> list[Record]:
+        return list(_JOURNAL.select(self.network.records, (event,)))
+
+    def time(self) -> float:
+        return self.loop._now
+
+    def hosts(self) -> Sequence[Address]:
+        return sorted(self._components)
+
+    def running(self, name: Address) -> bool:
+        return self._host(name).boot is not None
+
+    async def host_statuses(self) -> Mapping[Address, HostStatus]:
+        return {name: _status(self._host(name)) for name in self.hosts()}
+
+    async def fault_counts(self) -> Mapping[str, Sequence[Count]]:
+        return self.network.rules.counts()
+
+    async def latest_peer(self, name: Address, pattern: str) -> Address:
+        boot = self._host(name).boots
+        sent = _JOURNAL.select(self.network.records, (SEND,))
+        return latest_peer((r for r in sent if r[2] == name and r[3] == boot), pattern)
+
+    async def journal(self) -> Sequence[Record]:
+        return self.network.records
+
+    def disk_state(self, name: Address) -> DiskState:
+        return self._host(name).disk_state
+
+    # ── hosts ────────────────────────────────────────────────────────────────────────────────────────────────
+
+    async def start(self, name: Address, machine: str, spec: Spec) -> None:
+        self.add(name, machine, resolve(spec))
+        self._isolated.add(name)
+
+    def add(self, name: Address, machine: str, component: Component) -> None:
+        """Start a component that is given as a function, as tests do."""
+        if name in self.network.hosts:
+            raise UsageError(f"there is a host {name!r} already")
+        self._add_host(name, machine, client=False)
+        self._components[name] = component
+        self._boot(name)
+
+    async def crash(self, name: Address, *, lose_unsynced: bool = False) -> None:
+        host = self._host(name)
+        if host.boot is not None:
+            self._kill(host, "crash", lose_all=lose_unsynced)
+
+    async def restart(self, name: Address, *, wipe: bool = False) -> None:
+        await self.crash(name)
+        if wipe:
+            self._host(name).disk_state.files.clear()
+        self._boot(name)
+
+    async def wait_ended(self, name: Address) -> None:
+        if self._host(name).boot is not None:
+            end = self._ends.setdefault(name, self.loop.create_future())
+            await asyncio.shield(end)
+
+    async def remove(self, name: Address) -> None:
+        await self.crash(name)
+        self._boots[name] = self.network.hosts[name].boots
+        del self.network.hosts[name]
+        del self._components[name]
+        self._isolated.discard(name)
+        for host in self.network.hosts.values():
+            host.links.pop(name, None)
+
+    async def pause(self, name: Address) -> None:
+        host = self._host(name)
+        if host.boot is not None and host.boot.parked is None:
+            self.network.note(host, host.boot, "pause", {})
+            host.boot.parked = []
+
+    async def resume(self, name: Address) -> None:
+        host = self._host(name)
+        if host.boot is not None and host.boot.parked is not None:
+            self.loop.release(host.boot)
+            self.network.note(host, host.boot, "resume", {})
+            self.network.redeliver(host)
+
+    async def skew(self, machine: str, *, offset: float = 0.0, rate: float = 1.0) -> None:
+        m = self._machine(machine)
+        m.offset, m.rate, m.since = offset, rate, self.time()
+
+    async def drift(self, machine: str, rate: float) -> None:
+        """Applies to hosts that boot there later, too."""
+        self._machine(machine).drift = rate
+        self.loop.drifting = True
+        for host in self.network.hosts.values():
+            if host.machine.name == machine and host.boot is not None and not host.is_client:
+                set_rate(self.loop, host.boot, rate)
+
+    async def poweroff(self, machine: str) -> None:
+        for name in self._on(machine):
+            host = self._host(name)
+            if host.boot is not None:
+                self.network.note(host, host.boot, "poweroff", {"machine": machine})
+            await self.crash(name)
+            host.disk_state.lose(VOLATILE)
+
+    async def poweron(self, machine: str) -> None:
+        for name in self._on(machine):
+            if not self.running(name):
+                self._boot(name)
+
+    def _on(self, machine: str) -> list[Address]:
+        names = [n for n in self.hosts() if self._host(n).machine.name == machine]
+        if not names:
+            raise UsageError(f"no machine {machine!r}", remedy=f"one of {', '.join(sorted(self._machines))}")
+        return names
+
+    # ── faults ───────────────────────────────────────────────────────────────────────────────────────────────
+
+    async def fault(self, rule: Rule, *, duration: float = 0.0) -> str:
+        if not rule.id:
+            self._rule_number += 1
+            rule = replace(rule, id=f"f{self._rule_number}")
+        if duration:
+            rule = replace(rule, expires=self.time() + duration)
+            self.loop.call_later(duration, self._expire, context=Context())
+        self.network.rules.install(rule)
+        self.network.rules_changed()
+        return rule.id
+
+    async def faults(self, rules: Sequence[Rule], *, duration: float = 0.0) -> list[str]:
+        return [await self.fault(rule, duration=duration) for rule in rules]
+
+    async def heal(self, rule_id: str | None = None) -> None:
+        if self.network.rules.heal(rule_id):
+            self.network.rules_changed()
+
+    async def _rules_in_force(self) -> Sequence[Rule]:
+        return self.network.rules.rules
+
+    def _expire(self) -> None:
+        if self.network.rules.expire(self.time()):
+            self.network.rules_changed()
+
+    # ── hosts of the scenario itself ─────────────────────────────────────────────────────────────────────────
+
+    async def join(self, name: Address, machine: str) -> Host:
+        host = self._add_host(name, machine, client=True)
+        host.boots += 1
+        boot = host.boot = Boot(name, host.boots)
+        return self._interface(host, boot, Random(f"{self.seed}/{name}/1"))
+
+    async def leave(self, name: Address) -> None:
+        host = self._host(name)
+        if host.boot is not None:
+            host.boot.dead = True
+        self._boots[name] = host.boots  # peers would take the messages of a host that joins again for old ones
+        del self.network.hosts[name]
+        for other in self.network.hosts.values():
+            other.links.pop(name, None)
+
+    # ── inside ───────────────────────────────────────────────────────────────────────────────────────────────
+
+    def _host(self, name: Address) -> SimHost:
+        try:
+            return self.network.hosts[name]
+        except KeyError:
+            raise UsageError(f"no host {name!r}", remedy=f"one of {', '.join(self.hosts())}") from None
+
+    def _machine(self, name: str) -> Machine:
+        return self._machines.setdefault(name, Machine(name))
+
+    def _add_host(self, name: Address, machine: str, *, client: bool) -> SimHost:
+        disk = DiskState(Random(f"{self.seed}/disk/{name}"))
+        host = self.network.hosts[name] = SimHost(name, self._machine(machine), disk, client)
+        host.boots = self._boots.get(name, 0)
+        return host
+
+    def _interface(self, host: SimHost, boot: Boot, rng: Random) -> Host:
+        def mark(name: str) -> None:
+            if not boot.dead:
+                self.marks.add(self.time(), host.name, name)
+
+        return make_host(self.network, host, boot, rng, _mark=mark)
+
+    def _is_long(self) -> bool:
+        return self.time() >= _LONG_RUN or len(self.network.records) > _JOURNAL.in_memory
+
+    def _save_memory(self) -> None:
+        if not self._is_long():
+            return
+        self._spill_more()
+        # Records that were in memory at the same time leave holes, which only small objects can fill.
+        self.network.records.in_memory = _JOURNAL.block
+        if self.time() >= self._released_at + _LONG_RUN:
+            self._release()
+
+    def _release(self) -> None:
+        self._released_at = self.time()
+        self.loop.free(self._releasable)
+        for host in self.network.hosts.values() if self._is_long() else ():
+            host.disk_state._shelve()
+
+    def _boot(self, name: Address) -> None:
+        enough = 1 if self._is_long() else RELEASE_BOOTS
+        if len(self._releasable) >= enough and self.time() >= self._released_at + RELEASE_INTERVAL:
+            self._release()
+        host = self._host(name)
+        host.boots += 1
+        boot = host.boot = Boot(name, host.boots, host.machine.drift)
+        context = copy_context()
+        context.run(OWNER.set, boot)
+        boot.run_as = context.copy().run
+        interface = self._interface(host, boot, Random(f"{self.seed}/{name}/{host.boots}"))
+        self.network.note(host, boot, "boot", {})
+        work = self._run(host, boot, interface)
+        self.loop.create_task(work, name=f"{name}.{boot.number}", context=context)
+        self.network.redeliver(host)
+
+    async def _run(self, host: SimHost, boot: Boot, interface: Host) -> None:
+        """The body of one boot. The host ends with its component."""
+        error: BaseException | None = None
+        try:
+            await self._components[host.name](interface)
+        except Exception as failure:
+            error = failure
+            if boot.dead:
+                return  # killed in the middle of a turn: what the rest of it raises does not count
+            self.exits[host.name] = failure
+        self.network.note(host, boot, "exit", {"error": f"{type(error).__name__}: {error}" if error else ""})
+        self._kill(host, "")
+        if isinstance(error, InvariantViolation) or (error is not None and not self.tolerate_exits):
+            self.loop.fail(error)
+
+    def _killed_by(self, host: SimHost, rule: str) -> None:
+        """A fault kills a host in the middle of its turn. What the rest of the turn does has no effect."""
+        if host.boot is not None and not host.is_client:
+            self._kill(host, "crash", rule=rule)
+
+    def _kill(self, host: SimHost, event: str, *, lose_all: bool = False, rule: str = "") -> None:
+        boot = host.boot
+        assert boot is not None
+        if event:
+            self.network.note(host, boot, event, {"rule": rule} if rule else {})
+        boot.dead = True
+        if boot.disk is not None:
+            boot.disk.detach()
+        end = self._ends.pop(host.name, None)
+        if end is not None:
+            end.set_result(None)
+        host.boot = None
+        host.watching.clear()
+        if host.name in self._isolated:
+            self._releasable.append(self.loop.tasks_of(boot))
+        else:
+            self._killed_tasks.extend(self.loop.tasks_of(boot))
+        host.disk_state.crash(lose_all=lose_all)
+
+
+def _status(host: SimHost) -> HostStatus:
+    state: Literal["running", "paused", "down"] = "running"
+    if host.boot is None or host.boot.parked is not None:
+        state = "down" if host.boot is None else "paused"
+    return HostStatus(host.machine.name, state, host.boots)

@@ -1,0 +1,249 @@
+"""Streams over an unreliable bus: numbered items one way, pings the other; a gap or silence breaks them.
+
+`cluster._world.rpc` opens and dispatches them.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from math import inf
+from typing import Any
+
+from cluster._base.errors import StatusError
+from cluster._world.host import Address, Host
+
+ITEM, PING, CLOSE = ".item", "stream.ping", "stream.close"
+ITEMS = ".items"
+"""One message with the next item of several streams of one host."""
+MAX_MISSED_KEEPALIVES = 3
+"""Keep-alives that may be missed before a stream counts as broken."""
+REORDER_FRACTION = 4
+"""A missing item may arrive for a keep-alive divided by this: later ones may have overtaken it."""
+KEEPALIVE_SLACK = 1.1
+"""A keep-alive is sent so many keep-alives after the last item: a bookmark of the same period makes it unnecessary."""
+MAX_EARLY_ITEMS = 4096
+"""Items that may wait until the one before them arrives."""
+
+
+class Sender:
+    """The server's side of one stream. Items are numbered and not kept: a lost one breaks the stream."""
+
+    def __init__(self, host: Host, to: Address, kind: str, stream_id: int) -> None:
+        self.to = to
+        self.last_ping = 0.0
+        self.last_sent = -inf
+        self.on_close: Callable[[], Any] | None = None
+        self._host = host
+        self._kind = kind + ITEM
+        self._id = stream_id
+        self._seq = 0
+
+    def send(self, body: Any) -> None:
+        self._seq += 1
+        self.last_sent = asyncio.get_running_loop().time()
+        self._host.bus.send(self.to, self._kind, (self._seq, body), corr=self._id)
+
+    @staticmethod
+    def send_all(senders: Sequence[Sender], body: Any) -> None:
+        """Send the same item on each stream, in one message to each host."""
+        groups: dict[tuple[Address, str], list[Sender]] = {}
+        for sender in senders:
+            groups.setdefault((sender.to, sender._kind), []).append(sender)
+        for (to, kind), group in groups.items():
+            if len(group) == 1:
+                group[0].send(body)
+                continue
+            now = asyncio.get_running_loop().time()
+            places = []
+            for sender in group:
+                sender._seq += 1
+                sender.last_sent = now
+                places.append((sender._id, sender._seq))
+            first = group[0]
+            first._host.bus.send(to, kind.removesuffix(ITEM) + ITEMS, (places, body), corr=first._id)
+
+    def send_keepalive(self) -> None:
+        """Has the number of the last item, so that the reader notices if that one was lost."""
+        self._host.bus.send(self.to, self._kind, (self._seq,), corr=self._id)
+
+    def end(self, error: StatusError | None) -> None:
+        self._seq += 1
+        body = (self._seq, None, error.to_body() if error else {})
+        self._host.bus.send(self.to, self._kind, body, corr=self._id)
+
+
+class ItemBundler:
+    """Sends the items that streams get in one turn of the loop as one message of `kind` to each host."""
+
+    def __init__(self, host: Host, kind: str) -> None:
+        self._host = host
+        self._kind = kind + ITEMS
+        self._items: dict[Address, list[tuple[int, int, Any]]] = {}
+
+    def send(self, sender: Sender, body: Any) -> None:
+        loop = asyncio.get_running_loop()
+        if not self._items:
+            loop.call_soon(self._flush)
+        sender._seq += 1
+        sender.last_sent = loop.time()
+        self._items.setdefault(sender.to, []).append((sender._id, sender._seq, body))
+
+    def _flush(self) -> None:
+        bundles, self._items = self._items, {}
+        for to, items in bundles.items():
+            self._host.bus.send(to, self._kind, (items, None), corr=items[0][0])
+
+
+@dataclass(slots=True)
+class StreamMultiplexer:
+    """All streams that one host reads: `readers` by the id of the request that opened each."""
+
+    host: Host
+    keepalive: float
+    readers: dict[int, Stream] = field(default_factory=dict)
+    pinged: set[Address] = field(default_factory=set)
+    """Servers that get one message each keep-alive, with the ids of their streams that are still read."""
+
+    def add(self, stream: Stream) -> None:
+        self.readers[stream.id] = stream
+        if stream.dst not in self.pinged:
+            self.pinged.add(stream.dst)
+            asyncio.get_running_loop().call_later(self.keepalive, self._ping, stream.dst)
+
+    def _ping(self, server: Address) -> None:
+        now = asyncio.get_running_loop().time()
+        read = [stream for stream in self.readers.values() if stream.dst == server and stream.check_alive(now)]
+        if not read:
+            self.pinged.discard(server)
+            return
+        # Without those just opened: the ping must not overtake the request that opens them.
+        ids = [stream.id for stream in read if now - stream.opened >= self.keepalive / 2]
+        if ids:
+            self.host.bus.send(server, PING, ids)
+        asyncio.get_running_loop().call_later(self.keepalive, self._ping, server)
+
+    def deliver_shared(self, body: Any, boot: int) -> None:
+        """One item for several streams, whose readers must not change it; or an item of its own for each."""
+        if type(body) is not list or len(body) != 2 or type(body[0]) is not list:
+            return
+        for place in body[0]:
+            if type(place) is list and len(place) in (2, 3) and type(place[0]) is int:
+                reader = self.readers.get(place[0])
+                if reader is not None:
+                    reader.deliver(place[1:] if len(place) == 3 else [place[1], body[1]], boot)
+
+
+class Stream:
+    """The reader's side: an async context manager and iterator of bodies.
+
+    Ends when the server ended it; raises StatusError as the server says, or StreamBroken."""
+
+    def __init__(self, streams: StreamMultiplexer, dst: Address, kind: str, body: Any) -> None:
+        self.dst = dst
+        self.kind = kind
+        self._streams = streams
+        self._body = body
+        self.id = 0
+        self.opened = 0.0
+        self._seq = 0
+        self._boot = 0
+        self._items: deque[Any] = deque()
+        self._early: dict[int, Any] = {}
+        self._gap: asyncio.TimerHandle | None = None
+        self._over = False
+        self._error: StatusError | None = None
+        self._waiter: asyncio.Future[None] | None = None
+        self._last = 0.0
+
+    async def __aenter__(self) -> Stream:
+        self.id = self._streams.host.bus.send(self.dst, self.kind, self._body)
+        self.opened = self._last = asyncio.get_running_loop().time()
+        self._streams.add(self)
+        return self
+
+    async def __aexit__(self, *error: object) -> None:
+        self._streams.readers.pop(self.id, None)
+        if self._gap is not None:
+            self._gap.cancel()
+        if not self._over:
+            self._streams.host.bus.send(self.dst, CLOSE, self.id)
+
+    def __aiter__(self) -> Stream:
+        return self
+
+    async def __anext__(self) -> Any:
+        while not self._items:
+            if self._over:
+                if self._error is not None:
+                    raise self._error
+                raise StopAsyncIteration
+            self._waiter = asyncio.get_running_loop().create_future()
+            await self._waiter
+        return self._items.popleft()
+
+    def check_alive(self, now: float) -> bool:
+        """Whether the stream goes on; it ends when its server has been silent for too long."""
+        if not self._over and now - self._last > MAX_MISSED_KEEPALIVES * self._streams.keepalive:
+            self._finish(StatusError("StreamBroken", f"{self.dst} has been silent on {self.kind}"))
+        return not self._over
+
+    def deliver(self, body: Any, boot: int) -> None:
+        """`boot`: the sender's. A server that has restarted may get a second copy of the request and serve a new stream
+        with the same id, from a later point on: its items do not continue this one."""
+        if self._over or type(body) is not list or not body or type(body[0]) is not int or boot < self._boot:
+            return
+        if self._boot < boot:
+            if self._boot:
+                self._finish(StatusError("StreamBroken", f"{self.dst} restarted"))
+                return
+            self._boot = boot
+        self._last = asyncio.get_running_loop().time()
+        seq = body[0]
+        if len(body) == 1:  # a keep-alive
+            if seq > self._seq:
+                self._miss()
+        elif seq <= self._seq:  # repeated by the bus
+            if len(body) == 3 and body[2]:  # a server that restarted does not know the stream, and counts from 1
+                error = StatusError.from_body(body[2])
+                self._finish(StatusError("StreamBroken", f"{self.dst} has restarted the stream: {error.message}"))
+        elif seq == self._seq + 1:
+            self._accept(body)
+            while not self._over and self._seq + 1 in self._early:
+                self._accept(self._early.pop(self._seq + 1))
+        else:
+            if len(self._early) < MAX_EARLY_ITEMS:
+                self._early[seq] = body
+            self._miss()
+
+    def _accept(self, body: Any) -> None:
+        self._seq = body[0]
+        if len(body) == 3:
+            self._finish(StatusError.from_body(body[2]) if body[2] else None)
+        else:
+            self._items.append(body[1])
+            self._wake()
+
+    def _miss(self) -> None:
+        """A later item is here before the next one: it may have overtaken it on the bus."""
+        if self._gap is None:
+            wait, loop = self._streams.keepalive / REORDER_FRACTION, asyncio.get_running_loop()
+            self._gap = loop.call_later(wait, self._give_up, self._seq + 1)
+
+    def _give_up(self, missing: int) -> None:
+        self._gap = None
+        if not self._over and self._seq < missing:
+            self._finish(StatusError("StreamBroken", f"item {missing} of {self.kind} was lost"))
+        elif self._early:  # that item came, and another one is missing
+            self._miss()
+
+    def _finish(self, error: StatusError | None) -> None:
+        self._over = True
+        self._error = error
+        self._wake()
+
+    def _wake(self) -> None:
+        if self._waiter is not None and not self._waiter.done():
+            self._waiter.set_result(None)

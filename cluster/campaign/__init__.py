@@ -1,4 +1,0 @@
-"""Campaigns: one scenario under thousands of seeds, on all cores or on a Dask cluster, and the smallest failing one.
-
-Start at `command.py`. Runs are those of `cluster.experiments` in the simulator, which repeat to the byte.
-"""

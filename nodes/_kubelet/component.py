@@ -1,0 +1,98 @@
+"""Puts the parts of a kubelet together and runs them.
+
+`nodeagent.py` registers the node and renews its Lease and status; `pods.py` has a `podworker.py` for each pod;
+`server.py` answers logs and exec on the bus; `node_disks.py` reports which disks are in use.
+"""
+
+from __future__ import annotations
+
+import asyncio
+
+from cluster._base.cluster_names import in_world
+from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.client.informer import InformerSet
+from cluster._kubernetes.client.sharing import PartSharer
+from cluster._world.host import Host
+from cluster._world.member_host import cluster_of_host
+from cluster._world.rpc import Rpc
+from nodes._kubelet.config import Config
+from nodes._kubelet.context import KubeletContext
+from nodes._kubelet.nodeagent import NodeAgent
+from nodes._kubelet.pod_metrics import PodMetricsReader
+from nodes._kubelet.pods import PodManager
+from nodes._kubelet.port_forward import PortForwarder
+from nodes._kubelet.runtime import Container, Runtime, RuntimeFailure
+from nodes._kubelet.server import KubeletServer
+from nodes._kubelet.stats import StatsProvider
+from nodes._runtime.container_runtime import ContainerRuntime
+from nodes._runtime.process import ProcessRuntime
+from nodes._runtime.simulated import SimulatedRuntime
+from nodes._runtime.simulated_load import no_simulated_load, simulated_load
+from nodes._runtime.stages import parse_stages
+
+__all__ = ["Config", "run"]
+
+OPEN_RETRY = 0.5
+"""Seconds between attempts to reach the runtime."""
+_PACK_SHARER = PartSharer()
+"""The one for all kubelets of this process, if it is a pack."""
+
+
+async def run(host: Host, config: Config) -> None:
+    """Runs for ever. The node is registered only once the runtime answers."""
+    rpc = Rpc(host, keepalive=config.timing.watch_keepalive)
+    client = Client(rpc, config.apiservers, timeout=config.timing.request_timeout, user=f"system:node:{config.node}")
+    client._event_delay = config.report_delay
+    runtime = _runtime(host, config)
+    async with asyncio.TaskGroup() as group:
+        context = KubeletContext.of(host, config, client, runtime, group)
+        pods = PodManager(context)
+        pods.adopt(await _open(host, runtime, pods))
+        agent = NodeAgent(context, f"{host.name}-{host.boot}")
+        KubeletServer(context, pods).register(rpc)
+        PortForwarder(context, pods).register(rpc)
+        load = simulated_load if config.runtime == "simulated" else no_simulated_load
+        StatsProvider(context, pods, load).register(rpc)
+        PodMetricsReader(context, pods, load).register(rpc)
+        informers = InformerSet(client, config.timing)
+        if config.packed:
+            informers.cache._share_with(_PACK_SHARER)
+        node = informers.add("Node", fields=f"metadata.name={config.node}")
+        node.on_change(lambda old, new: agent.observe(new))
+        node.on_change(lambda old, new: context.disks.observe(new))
+        mine = informers.add("Pod", fields=f"spec.nodeName={config.node}")
+        mine.on_change(pods.observe)
+        group.create_task(informers.run())
+        group.create_task(agent.run())
+        await mine.wait_synced()
+        await pods.remove_orphans()
+        await agent.wait_registered()
+        await context.disks.run()
+
+
+def _runtime(host: Host, config: Config) -> Runtime:
+    if config.runtime != "simulated":
+        kind = ContainerRuntime if config.runtime == "container" else ProcessRuntime
+        machine = in_world(cluster_of_host(host), host.machine)
+        return kind(machine, config.container_socket, config.root, config.images, config.node_ip)
+    return SimulatedRuntime(host, parse_stages(config.stages), config.images)
+
+
+async def _open(host: Host, runtime: Runtime, pods: PodManager) -> list[Container]:
+    """The containers that the runtime still has. Records them and their exits in the journal (`container_lifecycle.py`
+    records starts)."""
+
+    def exited(container: Container) -> None:
+        host.note("container", {"id": container.key.id, "state": "exited", "code": container.exit_code})
+        pods.on_container_exit(container)
+
+    while True:
+        try:
+            found = await runtime.open(exited)
+            host.note("containers", {"running": {c.key.id: c.ip for c in found if c.state == "running"}})
+            if found:
+                host.mark("containers-adopted")
+            return found
+        except RuntimeFailure as failure:
+            host.note("runtime-unreachable", {"error": failure.message})
+            await asyncio.sleep(OPEN_RETRY)

@@ -1,0 +1,58 @@
+"""The kubelet's configuration."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Any
+
+from cluster._base.config import Timing
+from cluster._base.errors import UsageError
+from cluster._kubernetes.api.version import RELEASE
+from nodes._runtime.image_pull import ImageSource
+
+RUNTIMES = ("container", "process", "simulated")
+
+
+@dataclass(frozen=True, slots=True)
+class Config:
+    """`stages`: image to behaviour, see `nodes/_runtime/stages.py` (simulated runtime). `root`: the folder for
+    containers, volumes and logs; `container_socket`: the fork server's (real pods). `capacity`: quantities as in
+    a Node, e.g. {"cpu": "4", "memory": "8Gi", "pods": "110"}. `taints`: as in a Node's spec."""
+
+    apiservers: tuple[str, ...]
+    timing: Timing
+    node: str
+    node_ip: str
+    pod_cidr: str
+    runtime: str = "simulated"
+    zone: str = ""
+    labels: dict[str, str] = field(default_factory=dict)
+    taints: tuple[dict[str, Any], ...] = ()
+    capacity: dict[str, str] = field(
+        default_factory=lambda: {"cpu": "4", "memory": "8Gi", "ephemeral-storage": "100Gi", "pods": "110"}
+    )
+    container_socket: str = ""
+    root: str = ""
+    stages: dict[str, Any] = field(default_factory=dict)
+    service_links: bool = True
+    """Set {SVC}_SERVICE_HOST and the like in containers (one request for the Services of the namespace per start)."""
+    version: str = ""
+    """What the node reports; by default the apiserver's release, marked if its containers are simulated."""
+    images: ImageSource = field(default_factory=ImageSource)
+    cluster_dns: str = ""
+    packed: bool = False
+    """Whether it is one of many kubelets in a process. Its cache then shares equal parts with theirs, and the volume
+    with a pod's token stays empty, because no simulated container reads it."""
+    report_delay: float = 0.0
+    """Seconds for which an Event waits for further ones, and the status of a starting pod for that of a running one."""
+
+    def __post_init__(self) -> None:
+        if not self.version:
+            # Digests cover the sizes of messages: recorded runs replay only while the simulated one has 14 characters.
+            object.__setattr__(self, "version", f"{RELEASE}+{'capsim' if self.runtime == 'simulated' else 'capstan'}")
+        if self.runtime not in RUNTIMES:
+            raise UsageError(f"unknown runtime {self.runtime!r}", place="kubelet", remedy=", ".join(RUNTIMES))
+        if not self.apiservers:
+            raise UsageError("apiservers is empty", place="kubelet")
+        if self.runtime != "simulated" and not (self.container_socket and self.root):
+            raise UsageError(f"the {self.runtime} runtime needs container_socket and root", place="kubelet")

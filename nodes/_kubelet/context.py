@@ -1,0 +1,87 @@
+"""What all parts of a running kubelet share."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Coroutine
+from dataclasses import dataclass, field
+from typing import Any
+
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.client.client import Client
+from cluster._world.host import Host
+from nodes._kubelet.admit import admit, requests
+from nodes._kubelet.config import Config
+from nodes._kubelet.environment import EnvironmentSources
+from nodes._kubelet.node_disks import NodeDisks
+from nodes._kubelet.nodestatus import allocatable_of, new_node
+from nodes._kubelet.observed_state import Instant, Object, PodFailure
+from nodes._kubelet.podstate import BackoffRules
+from nodes._kubelet.runtime import Runtime, VolumeStore
+from nodes._kubelet.volume_sources import VolumeSources
+from nodes._network.ipam import Pool
+from nodes._runtime.simulated_volumes import SimulatedVolumes
+from nodes._runtime.volume_folders import VolumeFolders
+
+ADDRESS_REST = 10.0
+"""Seconds before another pod gets the address of a pod that has ended, if others are free."""
+
+
+@dataclass(slots=True)
+class KubeletContext:
+    """`group`: all tasks of the kubelet; an unexpected exception in one of them ends it. `node`: as last seen."""
+
+    host: Host
+    config: Config
+    client: Client
+    runtime: Runtime
+    group: asyncio.TaskGroup
+    pool: Pool
+    rules: BackoffRules
+    node: Object
+    admitted: dict[str, dict[str, int]] = field(default_factory=dict)
+    volume_store: VolumeStore = field(init=False)
+    volume_sources: VolumeSources = field(init=False)
+    disks: NodeDisks = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.volume_store = VolumeFolders(self.config.root) if self.config.root else SimulatedVolumes()
+        self.volume_sources = VolumeSources(self.client, self.host.clock, self.config.timing.volume_refresh / 2)
+        self.disks = NodeDisks(self.host, self.config, self.client, self.volume_store)
+
+    @classmethod
+    def of(
+        cls, host: Host, config: Config, client: Client, runtime: Runtime, group: asyncio.TaskGroup
+    ) -> KubeletContext:
+        pool = Pool(config.pod_cidr, ADDRESS_REST)
+        return cls(host, config, client, runtime, group, pool, BackoffRules.of(config.timing), new_node(config))
+
+    def instant(self) -> Instant:
+        return Instant(self.host.clock.monotonic(), self.host.clock.now())
+
+    def spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        return self.group.create_task(work)
+
+    def emit(self, pod: Object, type: str, reason: str, message: str) -> None:
+        self.client.event(pod, type, reason, message)
+
+    def environment_sources(
+        self, ip: str, sources: dict[tuple[str, str], Object], services: list[Object]
+    ) -> EnvironmentSources:
+        config = self.config
+        return EnvironmentSources(sources, services, config.node, config.node_ip, ip, allocatable_of(config))
+
+    def admit(self, pod: Object, *, known: bool) -> PodFailure | None:
+        """Admit the pod, or return why not. `known`: an earlier boot has admitted it."""
+        uid = meta.uid_of(pod)
+        if not known:
+            verdict = admit(pod, self.admitted.values(), allocatable_of(self.config), self.node)
+            if verdict is not None:
+                return verdict
+        self.admitted[uid] = requests(pod)
+        return None
+
+    def release(self, uid: str) -> None:
+        """Free the pod's resources and its address."""
+        self.admitted.pop(uid, None)
+        self.pool.release(uid, self.host.clock.monotonic())

@@ -1,0 +1,299 @@
+"""Every field of a pod, and what the runtimes do about it, so that none is accepted and ignored in silence.
+
+A field is in `DONE`, in `REFUSED` or in a row of `GAPS`. A test holds these tables against the API's schema, against
+the remarks of `explain`, and against the table in docs/kubernetes.md.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+import cluster._kubernetes.api.core.kinds  # noqa: F401 - declares the pod's schema
+from cluster._kubernetes.api.schema import REGISTRY, ListOf, Struct, Type
+from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
+from nodes._kubelet.observed_state import Object
+
+EVENT_REASON = "FieldsNotApplied"
+DEFAULT_CAPABILITIES = frozenset(
+    ("AUDIT_WRITE", "CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "KILL", "MKNOD", "NET_BIND_SERVICE")
+) | {"SETFCAP", "SETGID", "SETPCAP", "SETUID", "SYS_CHROOT"}
+"""containerd's, without NET_RAW: a raw socket needs that capability on the machine's own network."""
+
+DONE: Mapping[str, str] = {
+    "PodSpec": "containers initContainers ephemeralContainers volumes restartPolicy terminationGracePeriodSeconds "
+    "activeDeadlineSeconds dnsPolicy dnsConfig nodeSelector serviceAccountName serviceAccount "
+    "automountServiceAccountToken nodeName hostNetwork securityContext subdomain affinity schedulerName tolerations "
+    "priorityClassName priority preemptionPolicy readinessGates enableServiceLinks overhead topologySpreadConstraints "
+    "schedulingGates imagePullSecrets",
+    "LocalObjectReference": "name",
+    "PodOS": "name",
+    "PodSchedulingGate": "name",
+    "PodReadinessGate": "conditionType",
+    "HostAlias": "ip hostnames",
+    "PodDNSConfig": "searches options",
+    "PodDNSConfigOption": "name value",
+    "Container": "name image imagePullPolicy command args ports env envFrom resources resizePolicy restartPolicy "
+    "livenessProbe readinessProbe startupProbe lifecycle securityContext stdin stdinOnce tty restartPolicyRules",
+    "ContainerRestartRule": "action exitCodes",
+    "ContainerRestartRuleOnExitCodes": "operator values",
+    "ContainerPort": "containerPort name",
+    "ContainerResizePolicy": "resourceName restartPolicy",
+    "ResourceRequirements": "requests",
+    "EnvVar": "name value valueFrom",
+    "EnvVarSource": "fieldRef resourceFieldRef configMapKeyRef secretKeyRef fileKeyRef",
+    "FileKeySelector": "volumeName path key optional",
+    "ObjectFieldSelector": "fieldPath apiVersion",
+    "ResourceFieldSelector": "resource containerName divisor",
+    "KeySelector": "key name optional",
+    "EnvFromSource": "prefix configMapRef secretRef",
+    "OptionalReference": "name optional",
+    "Probe": "exec httpGet tcpSocket grpc initialDelaySeconds timeoutSeconds periodSeconds successThreshold "
+    "failureThreshold terminationGracePeriodSeconds",
+    "ExecAction": "command",
+    "HTTPGetAction": "port path host scheme httpHeaders",
+    "HTTPHeader": "name value",
+    "TCPSocketAction": "port host",
+    "GRPCAction": "port service",
+    "Lifecycle": "postStart preStop",
+    "LifecycleHandler": "exec httpGet tcpSocket sleep",
+    "SleepAction": "seconds",
+    "SecurityContext": "procMount",
+    "Profile": "type localhostProfile",
+    "Affinity": "nodeAffinity podAffinity podAntiAffinity",
+    "NodeAffinity": "requiredDuringSchedulingIgnoredDuringExecution preferredDuringSchedulingIgnoredDuringExecution",
+    "NodeSelector": "nodeSelectorTerms",
+    "NodeSelectorTerm": "matchExpressions matchFields",
+    "NodeSelectorRequirement": "key operator values",
+    "PreferredSchedulingTerm": "weight preference",
+    "PodAffinity": "requiredDuringSchedulingIgnoredDuringExecution preferredDuringSchedulingIgnoredDuringExecution",
+    "WeightedPodAffinityTerm": "weight podAffinityTerm",
+    "PodAffinityTerm": "topologyKey labelSelector namespaces namespaceSelector matchLabelKeys mismatchLabelKeys",
+    "LabelSelector": "matchLabels matchExpressions",
+    "LabelSelectorRequirement": "key operator values",
+    "Toleration": "key operator value effect tolerationSeconds",
+    "TopologySpreadConstraint": "maxSkew topologyKey whenUnsatisfiable labelSelector minDomains nodeAffinityPolicy "
+    "nodeTaintsPolicy matchLabelKeys",
+    "VolumeMount": "name mountPath readOnly subPath subPathExpr",
+    "Volume": "name emptyDir hostPath configMap secret downwardAPI projected persistentVolumeClaim ephemeral",
+    "EmptyDirVolumeSource": "sizeLimit",
+    "HostPathVolumeSource": "path type",
+    "ConfigMapVolumeSource": "name defaultMode items optional",
+    "SecretVolumeSource": "secretName defaultMode items optional",
+    "KeyToPath": "key path mode",
+    "DownwardAPIVolumeSource": "defaultMode items",
+    "DownwardAPIVolumeFile": "path fieldRef resourceFieldRef mode",
+    "ProjectedVolumeSource": "defaultMode sources",
+    "VolumeProjection": "configMap secret downwardAPI serviceAccountToken",
+    "ObjectProjection": "name items optional",
+    "DownwardAPIProjection": "items",
+    "ServiceAccountTokenProjection": "path audience expirationSeconds",
+    "EphemeralVolumeSource": "volumeClaimTemplate",
+    "PersistentVolumeClaimVolumeSource": "claimName readOnly",
+}
+"""By struct, the fields that are done with any value, unless the field that holds the struct is a gap."""
+
+REFUSED: Mapping[str, str] = {
+    "Volume": "nfs csi iscsi rbd cephfs glusterfs fc gitRepo image flexVolume awsElasticBlockStore azureDisk azureFile "
+    "gcePersistentDisk vsphereVolume cinder flocker quobyte photonPersistentDisk portworxVolume scaleIO storageos",
+}
+"""A pod that mounts such a volume does not start, and the Event FailedMount says why."""
+
+Asks = Callable[[Any, Object], bool]
+"""Whether a field's value, in that pod spec, asks for something that is not done."""
+
+
+def is_set(value: Any, spec: Object) -> bool:
+    """Returns whether a value asks for something. The number 0 does, as for the user root; False and empty values do
+    not."""
+    return bool(value) or type(value) is int
+
+
+def _other_than(*harmless: object) -> Asks:
+    return lambda value, spec: value != "" and value not in harmless
+
+
+def _capability_names(names: list[str]) -> set[str]:
+    return {name.upper().removeprefix("CAP_") for name in names}
+
+
+def _mounts_a_volume(mounts: list[Object], spec: Object) -> bool:
+    """Returns whether there is a mount besides the service account's, which admission adds to every container."""
+    return any(mount.get("mountPath") != SERVICE_ACCOUNT for mount in mounts)
+
+
+def _opens_host_port(value: object, spec: Object) -> bool:
+    """Returns whether the port would need forwarding. With hostNetwork the container listens on the node's address
+    itself."""
+    return bool(value) and not spec.get("hostNetwork")
+
+
+BOTH, PROCESS, CONTAINER = ("container", "process"), ("process",), ("container",)
+
+
+@dataclass(frozen=True, slots=True)
+class Gap:
+    """Fields, each as Struct.field, that `runtimes` do not apply. `when` narrows that down, for the manual."""
+
+    fields: str
+    runtimes: tuple[str, ...]
+    why: str
+    asks: Asks = is_set
+    when: str = ""
+
+
+def _security(*names: str) -> str:
+    """Fields that both the pod's and a container's securityContext have."""
+    return " ".join(f"{struct}.{name}" for name in names for struct in ("PodSecurityContext", "SecurityContext"))
+
+
+_NO_PRIVILEGES = "a container gets no rights beyond those of the user who runs the cluster"
+_ONE_OWNER = "all files belong to one user and one group"
+_NO_PROFILES = "no security profile is loaded"
+_PLAIN_MOUNTS = "volumes are mounted without options"
+_PLAIN_PROBES = "probes use HTTP/1.1, or gRPC without TLS"
+_NO_USERS = "processes run as the user who runs the cluster, with that user's rights"
+_NO_NAMESPACES = "containers share the machine's users and processes"
+_NO_MESSAGE = "no termination message is read"
+_BELOW_HOME = "volumes and the working directory are below $HOME and writable, and absolute paths are the machine's"
+
+GAPS = (
+    Gap(
+        "ResourceRequirements.limits",
+        BOTH,
+        "only the memory limit is enforced",
+        lambda limits, spec: bool(limits.keys() - {"memory"}),
+        "for anything but memory",
+    ),
+    Gap(
+        "PodSpec.resources",
+        BOTH,
+        "only the limits of single containers are enforced",
+        lambda resources, spec: bool(resources.get("limits")),
+        "for limits",
+    ),
+    Gap(
+        "ContainerPort.hostPort ContainerPort.hostIP",
+        BOTH,
+        "the scheduler reserves the node's port, but nothing listens there; use a NodePort Service",
+        _opens_host_port,
+        "without hostNetwork",
+    ),
+    Gap("ContainerPort.protocol", BOTH, "only TCP and UDP are carried", _other_than("TCP", "UDP"), "for SCTP"),
+    Gap("SecurityContext.privileged", BOTH, _NO_PRIVILEGES),
+    Gap("SecurityContext.allowPrivilegeEscalation", CONTAINER, _NO_PRIVILEGES, when="if true"),
+    Gap(
+        "Capabilities.add",
+        CONTAINER,
+        _NO_PRIVILEGES,
+        lambda names, spec: bool(_capability_names(names) - DEFAULT_CAPABILITIES),
+        "for NET_RAW and beyond containerd's default set",
+    ),
+    Gap(
+        "Capabilities.drop",
+        CONTAINER,
+        "every container may listen on ports below 1024",
+        lambda names, spec: "NET_BIND_SERVICE" in _capability_names(names),
+        "for NET_BIND_SERVICE",
+    ),
+    Gap("PodSecurityContext.supplementalGroups", BOTH, _ONE_OWNER),
+    Gap("PodSecurityContext.supplementalGroupsPolicy", BOTH, _ONE_OWNER, _other_than("Strict"), "for Merge"),
+    Gap(
+        "ConfigMapVolumeSource.defaultUser SecretVolumeSource.defaultUser DownwardAPIVolumeSource.defaultUser "
+        "ProjectedVolumeSource.defaultUser KeyToPath.user DownwardAPIVolumeFile.user "
+        "ServiceAccountTokenProjection.user",
+        BOTH,
+        _ONE_OWNER,
+    ),
+    Gap(
+        _security("seccompProfile", "appArmorProfile"),
+        BOTH,
+        _NO_PROFILES,
+        lambda profile, spec: profile.get("type") != "Unconfined",
+        "unless it is Unconfined",
+    ),
+    Gap(_security("seLinuxOptions") + " PodSecurityContext.seLinuxChangePolicy", BOTH, _NO_PROFILES),
+    Gap("PodSecurityContext.sysctls", BOTH, "the kernel's parameters are the machine's"),
+    Gap("PodSpec.hostPID PodSpec.hostIPC", CONTAINER, "a pod always has its own processes and IPC"),
+    Gap("VolumeMount.mountPropagation", BOTH, _PLAIN_MOUNTS, _other_than("None"), "unless it is None"),
+    Gap("VolumeMount.recursiveReadOnly", BOTH, _PLAIN_MOUNTS, _other_than("Disabled", "IfPossible"), "for Enabled"),
+    Gap("VolumeMount.bindMountOptions", BOTH, _PLAIN_MOUNTS),
+    Gap("EmptyDirVolumeSource.medium EmptyDirVolumeSource.mode", BOTH, "an emptyDir is an ordinary folder on disk"),
+    Gap("VolumeProjection.podCertificate VolumeProjection.clusterTrustBundle", BOTH, "no certificate file appears"),
+    Gap(
+        "Container.volumeDevices PodSpec.resourceClaims ResourceRequirements.claims",
+        BOTH,
+        "containers get no devices",
+    ),
+    Gap("HTTPGetAction.protocol", BOTH, _PLAIN_PROBES, _other_than("HTTP1"), "unless it is HTTP1"),
+    Gap("GRPCAction.mode", BOTH, _PLAIN_PROBES, _other_than("Plaintext"), "unless it is Plaintext"),
+    Gap("PodSpec.runtimeClassName", BOTH, "all pods have the runtime that `capstan up --runtime` chose"),
+    Gap("PodSpec.os", BOTH, "all nodes run Linux", lambda os, spec: os.get("name") != "linux", "for windows"),
+    Gap(_security("windowsOptions"), BOTH, "all nodes run Linux"),
+    Gap("PodSpec.schedulingGroup PodSpec.evictionResponders", BOTH, "no component acts on it"),
+    Gap("Container.volumeMounts", PROCESS, _BELOW_HOME, _mounts_a_volume, "for absolute paths"),
+    Gap("Container.workingDir", PROCESS, _BELOW_HOME, when="for absolute paths"),
+    Gap(
+        _security("runAsUser", "runAsGroup", "runAsNonRoot") + " PodSecurityContext.fsGroup "
+        "PodSecurityContext.fsGroupChangePolicy SecurityContext.capabilities SecurityContext.readOnlyRootFilesystem",
+        PROCESS,
+        _NO_USERS,
+    ),
+    Gap("SecurityContext.allowPrivilegeEscalation", PROCESS, _NO_USERS, _other_than(True), "if false"),
+    Gap("PodSpec.hostUsers", PROCESS, _NO_NAMESPACES, _other_than(True), "if false"),
+    Gap("PodSpec.shareProcessNamespace Container.targetContainerName", PROCESS, _NO_NAMESPACES),
+    Gap(
+        "PodSpec.hostname PodSpec.hostnameOverride PodSpec.setHostnameAsFQDN",
+        PROCESS,
+        "the variable HOSTNAME is set, but the host name stays the machine's",
+        when="except on the variable HOSTNAME and on DNS",
+    ),
+    Gap("PodSpec.hostAliases", PROCESS, "/etc/hosts is the machine's"),
+    Gap(
+        "PodDNSConfig.nameservers",
+        PROCESS,
+        "a pod has one name server",
+        lambda servers, spec: len(servers) > (spec.get("dnsPolicy") == "None"),
+        "except for the first one with dnsPolicy None",
+    ),
+    Gap("Container.terminationMessagePath", PROCESS, _NO_MESSAGE, _other_than("/dev/termination-log")),
+    Gap("Container.terminationMessagePolicy", PROCESS, _NO_MESSAGE, _other_than("File")),
+    Gap("Lifecycle.stopSignal", PROCESS, "containers are stopped with SIGTERM", _other_than("SIGTERM")),
+)
+
+_GAP_OF = {(runtime, field): gap for gap in GAPS for runtime in gap.runtimes for field in gap.fields.split()}
+
+
+def not_applied(pod: Object, runtime: str) -> dict[str, str]:
+    """Returns the path of each field that the pod sets and the runtime does not apply, with the reason.
+
+    Simulated containers run nothing, so there is nothing to say about single fields."""
+    if runtime not in BOTH:
+        return {}
+    spec = pod.get("spec") or {}
+    return dict(_walk(REGISTRY.struct("PodSpec"), spec, "spec", spec, runtime))
+
+
+def _walk(type: Type | None, value: Any, path: str, spec: Object, runtime: str) -> Iterator[tuple[str, str]]:
+    if isinstance(type, ListOf):
+        for index, item in enumerate(value):
+            yield from _walk(type.item, item, f"{path}[{index}]", spec, runtime)
+    elif isinstance(type, Struct):
+        for name, inner in value.items():
+            field, gap = type.field(name), _GAP_OF.get((runtime, f"{type.name}.{name}"))
+            if field is None or inner is None:
+                continue
+            if gap is not None and gap.asks(inner, spec):
+                yield f"{path}.{name}", gap.why
+            else:
+                yield from _walk(field.type, inner, f"{path}.{name}", spec, runtime)
+
+
+def event_message(fields: Mapping[str, str], runtime: str) -> str:
+    """Returns the text of the Warning Event for a result of `not_applied`. Fields with one reason stand together."""
+    by_reason: dict[str, list[str]] = {}
+    for path, why in fields.items():
+        by_reason.setdefault(why, []).append(path)
+    parts = (f"{', '.join(paths)} ({why})" for why, paths in by_reason.items())
+    return f'The runtime "{runtime}" does not apply {"; ".join(parts)}'

@@ -1,0 +1,83 @@
+"""The pods of this node: a worker for each, which gets the events of the watch and of the runtime."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+
+from cluster._kubernetes.api import meta
+from nodes._kubelet.container_lifecycle import KILL_RETRY
+from nodes._kubelet.context import KubeletContext
+from nodes._kubelet.observed_state import Object
+from nodes._kubelet.podworker import PodWorker
+from nodes._kubelet.runtime import Container, RuntimeFailure
+
+
+class PodManager:
+    """Pods are known by their uid, because a new pod may have the name of a deleted one."""
+
+    def __init__(self, context: KubeletContext) -> None:
+        self._context = context
+        self._workers: dict[str, PodWorker] = {}
+        self._found: dict[str, list[Container]] = {}
+
+    def adopt(self, containers: Sequence[Container]) -> None:
+        """The containers that the runtime had at boot. Call it before the first `observe`."""
+        for container in containers:
+            self._found.setdefault(container.key.pod, []).append(container)
+
+    def observe(self, old: Object | None, new: Object | None) -> None:
+        """An event of the watch."""
+        if old is not None and (new is None or meta.uid_of(new) != meta.uid_of(old)):
+            worker = self._workers.get(meta.uid_of(old))
+            if worker is not None:
+                worker.observe(None)
+        if new is None:
+            return
+        worker = self._workers.get(meta.uid_of(new))
+        if worker is None:
+            found = self._found.pop(meta.uid_of(new), [])
+            worker = self._workers[meta.uid_of(new)] = PodWorker(self._context, new, found, self._forget)
+            worker.schedule_sync()
+        else:
+            worker.observe(new)
+
+    def on_container_exit(self, container: Container) -> None:
+        worker = self._workers.get(container.key.pod)
+        if worker is not None:
+            worker.on_container_exit(container)
+            return
+        found = self._found.get(container.key.pod)
+        if found is not None:  # it ended between our boot and the first list
+            self._found[container.key.pod] = [c for c in found if c.key != container.key] + [container]
+
+    async def remove_orphans(self) -> None:
+        """Kill and remove the containers of pods that the first list does not have."""
+        orphans = sorted(self._found)
+        self._found.clear()
+        while orphans:
+            uid = orphans.pop(0)
+            try:
+                await self._context.runtime.remove_pod(uid)
+            except RuntimeFailure as failure:
+                self._context.host.note("orphan-stays", {"pod": uid, "error": failure.message})
+                orphans.append(uid)  # it may use a disk, which must not be reported as free
+                await asyncio.sleep(KILL_RETRY)
+            else:
+                self._context.host.note("orphan-removed", {"pod": uid})
+                self._context.host.mark("orphan-removed")
+
+    def find(self, namespace: str, name: str) -> PodWorker | None:
+        """The newest pod of that name."""
+        for worker in reversed(self._workers.values()):
+            if meta.name_of(worker.pod) == name and meta.namespace_of(worker.pod) == namespace:
+                return worker
+        return None
+
+    def workers(self) -> list[PodWorker]:
+        return sorted(self._workers.values(), key=lambda worker: (meta.key_of(worker.pod), worker.uid))
+
+    def _forget(self, uid: str) -> None:
+        worker = self._workers.pop(uid, None)
+        if worker is not None:
+            worker.close()

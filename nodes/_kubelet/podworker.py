@@ -1,0 +1,381 @@
+"""Runs one pod: records events as facts, computes actions from them (podstate.py), and carries these out."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from functools import partial
+
+from cluster._base.errors import StatusError
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.client.sharing import share_parts
+from nodes._kubelet.container_lifecycle import KILL_RETRY, ContainerStopper, run_hook, start_container
+from nodes._kubelet.context import KubeletContext
+from nodes._kubelet.observed_state import NEVER, Object, PodFacts, key_of, recover_facts
+from nodes._kubelet.pod_fields import EVENT_REASON, event_message, not_applied
+from nodes._kubelet.pod_volumes import PodVolumes
+from nodes._kubelet.podstate import (
+    TERMINAL,
+    Action,
+    Finish,
+    PodActions,
+    ReportBackoff,
+    RestartAll,
+    StartContainer,
+    StopContainer,
+    compute_pod_actions,
+    grace_seconds,
+    is_ending,
+)
+from nodes._kubelet.podstatus import NodeAddress, render
+from nodes._kubelet.prober import Prober, ProbeTarget
+from nodes._kubelet.probes import Health, Purpose, parse_probes
+from nodes._kubelet.resize import PodResizer
+from nodes._kubelet.runtime import Container, ContainerKey, RuntimeFailure
+from nodes._kubelet.status_manager import OWN_CONDITIONS, StatusManager
+
+HOOK_TIMEOUT = 365 * 24 * 3600.0
+"""A postStart hook has no limit: it ends with its container at the latest."""
+
+
+class PodWorker:
+    """`pod`: as the apiserver has it, with the allocated resources; `facts`: what the kubelet knows. All events
+    of one turn of the loop cause one `_sync`."""
+
+    def __init__(
+        self, context: KubeletContext, pod: Object, found: Sequence[Container], removed: Callable[[str], None]
+    ) -> None:
+        """`found`: its containers that the runtime has already. `removed(uid)` is called when nothing is left of the
+        pod."""
+        self._context = context
+        self.pod = pod
+        self.uid = meta.uid_of(pod)
+        self._on_removed = removed
+        self.facts: PodFacts = recover_facts(pod, found, context.instant())
+        self._status: Object = {}
+        self._status_manager = StatusManager(context, pod, lambda: not self.facts.removed)
+        self._probers: dict[str, Prober] = {}
+        self._early: dict[ContainerKey, Container] = {}
+        self._stopper = ContainerStopper(context, self)
+        self._backed_off: dict[str, int] = {}
+        self._timer: asyncio.TimerHandle | None = None
+        self._pending: asyncio.Handle | None = None
+        self._finishing = False
+        self._released = False
+        self._node_address = NodeAddress(context.config.node, context.config.node_ip)
+        self._hooks: dict[str, asyncio.Task[None]] = {}
+        self._volumes = PodVolumes(context, self)
+        self._resizer = PodResizer(context, self)
+        self.pod = self._resizer.observe(pod)
+        self._admit(bool(found))
+        self._not_applied = not_applied(pod, context.config.runtime) if self.facts.containers else {}
+        """The fields that an Event has named. An earlier boot has reported those of a pod that it started."""
+        if self._has_live_containers() or not is_ending(pod, self.facts, context.instant()):
+            self._volumes.start()
+
+    # ── events ───────────────────────────────────────────────────────────────────────────────────────────────
+
+    def observe(self, pod: Object | None) -> None:
+        """The apiserver's pod has changed, or was removed (None)."""
+        if pod is None:
+            self.facts = replace(self.facts, removed=True)
+            if self._finishing:
+                self._on_removed(self.uid)
+        else:
+            for name, facts in self.facts.containers.items():
+                if facts.start_failure is not None and _images(pod) != _images(self.pod):  # no back-off for a new image
+                    self.facts = self.facts.put(name, replace(facts, start_failure=None))
+            if self._context.config.packed:
+                share_parts(self._status, pod.get("status") or {})
+            before = self._view()
+            self.pod = self._resizer.observe(pod)
+            self._status_manager.observe(pod)
+            if self._resizer.settled and _unversioned(self._view()) == _unversioned(before):
+                return  # the echo of our own status
+        self.schedule_sync()
+
+    def on_container_exit(self, container: Container) -> None:
+        """The runtime reports that a container has ended."""
+        name = container.key.name
+        facts = self.facts.of(name)
+        if facts.attempt != container.key.attempt:
+            return
+        if facts.phase == "starting":  # before the start has returned
+            self._early[container.key] = container
+        elif facts.phase == "running":
+            self._set(name, container)
+
+    def schedule_sync(self) -> None:
+        """Compute the actions again, in this turn of the loop."""
+        if self._pending is None:
+            self._pending = asyncio.get_running_loop().call_soon(self._sync)
+
+    def container(self, name: str) -> Object | None:
+        """The manifest of a container; "": of the first."""
+        spec = self.pod.get("spec") or {}
+        parts = ("containers", "initContainers", "ephemeralContainers")
+        containers = [container for part in parts for container in spec.get(part) or ()]
+        return next((c for c in containers if not name or c["name"] == name), None)
+
+    @property
+    def phase(self) -> str:
+        return str(self._status.get("phase") or "Pending")
+
+    def waiting_reason(self, name: str) -> str:
+        """Why a container waits, "" if it does not."""
+        parts = ("containerStatuses", "initContainerStatuses", "ephemeralContainerStatuses")
+        entries = [entry for part in parts for entry in self._status.get(part) or ()]
+        found: Object = next((e for e in entries if e["name"] == name), {})
+        return str((found.get("state", {}).get("waiting") or {}).get("reason", ""))
+
+    # ── computing actions and status ─────────────────────────────────────────────────────────────────────────
+
+    def _admit(self, found: bool) -> None:
+        status = self.pod.get("status") or {}
+        if status.get("phase") in TERMINAL:
+            self._released = True
+            return
+        verdict = self._context.admit(self.pod, known=found or bool(status.get("startTime")))
+        if verdict is not None:
+            self.facts = replace(self.facts, rejected=verdict)
+            self._context.host.mark("pod-rejected")
+            self._context.emit(self.pod, "Warning", verdict.reason, verdict.message)
+        elif self.facts.ip and not self._host_network() and not self._context.pool.restore(self.uid, self.facts.ip):
+            self.facts = replace(self.facts, ip="")
+
+    def _sync(self) -> None:
+        self._pending = None
+        if self._finishing:
+            return
+        now = self._context.instant()
+        self._resizer.sync()
+        pod = self._view()
+        if is_ending(pod, self.facts, now):
+            if self.facts.ending_since == NEVER:
+                self.facts = replace(self.facts, ending_since=now.mono)
+        elif self.facts.mounted and not self.facts.ip:
+            self._assign_address()
+        outcome = compute_pod_actions(pod, self.facts, self._context.rules, now)
+        for action in outcome.actions:
+            self._carry_out(action)
+        self._update_probers()
+        self._publish(pod, outcome)
+        retry = self._context.config.timing.pod_sync if self._resizer.deferred else NEVER
+        self._schedule_wake(min(outcome.wake_at - now.mono, retry))
+
+    def _view(self) -> Object:
+        """The pod with our latest status, whether or not the apiserver has it yet. A terminal phase that others have
+        written (an eviction) stays."""
+        theirs = self.pod.get("status") or {}
+        mine = self._status
+        if theirs.get("phase") in TERMINAL and mine.get("phase") not in TERMINAL:
+            mine = {k: v for k, v in mine.items() if k not in ("phase", "reason", "message")}
+        own = [c for c in mine.get("conditions") or () if c["type"] in OWN_CONDITIONS]
+        own_types = [c["type"] for c in own]
+        others = [c for c in theirs.get("conditions") or () if c["type"] not in own_types]
+        return {**self.pod, "status": {**theirs, **mine, "conditions": own + others}}
+
+    def _publish(self, pod: Object, outcome: PodActions) -> None:
+        self._status = render(pod, self.facts, outcome, self._node_address, self._context.instant())
+        self._resizer.add_to_status(self._status, self._context.host.clock.now())
+        if outcome.terminal and not self._has_live_containers():
+            self._volumes.unmount()
+        if self.facts.containers or not self._volumes.first_attempt:  # saves a write for each pod that need not wait
+            self._status_manager.put(self._status)
+        if outcome.terminal and not self._released:
+            self._released = True
+            self._context.release(self.uid)
+
+    def _has_live_containers(self) -> bool:
+        return any(facts.phase in ("starting", "running") for facts in self.facts.containers.values())
+
+    def _schedule_wake(self, wait: float) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+            self._timer = None
+        if wait != NEVER:
+            self._timer = asyncio.get_running_loop().call_later(max(wait, 0.0), self.schedule_sync)
+
+    def _assign_address(self) -> None:
+        if self._host_network():
+            self.facts = replace(self.facts, ip=self._context.config.node_ip)
+            return
+        try:
+            ip = self._context.pool.allocate(self.uid, self._context.host.clock.monotonic())
+        except StatusError as error:
+            self._context.emit(self.pod, "Warning", "FailedCreatePodSandBox", f"Failed to create pod sandbox: {error}")
+            asyncio.get_running_loop().call_later(self._context.config.timing.crash_backoff_start, self.schedule_sync)
+        else:
+            self.facts = replace(self.facts, ip=ip)
+
+    def _host_network(self) -> bool:
+        return bool((self.pod.get("spec") or {}).get("hostNetwork"))
+
+    # ── carrying out actions ─────────────────────────────────────────────────────────────────────────────────
+
+    def _carry_out(self, action: Action) -> None:
+        if isinstance(action, StartContainer):
+            facts = self.facts.of(action.container).with_start_ordered(action.streak)
+            self.facts = self.facts.put(action.container, facts)
+            self._context.spawn(self._start(action.container, action.attempt))
+        elif isinstance(action, StopContainer):
+            self._order_stop(action)
+        elif isinstance(action, RestartAll):
+            ended = {name: each.attempt for name, each in self.facts.containers.items() if action.stopped}
+            self.facts = replace(self.facts, restarting_all=not action.stopped, superseded=ended)
+            self.schedule_sync()
+        elif isinstance(action, ReportBackoff):
+            attempt = self.facts.of(action.container).attempt
+            if self._backed_off.get(action.container) != attempt:
+                self._backed_off[action.container] = attempt
+                self._context.host.mark("container-backoff")
+                self._context.emit(self.pod, "Warning", "BackOff", action.message)
+        else:
+            self._finishing = True
+            self._context.spawn(self._finish(action))
+
+    async def _start(self, name: str, attempt: int) -> None:
+        container = self.container(name)
+        assert container is not None  # podstate.py takes the names from the manifest
+        self._warn_of_fields()
+        try:
+            started = await start_container(
+                self._context, self.pod, container, attempt, self.facts.ip, self._volumes.mounted
+            )
+        except RuntimeFailure as failure:
+            at = self._context.host.clock.monotonic()
+            self.facts = self.facts.put(
+                name, self.facts.of(name).with_start_failure(failure.reason, failure.message, at)
+            )
+            self.schedule_sync()
+            return
+        self._set(name, started)
+        early = self._early.pop(started.key, None)
+        if early is not None and started.state == "running":
+            self._set(name, early)
+        if (container.get("lifecycle") or {}).get("postStart") and self.facts.of(name).phase == "running":
+            self.facts = self.facts.put(name, replace(self.facts.of(name), in_hook=True))
+            self._hooks[name] = self._context.spawn(self._post_start(started.key, container))
+        if attempt >= 2:  # keep the log of the incarnation before
+            await self._context.runtime.remove(key_of(self.pod, name, attempt - 2))
+
+    def _warn_of_fields(self) -> None:
+        """Emits one Event for the pod, and another only for fields that came later, as with an ephemeral container."""
+        runtime = self._context.config.runtime
+        new = {path: why for path, why in not_applied(self.pod, runtime).items() if path not in self._not_applied}
+        if new:
+            self._not_applied |= new
+            self._context.emit(self.pod, "Warning", EVENT_REASON, event_message(new, runtime))
+
+    async def _post_start(self, key: ContainerKey, container: Object) -> None:
+        name, hook = key.name, container["lifecycle"]["postStart"]
+        why = await run_hook(self._context, key, container, hook, (self.facts.ip, HOOK_TIMEOUT))
+        self.facts = self.facts.put(name, replace(self.facts.of(name), in_hook=False))
+        if why and self.facts.of(name).stop_by == NEVER:
+            self._context.emit(self.pod, "Warning", "FailedPostStartHook", f"PostStartHook failed: {why}")
+            by = self._context.host.clock.monotonic() + grace_seconds(self.pod)
+            self._order_stop(StopContainer(name, by, f"Container {name} failed its postStart hook"))
+        self.schedule_sync()
+
+    def _set(self, name: str, container: Container) -> None:
+        """The runtime's state of the newest incarnation."""
+        facts = self.facts.of(name)
+        if container.state == "running":
+            facts = facts.with_running(container, Health(False, False))
+        else:
+            if name in self._hooks:
+                self._hooks.pop(name).cancel()
+            facts = facts.with_running(container, facts.health).with_exit(
+                container, self._context.host.clock.monotonic()
+            )
+        self.facts = self.facts.put(name, facts)
+        self._stopper.notify(name)
+        self.schedule_sync()
+
+    def _order_stop(self, stop: StopContainer) -> None:
+        facts = self.facts.of(stop.container)
+        self.facts = self.facts.put(stop.container, replace(facts, stop_by=stop.by))
+        if self._stopper.stop(stop.container, facts.attempt):
+            self._context.emit(self.pod, "Normal", "Killing", stop.message)
+
+    async def _finish(self, finish: Finish) -> None:
+        """No container runs: free everything, then delete the pod in the apiserver."""
+        self.close()
+        try:
+            await self._context.runtime.remove_pod(self.uid)
+        except RuntimeFailure as failure:
+            self._context.host.note("remove-failed", {"pod": meta.key_of(self.pod), "error": failure.message})
+            self._finishing = False
+            asyncio.get_running_loop().call_later(KILL_RETRY, self.schedule_sync)
+            return
+        self._context.release(self.uid)
+        await self._status_manager.wait_flushed()
+        while finish.delete and not self.facts.removed:
+            try:
+                await self._context.client.delete(
+                    "Pod", meta.name_of(self.pod), meta.namespace_of(self.pod), uid=self.uid, grace=0
+                )
+                break
+            except StatusError as error:
+                if error.reason in ("NotFound", "Conflict"):
+                    break
+                await asyncio.sleep(self._context.host.rng.uniform(0.1, 1.0))
+        if self.facts.removed:
+            self._on_removed(self.uid)
+
+    # ── probes ───────────────────────────────────────────────────────────────────────────────────────────────
+
+    def _update_probers(self) -> None:
+        """Have a prober for each container that runs and is not being stopped, and record its health in the facts."""
+        for name, prober in list(self._probers.items()):
+            facts = self.facts.of(name)
+            same = facts.phase == "running" and facts.attempt == prober.target.key.attempt
+            if not same or facts.stop_by != NEVER:
+                prober.close()
+                del self._probers[name]
+        for name, facts in self.facts.containers.items():
+            if facts.phase == "running" and facts.stop_by == NEVER and not facts.in_hook and name not in self._probers:
+                self._probe(name)
+        for name, prober in self._probers.items():
+            facts = self.facts.of(name)
+            if facts.health != prober.health:
+                self.facts = self.facts.put(name, replace(facts, health=prober.health))
+                self.schedule_sync()
+
+    def _probe(self, name: str) -> None:
+        container = self.container(name)
+        if container is None:
+            return
+        facts, now = self.facts.of(name), self._context.instant()
+        key = key_of(self.pod, name, facts.attempt)
+        target = ProbeTarget(key, container, self.facts.ip, now.mono - max(now.wall - facts.started_at, 0.0))
+        prober = Prober(
+            self._context, target, parse_probes(container), partial(self._unhealthy, name), self.schedule_sync
+        )
+        status = self.pod.get("status") or {}
+        for part in ("initContainerStatuses", "containerStatuses"):
+            for entry in status.get(part) or ():
+                if entry["name"] == name and str(entry.get("containerID", "")).endswith(key.id):
+                    prober.prime(bool(entry.get("started")), bool(entry.get("ready")))
+        self._probers[name] = prober
+        prober.update()
+
+    def _unhealthy(self, name: str, purpose: Purpose, message: str) -> None:
+        self._context.emit(self.pod, "Warning", "Unhealthy", f"{purpose.capitalize()} probe failed: {message[:1024]}")
+
+    def close(self) -> None:
+        for prober in self._probers.values():
+            prober.close()
+        self._probers.clear()
+        self._schedule_wake(NEVER)
+
+
+def _unversioned(pod: Object) -> Object:
+    return {**pod, "metadata": {**pod["metadata"], "resourceVersion": "", "managedFields": None}}
+
+
+def _images(pod: Object) -> list[str]:
+    return [
+        each.get("image", "") for field in ("initContainers", "containers") for each in pod["spec"].get(field) or ()
+    ]

@@ -1,0 +1,322 @@
+"""The process of the data path, and its requests on run/network.sock (frames of `control_protocol.py`).
+
+    program {node, mode, revision, whole, set, removed, objects, lab?, cluster?}    from a proxy (programmer.py)
+    balancers {balancers}                                           from the cloud (nodes/_cloud/balancers.py)
+    pods {pods: [origin]}   poweroff {machine}   unreached {why}    from the interceptor
+    open {protocol, from: ip, to: [ip, port], port?} -> {port, handshake, ip?} to connect to, or {errno}
+    trace {protocol, from, to} -> see trace.py                      status {} -> {connections, unreached, ...}
+    member {from: [ip, port], to: ip} -> {member} of a federation in which that recent TCP connection ended
+
+A proxy or the interceptor has the supervisor start it whenever none runs. It is no target of faults.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import errno
+import os
+import signal
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from pathlib import Path
+
+from cluster._base.addresses import BALANCER, DNS_PORT, PORT_SHIFT, _host_ip
+from cluster._base.cluster_names import HUB, cluster_of, split
+from cluster._world.faults import Rule
+from cluster._world.host import Host
+from cluster._world.proc.host import ProcLinks
+from cluster._world.proc.network import seccomp
+from cluster._world.proc.network.client import _has_started
+from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message, encode_frame, error_body
+from cluster._world.protocol_rules import PROTOCOL_RULES
+from nodes._network.datapath.datagrams import Datagrams
+from nodes._network.datapath.first_queries import FirstQueries
+from nodes._network.datapath.relay import Readers
+from nodes._network.datapath.routing import End, LoadBalancer, Route, Router
+from nodes._network.datapath.shaping import TrafficFaults
+from nodes._network.datapath.streams import Streams
+from nodes._network.datapath.trace import describe, trace
+from nodes._network.ports import local_port
+from nodes.proxy.table import ServiceAddress
+
+TIDY_SECONDS = 2.0
+MAX_REASONS = 10
+_FIRST_PROGRAMS_WITHIN = 5.0
+"""Seconds that the pods of a starting cluster wait for their node's policies. A replaced proxy may never send any."""
+_MACHINES = ("master-", "worker-", BALANCER)
+"""The names of a cluster's own machines begin with one of these. Observers and commands have other machines."""
+PATHS_PER_RULE = 3
+"""Different ways of connections that it hit, which the journal gets for the report."""
+
+
+@dataclass(frozen=True, slots=True)
+class Config:
+    socket: str
+    container_socket: str
+
+
+async def run(host: Host, config: Config) -> None:
+    """Runs for ever."""
+    path = DataPath(host)
+    if not _has_started(Path(config.socket)):  # or an earlier data path had policies, which this one has to wait for
+        for cluster in {HUB, *path._clusters}:
+            path._begin(cluster)
+    # The supervisor looks only now and then whether this process is stopped, and would miss a short stop.
+    asyncio.get_running_loop().add_signal_handler(signal.SIGCONT, host.note, "standstill", {"pid": os.getpid()})
+    os.umask(0o177)
+    await asyncio.get_running_loop().create_unix_server(path.serve, config.socket, backlog=1024)
+    _, fork_server = await asyncio.open_unix_connection(config.container_socket)
+    fork_server.write(encode_frame({"op": "announce-pods"}))
+    fork_server.close()
+    while True:
+        await asyncio.sleep(TIDY_SECONDS)
+        path.tidy()
+
+
+class DataPath:
+    def __init__(self, host: Host) -> None:
+        assert isinstance(host.links, ProcLinks)
+        self._host = host
+        self._network = host.links.network
+        self._router = Router(host.rng, enforces=not seccomp.unavailable())
+        self._router._bus = host.bus
+        self._first_queries = FirstQueries(self._router)
+        self._faults = TrafficFaults(self._network.rules, host.rng)
+        self._faults.on_hit = self._note_path
+        self._noted: dict[str, set[tuple[End, ...]]] = {}
+        readers = Readers()
+        self._streams = Streams(readers, self._router, self._faults)
+        self._datagrams = Datagrams(readers, self._router, self._faults)
+        self._unreached = {seccomp.unavailable()} - {""}
+        self._unpublished: dict[ServiceAddress, str] = {}
+        self._verbs: dict[str, Callable[[Message], Message | None]] = {
+            "program": self._program,
+            "balancers": self._balancers,
+            "pods": self._pods,
+            "poweroff": self._poweroff,
+            "unreached": lambda message: self._note_unreached(message["why"]),
+            "open": self._open,
+            "trace": self._trace,
+            "member": lambda message: {"member": self._streams._members.get((*message["from"], message["to"]), "")},
+            "status": self._status,
+        }
+        self._network.on_rules(self._rules_changed)
+        self._network.on_peers(self._peer_changed)
+        self._router._awaited.update(self._machines_with("proxy"))
+        self._clusters = set(map(cluster_of, self._router._awaited))
+        """The clusters whose start has been noticed."""
+        self._starting: set[str] = set()
+        """The clusters whose pods still wait for the first policies of their nodes."""
+        for name in self._network.peers:
+            self._peer_changed(name)
+        self._early: list[Callable[[], None]] | None = []
+        """Requests to open a connection that came before the first list of pods, without which every pod would seem to
+        be outside of the cluster. None once the list is there."""
+
+    def serve(self) -> FrameProtocol:
+        def receive(message: Message) -> None:
+            if message.get("op") != "open":
+                answer(message)
+            elif self._early is not None:
+                self._early.append(lambda: receive(message))
+            elif not self._holds(message, lambda: answer(message)):
+                answer(message)
+
+        def answer(message: Message) -> None:
+            try:
+                result = {"ok": self._verbs[message["op"]](message)}
+            except (KeyError, TypeError, ValueError) as error:
+                result = {"error": error_body(error)}
+            protocol.send({"req": message.get("req", 0), **result})
+
+        protocol = FrameProtocol(receive, lambda: None)
+        return protocol
+
+    def _holds(self, message: Message, go_on: Callable[[], None]) -> bool:
+        match message:
+            case {"to": [str(), int(port)], "from": str(), "protocol": str()} if port == DNS_PORT:
+                return self._first_queries.holds(*self._ends(message), go_on)
+        return False
+
+    def tidy(self) -> None:
+        self._streams.expire()
+        self._datagrams.expire()
+        self._publish(list(self._unpublished))
+
+    def _note_path(self, rule: Rule, route: Route) -> None:
+        noted = self._noted.setdefault(rule.id, set())
+        if len(noted) < PATHS_PER_RULE and route.hops not in noted:
+            noted.add(route.hops)
+            self._host.note("path", describe(self._router, self._faults, route.hops[0], route, route.protocol))
+
+    def _rules_changed(self) -> None:
+        self._noted = {rule.id: self._noted.get(rule.id, set()) for rule in self._network.rules.rules}
+        self._faults.rules_changed()
+        self._streams.rules_changed()
+        self._datagrams.rules_changed()
+        self._note_missed_rules()
+
+    def _note_missed_rules(self) -> None:
+        """For the evidence of a run: the rules that should hold for pods whose connections may pass by."""
+        if not self._unreached:
+            return
+        self._note_unenforced()
+        named = {name for rule in self._network.rules.rules for name in (*rule.src, *rule.dst)}
+        pods = {pod.name if pod.name in named else pod.machine: pod for pod in self._router.pods.values()}.values()
+        pairs = [(pod, other) for pod in pods for other in (*pods, *self._router.machines.values())]
+        ids = {rule.id for pair in pairs for way in self._faults.along(pair, "tcp") for rule, _ in way}
+        ids |= {rule.id for rule in self._network.rules.rules if rule.TYPE in PROTOCOL_RULES}
+        if ids:
+            self._host.note("unreached", {"rules": sorted(ids), "why": min(self._unreached)})
+
+    def _note_unenforced(self) -> None:
+        """Tells the verdict of a run that there are NetworkPolicies, and pods whose connections may pass them by."""
+        if self._unreached and any(node.policies.objects["NetworkPolicy"] for node in self._router.nodes.values()):
+            self._host.note("unenforced", {"why": min(self._unreached)})
+
+    def _machines_with(self, component: str) -> list[str]:
+        peers = self._network.peers.items()
+        return [peer.machine for name, peer in peers if split(name)[1].startswith(f"{component}-")]
+
+    def _begin(self, cluster: str) -> None:
+        """Begins the period in which a starting cluster's pods wait for their nodes' policies and for kube-dns."""
+
+        def end() -> None:
+            self._starting.discard(cluster)
+            self._router._awaited -= {node for node in self._router._awaited if cluster_of(node) == cluster}
+
+        self._starting.add(cluster)
+        self._first_queries.begin(cluster)
+        asyncio.get_running_loop().call_later(_FIRST_PROGRAMS_WITHIN, end)
+
+    def _follow_member(self, cluster: str) -> None:
+        """Notices the start of a member of a federation, which may come long after that of this process."""
+        nodes = [machine for machine in self._machines_with("proxy") if cluster_of(machine) == cluster]
+        if nodes and cluster not in self._clusters:
+            self._clusters.add(cluster)
+            self._begin(cluster)
+        if cluster in self._starting:
+            self._router._awaited.update(node for node in nodes if node not in self._router.nodes)
+
+    def _forget_member(self, cluster: str) -> None:
+        """Forgets a member whose hosts have all been removed. Its addresses may be another cluster's from now on."""
+        machines = (split(peer.machine) for peer in self._network.peers.values())
+        if any(member == cluster and machine.startswith(_MACHINES) for member, machine in machines):
+            return
+        self._clusters.discard(cluster)
+        for node in [node for node in self._router.nodes if cluster_of(node) == cluster]:
+            self._poweroff({"machine": node})
+        for ends in (self._router.machines, self._router.pods, self._router._hosts):
+            for ip in [ip for ip, end in ends.items() if cluster_of(end.machine) == cluster]:
+                del ends[ip]
+
+    def _peer_changed(self, name: str) -> None:
+        peer, (member, host) = self._network.peers.get(name), split(name)
+        if member and peer is None:
+            self._forget_member(member)
+        elif member and host.startswith("proxy-"):
+            self._follow_member(member)
+        if peer is not None and split(peer.machine)[1].startswith(_MACHINES):
+            self._router.machines[peer.ip] = End(peer.ip, peer.machine)
+            if own := _host_ip(int(peer.ip.split(".")[1]), host):
+                self._router._hosts[own] = End(own, peer.machine, host=name)
+        if name == "observer" and peer is not None:  # a run begins, and reads only what is noted from now on
+            self._note_unenforced()
+        if host.startswith("apiserver-"):
+            self._faults.masters = self._machines_with("apiserver")
+
+    def _program(self, message: Message) -> None:
+        changed = self._router._program(message)
+        if message["objects"]:
+            self._note_unenforced()
+        self._publish(changed)
+        self._streams.routes_changed()
+        self._first_queries.routes_changed()
+
+    def _balancers(self, message: Message) -> Message:
+        self._router.balancers = {
+            ServiceAddress(each["ip"], port, protocol): LoadBalancer(
+                node_port, tuple(each["nodes"].values()), each["sticky"], tuple(each["sources"])
+            )
+            for each in message["balancers"]
+            for protocol, port, node_port in each["ports"]
+        }
+        return {}
+
+    def _poweroff(self, message: Message) -> None:
+        node = self._router.nodes.pop(message["machine"], None)
+        if node is not None:
+            self._publish(node.rules)
+
+    def _publish(self, addresses: Iterable[ServiceAddress]) -> None:
+        """A Service without endpoints has no listener, so that the kernel refuses its clients."""
+        for address in addresses:
+            if address.protocol not in ("TCP", "UDP") or not address.ip.startswith("127."):
+                continue
+            listeners = (self._streams if address.protocol == "TCP" else self._datagrams).listeners
+            rules = (node.rules[address] for node in self._router.nodes.values() if address in node.rules)
+            failed_before = self._unpublished.pop(address, "")
+            try:
+                if any(rule.endpoints or rule.all_endpoints for rule in rules):
+                    listeners.publish(address)
+                else:
+                    listeners.withdraw(address)
+            except OSError as error:
+                self._unpublished[address] = str(error)
+                if not failed_before:
+                    self._host.note("listen-failed", {"ip": address.ip, "port": address.port, "error": str(error)})
+
+    def _pods(self, message: Message) -> None:
+        for pod in message["pods"]:
+            self._router.pods[pod["ip"]] = End(pod["ip"], pod["machine"], pod["pod"])
+            self._note_unreached(pod["unreached"])
+        early, self._early = self._early or [], None
+        for answer in early:
+            answer()
+        self._first_queries.routes_changed()
+
+    def _note_unreached(self, why: str) -> None:
+        if why and len(self._unreached) < MAX_REASONS:
+            self._unreached.add(why)
+            self._note_missed_rules()
+
+    def _ends(self, message: Message) -> tuple[End, ServiceAddress]:
+        ip, port = message["to"]
+        to = ServiceAddress(ip, port, message["protocol"])
+        if port > PORT_SHIFT and local_port(port - PORT_SHIFT) == port and not self._router.is_service(to):
+            low = ServiceAddress(ip, port - PORT_SHIFT, to.protocol)  # the client knows which port stands for it
+            to = to if self._router._leaves(low) else low
+        return self._router.end(message["from"]), to
+
+    def _open(self, message: Message) -> Message:
+        source, to = self._ends(message)
+        leaves = self._router._leaves(to)
+        reply = to.protocol == "UDP" and (to.ip, to.port) in self._datagrams.reply_addresses
+        own = to.ip == source.ip and not self._router.is_service(to)
+        if reply or own or (leaves and self._router._may_leave(source, to)):
+            return {"port": local_port(to.port)}
+        try:
+            if to.protocol == "TCP":
+                listener, handshake = self._streams.open(source, to)
+            elif leaves:
+                return dict(zip(("ip", "port"), self._datagrams._nowhere(), strict=True))
+            else:
+                listener, handshake = self._datagrams.listeners.to(to), 0.0
+        except OSError as error:
+            return {"errno": error.errno or errno.ECONNREFUSED}
+        if leaves:
+            return {"ip": listener.address.ip, "port": listener.port}
+        if "port" in message:
+            listener.origins[message["port"]] = source.ip
+        return {"port": listener.port, "handshake": handshake}
+
+    def _trace(self, message: Message) -> Message:
+        return trace(self._router, self._faults, *self._ends(message), asyncio.get_running_loop().time())
+
+    def _status(self, message: Message) -> Message:
+        return {
+            "pid": os.getpid(),
+            "connections": len(self._streams.relays),
+            "unreached": sorted(self._unreached),
+            "nodes": sorted(self._router.nodes),
+        }

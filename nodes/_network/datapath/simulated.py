@@ -1,0 +1,182 @@
+"""The data path of the simulator: one request and its answer over TCP, in virtual time.
+
+It routes and shapes with the same code as the real one (`routing.py`, `shaping.py`). What the real one receives on its
+socket, this one reads from the journal, which no fault touches either: each proxy's rules and policies, and the
+containers that run.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import dataclass
+from random import Random
+
+from cluster._base.cluster_names import cluster_of, in_world, split
+from cluster._world.container_rules import PauseContainer, container_label
+from cluster._world.faults import OUTSIDE
+from cluster._world.host import Bus, Links
+from cluster._world.journal import Record
+from cluster._world.ruleset import RuleSet
+from nodes._network.datapath.routing import End, NoRoute, Route, Router
+from nodes._network.datapath.shaping import BACK, FORTH, Flow, Stream, TrafficFaults
+from nodes._network.datapath.streams import SYN_RETRIES
+from nodes.proxy.table import ServiceAddress
+
+ROUND_TRIP = (0.0004, 0.002)
+"""Least and most seconds of a round trip without faults, as on the simulated bus."""
+RESTART = 0.15
+"""Seconds from the end of a container until its next attempt listens, about as a built-in server needs on real
+processes. The simulated kubelet restarts it in no time, so that no client would notice a kill of all replicas."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Container:
+    """A container that runs. Its `id` is "pod's uid/name/attempt"."""
+
+    id: str
+    end: End
+    listens_from: float
+
+    @property
+    def key(self) -> tuple[str, str]:
+        uid, name, _ = self.id.split("/")
+        return uid, name
+
+
+class SimulatedDataPath:
+    """Decides the connections of simulated pods. `journal` is the simulator's own list, which grows. `links` tells when
+    the rules have changed. Over `bus` a student's balancer stops its proxy."""
+
+    def __init__(
+        self, rules: RuleSet, journal: Sequence[Record], rng: Random, links: Links, bus: Bus | None = None
+    ) -> None:
+        self._rules = rules
+        self._journal = journal
+        self._read = 0
+        self._rng = rng
+        self._router = Router(rng)
+        self._router._bus = bus
+        self._faults = TrafficFaults(rules, rng)
+        self._running: dict[str, _Container] = {}
+        self._ended_at: dict[str, float] = {}
+        """When each container last ended, by its id without the attempt."""
+        self._waiting: dict[asyncio.Future[None], None] = {}
+        links.on_change(self._rules_changed)
+
+    async def exchange(
+        self,
+        source: tuple[str, str],
+        to: tuple[str, int],
+        sizes: tuple[int, int],
+        listens: Callable[[str, str, int], bool],
+    ) -> tuple[str, str, int, str]:
+        """Connects from an address and machine, sends a request and waits for the answer, for ever if need be.
+
+        `sizes` are the bytes of both. `listens` says of a pod's uid, a container's name and a port whether there is a
+        server. Returns those three for the one that answered, and its cluster if that is a federation's member. Raises
+        ConnectionRefusedError if the Service has no endpoint, and ConnectionResetError if no server listens at the
+        endpoint or it ends before it has answered."""
+        route, flow = await self._connect(End(source[0], source[1] or OUTSIDE), ServiceAddress(*to, "TCP"))
+        now = asyncio.get_running_loop().time()
+        here = (each for each in self._running.values() if each.end == route.hops[-1] and each.listens_from <= now)
+        server = next((each for each in here if listens(*each.key, route.port)), None)
+        if server is None:  # as on real processes, where the Service's listener has accepted the connection by then
+            raise ConnectionResetError
+        route.count_open(1)
+        try:
+            await self._carry(flow, FORTH, sizes[0])
+            while self._is_paused(server):
+                await self._wait_for_rules(None)
+            self._follow_journal()
+            if server.id not in self._running:
+                raise ConnectionResetError
+            await self._carry(flow, BACK, sizes[1])
+        finally:
+            route.count_open(-1)
+        return (*server.key, route.port, split(server.end.machine)[0])
+
+    def power_off(self, machines: Collection[str]) -> None:
+        """Forgets the rules and containers of these machines."""
+        self._follow_journal()
+        self._router.nodes = {name: node for name, node in self._router.nodes.items() if name not in machines}
+        self._running = {id: each for id, each in self._running.items() if each.end.machine not in machines}
+
+    async def _connect(self, source: End, to: ServiceAddress) -> tuple[Route, Flow]:
+        """Repeats the SYN as a kernel does. An endpoint that was chosen stays, as with connection tracking."""
+        loop, failures = asyncio.get_running_loop(), 0
+        route: Route | NoRoute | None = None
+        flow = None
+        while True:
+            self._follow_journal()
+            if not isinstance(route, Route):
+                route, flow = self._router.route(source, to, loop.time()), None
+            if self._router.allows(route) if isinstance(route, Route) else route.refused:
+                flow = flow or Flow(self._faults, route.hops, "TCP")
+                flow.rules_changed()
+                if (handshake := flow.handshake(loop.time())) is not None:
+                    break
+            failures += 1
+            await asyncio.sleep(SYN_RETRIES.delay(failures))
+        await asyncio.sleep(handshake + self._rng.uniform(*ROUND_TRIP))
+        if isinstance(route, NoRoute):
+            raise ConnectionRefusedError
+        self._follow_journal()
+        return route, flow
+
+    async def _carry(self, flow: Flow, direction: int, size: int) -> None:
+        loop, stream = asyncio.get_running_loop(), Stream(flow, direction)
+        await asyncio.sleep(self._rng.uniform(*ROUND_TRIP) / 2)
+        stream.put(bytes(size))
+        flow.rules_changed()
+        stream.take(loop.time())
+        while not stream.is_empty:
+            if await self._wait_for_rules(stream.wake_at):
+                flow.rules_changed()
+                stream.rules_changed(loop.time())
+            stream.take(loop.time())
+
+    async def _wait_for_rules(self, until: float | None) -> bool:
+        """Returns whether the rules have changed before that time."""
+        loop = asyncio.get_running_loop()
+        changed: asyncio.Future[None] = loop.create_future()
+        self._waiting[changed] = None
+        # The microsecond keeps a rounded timer from waking a stream just before its segment is due, again and again.
+        timeout = None if until is None or until == float("inf") else max(until - loop.time(), 0.0) + 1e-6
+        try:
+            await asyncio.wait([changed], timeout=timeout)
+        finally:
+            del self._waiting[changed]
+        return changed.done()
+
+    def _rules_changed(self) -> None:
+        self._faults.rules_changed()
+        for waiter in self._waiting:
+            if not waiter.done():
+                waiter.set_result(None)
+
+    def _is_paused(self, container: _Container) -> bool:
+        """A kubelet counts each container that it pauses for a rule."""
+        pauses = [rule.id for rule in self._rules.rules if isinstance(rule, PauseContainer)]
+        label = container_label(container.end.pod, container.key[1])
+        return any(src == label and hit for id in pauses for src, _, hit, _ in self._rules.counts()[id])
+
+    def _follow_journal(self) -> None:
+        records, self._read = self._journal[self._read :], len(self._journal)
+        for record in (each for each in records if len(each) == 6):
+            host, event, data = record[2], record[4], record[5]
+            cluster = cluster_of(host)
+            machine = in_world(cluster, f"worker-{host.rpartition('-')[2]}")
+            if event == "program":
+                self._router._program(data)
+            elif event == "container" and data["state"] == "running":
+                end = self._router.pods[data["ip"]] = End(data["ip"], machine, in_world(cluster, data["pod"]))
+                ended_at = self._ended_at.get(data["id"].rpartition("/")[0], -RESTART)
+                self._running[data["id"]] = _Container(data["id"], end, ended_at + RESTART)
+            elif event == "container":
+                if self._running.pop(data["id"], None):
+                    self._ended_at[data["id"].rpartition("/")[0]] = record[0]
+            elif event == "containers":  # what a kubelet has found after its restart
+                self._running = {
+                    id: c for id, c in self._running.items() if c.end.machine != machine or id in data["running"]
+                }

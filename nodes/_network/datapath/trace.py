@@ -1,0 +1,95 @@
+"""The way that a new connection would take now, hop by hop. It changes no count and no scheduler."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass, field
+from itertools import pairwise
+from typing import Any
+
+from cluster._base.addresses import CLOUD
+from cluster._kubernetes.api.network_policy import Direction
+from cluster._world.faults import Corrupt, Delay, Loss, Partition, Reset, Rule, to_data
+from nodes._network.datapath.routing import End, NoRoute, Route, Router
+from nodes._network.datapath.shaping import FORTH, Flow, TrafficFaults
+from nodes.proxy.table import ServiceAddress
+
+
+@dataclass(slots=True)
+class Hop:
+    """`step`: balancer, service, egress, link, ingress or server. `seconds`: since the start, by mean delays."""
+
+    step: str
+    place: str
+    detail: str
+    seconds: float = 0.0
+    faults: list[dict[str, Any]] = field(default_factory=list)
+    stops: str = ""
+    """How the way ends here: dropped, denied, refused or reset."""
+
+
+def trace(router: Router, faults: TrafficFaults, source: End, to: ServiceAddress, now: float) -> dict[str, Any]:
+    return describe(router, faults, source, router.route(source, to, now, peek=True), to.protocol)
+
+
+def describe(
+    router: Router, faults: TrafficFaults, source: End, route: Route | NoRoute, protocol: str
+) -> dict[str, Any]:
+    """{client, protocol, outcome: "open" or how it stops, hops: [...], server: [ip, port] or None}"""
+    links = [_link(faults, src, dst, protocol) for src, dst in pairwise(route.hops)]
+    if isinstance(route, NoRoute):
+        place = (route.hops or (source,))[-1].machine
+        hops = [*links, Hop("service", place, route.reason, stops="refused" if route.refused else "dropped")]
+    else:
+        server = route.hops[-1]
+        service, egress = _service(route), _policy(router, route, "Egress")
+        hops = [
+            *([Hop("balancer", CLOUD, route.balancer)] if route.balancer else ()),
+            *([*service, *egress, *links] if len(links) == 1 else [*egress, links[0], *service, links[1]]),
+            *_policy(router, route, "Ingress"),
+            Hop("server", server.name, f"{server.ip}:{route.port}, sees the client as {route.seen_as.ip}"),
+            *(_link(faults, src, dst, protocol) for src, dst in pairwise(route.hops[::-1])),
+        ]
+    hops = hops[: next((at + 1 for at, hop in enumerate(hops) if hop.stops), None)]
+    for before, hop in pairwise(hops):
+        hop.seconds += before.seconds
+    return {
+        "client": source.name,
+        "protocol": protocol,
+        "outcome": hops[-1].stops or "open",
+        "hops": [asdict(hop) for hop in hops],
+        "server": [route.hops[-1].ip, route.port] if isinstance(route, Route) else None,
+    }
+
+
+def _service(route: Route) -> list[Hop]:
+    rule, node = route.rule, route.node
+    if rule is None or node is None:
+        return []
+    how = [f"1 of {len(rule.endpoints)}", node.balancer.scheduler_of(rule)]
+    if rule.affinity_seconds:
+        how.append("session affinity")
+    if rule.all_endpoints:
+        how.append(f"{'local' if rule.local else 'closest'} of {len(rule.all_endpoints)}")
+    detail = f"{rule.service} {rule.key.ip}:{rule.key.port} -> {route.hops[-1].ip}:{route.port} ({', '.join(how)})"
+    return [Hop("service", node.name, detail)]
+
+
+def _policy(router: Router, route: Route, direction: Direction) -> list[Hop]:
+    decision = router.decide(route, direction)
+    place = route.hops[0 if direction == "Egress" else -1].machine
+    hop = Hop(direction.lower(), place, decision.reason, stops="" if decision.allowed else "denied")
+    return [hop] if decision.reason else []
+
+
+def _link(faults: TrafficFaults, src: End, dst: End, protocol: str) -> Hop:
+    ids = {rule.id for rule, _ in Flow(faults, (src, dst), protocol).effects[FORTH]}
+    rules = [r for r in faults.rules.rules if r.id in ids]
+    seconds = sum(rule.seconds for rule in rules if isinstance(rule, Delay))
+    stops = min(filter(None, map(_stops, rules)), default="")
+    return Hop("link", f"{src.machine} -> {dst.machine}", "", seconds, [to_data(rule) for rule in rules], stops)
+
+
+def _stops(rule: Rule) -> str:
+    if isinstance(rule, Partition) or (isinstance(rule, Loss | Corrupt) and rule.probability == 1):
+        return "dropped"
+    return "reset" if isinstance(rule, Reset) and rule.probability == 1 else ""

@@ -1,0 +1,2 @@
+"""kube-proxy: makes a table of rules from Services and EndpointSlices, and in real processes forwards connections by
+it."""

@@ -1,0 +1,205 @@
+"""kube-proxy of one node: follows Services and EndpointSlices, and applies the table's rules.
+
+When the ready addresses of a Service change in this node's table, it records "endpoints" {"service": "ns/name",
+"ready": [ip, ...]} in the journal. Checks measure failover times by it. For a NetworkPolicy it records "policy"
+{"policy": "ns/name", "spec": a hash, or "" once it is deleted}.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from cluster._base.config import Timing
+from cluster._base.errors import StatusError, UsageError
+from cluster._kubernetes.api import meta, network_policy, views
+from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.client.informer import InformerSet
+from cluster._world.host import Host
+from cluster._world.member_host import cluster_of_host
+from cluster._world.rpc import Request, Rpc
+from nodes._proxy.balance import MODES, EndpointBalancer
+from nodes._proxy.health import HealthServers
+from nodes.proxy.table import Changes, ServiceTable
+
+if TYPE_CHECKING:
+    from nodes._proxy.programmer import Programmer
+
+Object = dict[str, Any]
+
+
+@dataclass(frozen=True, slots=True)
+class Config:
+    apiservers: tuple[str, ...]
+    node: str
+    """The name of this machine's Node."""
+    node_ip: str = ""
+    """The address for NodePorts; "": none."""
+    timing: Timing = field(default_factory=Timing)
+    forward: bool = False
+    """Whether to forward connections, or only to keep the table (in the simulator)."""
+    mode: str = "random"
+    machines: Mapping[str, str] = field(default_factory=dict)
+    """Node name to machine, if they differ."""
+    container_socket: str = ""
+    """With it the proxy programs the cluster's data path, policies included; without, it forwards TCP itself."""
+    simulated_path: bool = False
+    """Whether it programs the simulator's data path, which exists only in runs with HTTP clients."""
+
+    def __post_init__(self) -> None:
+        if self.mode not in MODES:
+            raise UsageError(f"unknown mode {self.mode!r}", place="proxy", remedy=f"one of {', '.join(MODES)}")
+        if self.forward and not self.node_ip:
+            raise UsageError("forwarding needs a node_ip", place="proxy")
+
+
+async def run(host: Host, config: Config) -> None:
+    """Runs for ever."""
+    await _serve(host, config, lambda rpc: Proxy(host, config))
+
+
+async def _serve(host: Host, config: Config, new_proxy: Callable[[Rpc], Proxy]) -> None:
+    rpc = Rpc(host, keepalive=config.timing.watch_keepalive)
+    client = Client(
+        rpc,
+        config.apiservers,
+        timeout=config.timing.request_timeout,
+        user="system:kube-proxy",
+    )
+    informers = InformerSet(client, config.timing)
+    informers.add("Service")
+    informers.add("EndpointSlice")
+    proxy = new_proxy(rpc)
+    informers.cache.on_change("Service", proxy.service_changed)
+    informers.cache.on_change("EndpointSlice", proxy.slice_changed)
+    rpc.serve("proxy.health", partial(proxy.health, informers))
+    if config.forward:
+        informers.cache.on_change("Service", HealthServers(host, config.node_ip, proxy.table).service_changed)
+    try:
+        async with asyncio.TaskGroup() as group:
+            group.create_task(informers.run())
+            if config.simulated_path or (config.forward and config.container_socket):
+                await proxy.program(informers)
+            else:
+                await informers.wait_synced()
+                proxy.start()
+    finally:
+        proxy.close()
+
+
+class Proxy:
+    """Passes the table's changes to the journal, the balancer and the forwarder."""
+
+    def __init__(self, host: Host, config: Config) -> None:
+        self.table = ServiceTable(config.node, config.node_ip)
+        self._host = host
+        self._config = config
+        self._balancer = EndpointBalancer(config.mode, host.rng)
+        self._apply: Callable[[], None] | None = None
+        self._close: Callable[[], None] | None = None
+        self._scheduled = False
+        self._policies = network_policy.PolicySet()
+        self._programmer: Programmer | None = None
+        self._lab: Mapping[str, Any] | None = None
+        """A student's balancer for the data path to run (nodes/_proxy/lab_balancer.py)."""
+
+    async def health(self, informers: InformerSet, request: Request) -> list[str]:
+        """The cloud's health check: which of these Services have a ready pod on this node."""
+        if not informers.has_synced:
+            raise StatusError("ServiceUnavailable", "the proxy has no rules yet")
+        return [service for service in request.body if self.table.local_endpoints(service)]
+
+    async def program(self, informers: InformerSet) -> None:
+        """Keep this node's part of the data path up to date, for ever."""
+        from nodes._proxy.programmer import Programmer, _JournalProgrammer  # most simulations need neither
+
+        config = self._config
+        state = (config.mode, self.table, self._policies)
+        if config.simulated_path:
+            programmer: Programmer = _JournalProgrammer(self._host, *state)
+        else:
+            programmer = Programmer(config.container_socket, self._host.machine, *state)
+        self._programmer, programmer._lab = programmer, self._lab
+        programmer._speak_for(cluster_of_host(self._host))
+        informers.add("Node", fields=f"metadata.name={config.node}").on_change(self._node_changed)
+        policies = informers.add("NetworkPolicy")
+        exists = asyncio.Event()
+        policies.on_change(lambda old, new: exists.set())
+        await programmer.start_data_path()
+        await informers.wait_synced()
+        async with asyncio.TaskGroup() as group:
+            following = group.create_task(self._follow_policies(informers, exists))
+            if exists.is_set():
+                await following  # or a restart would lift the policies for a moment
+            await programmer.run()
+
+    async def _follow_policies(self, informers: InformerSet, exists: asyncio.Event) -> None:
+        """All pods are watched only once there is a policy."""
+        await exists.wait()
+        for kind in ("Namespace", "Pod", "NetworkPolicy"):
+            await informers.add(kind).wait_synced()
+            informers.cache.on_change(kind, partial(self._policy_input_changed, kind))
+            for obj in informers.cache.list(kind):
+                self._policy_input_changed(kind, None, obj)
+
+    def _policy_input_changed(self, kind: str, old: Object | None, new: Object | None) -> None:
+        key = meta.key_of(new or old or {})
+        if self._policies.set(kind, key, None if new is None else network_policy.essentials(kind, new)):
+            assert self._programmer is not None
+            self._programmer.send([], [(kind, key)])
+            if kind == "NetworkPolicy":
+                self._host.note(
+                    "policy", {"policy": key, "spec": "" if new is None else meta.template_hash(new.get("spec") or {})}
+                )
+
+    def _node_changed(self, old: Object | None, new: Object | None) -> None:
+        if new is not None:
+            self._on_changes(self.table.zone(views.node_zone(new)))
+
+    def start(self) -> None:
+        """The table is complete: forward connections from now on, if configured."""
+        if not self._config.forward:
+            return
+        from nodes._proxy.forward import Forwarder  # not in the simulator, which has no sockets
+
+        machines = self._config.machines
+        forwarder = Forwarder(self._host, self._balancer, lambda node: machines.get(node, node), self._config.node_ip)
+        self._apply = lambda: forwarder.apply(self.table.rules)
+        self._close = forwarder.close
+        self._apply()
+
+    def close(self) -> None:
+        if self._close is not None:
+            self._close()
+
+    def service_changed(self, old: Object | None, new: Object | None) -> None:
+        self._on_changes(self.table.service(old, new))
+
+    def slice_changed(self, old: Object | None, new: Object | None) -> None:
+        changes = self.table.slice(old, new)
+        if not all(changes.ready.values()):
+            self._host.mark("service-without-endpoints")
+        self._on_changes(changes)
+
+    def _on_changes(self, changes: Changes) -> None:
+        for service, ready in changes.ready.items():
+            self._host.note("endpoints", {"service": service, "ready": ready})
+        for rule in changes.set.values():
+            if rule.scheduler and rule.scheduler not in MODES:
+                self._host.note("unknown-scheduler", {"service": rule.service, "known": list(MODES)})
+        if self._programmer is not None:
+            self._programmer.send([*changes.removed, *changes.set], [])
+        for key in changes.removed:
+            self._balancer.forget(key)
+        if self._apply is not None and (changes.set or changes.removed) and not self._scheduled:
+            # All changes of one turn together, so that a Service frees its port before another one binds it.
+            self._scheduled = True
+            asyncio.get_running_loop().call_soon(self._apply_now)
+
+    def _apply_now(self) -> None:
+        self._scheduled = False
+        if self._apply is not None:
+            self._apply()

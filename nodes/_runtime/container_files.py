@@ -1,0 +1,118 @@
+"""The process runtime's files: ROOT/<pod uid>/<container>/<attempt>/{spec,log,home/}.
+
+A container has its folder `home` as HOME and working directory, but there is no chroot: a volume that is mounted at
+/etc/app is a symbolic link HOME/etc/app, and the absolute path /etc/app is the machine's. Read-only mounts are not
+enforced. `volume_folders.py` has the volumes themselves.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from cluster._world.proc.remove_tree import remove_tree
+from cluster._world.wire import WireError, pack, unpack
+from nodes._kubelet.runtime import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume
+from nodes._runtime.volume_folders import CLAIMS, VOLUMES, VolumeFolders, path_inside, replace_link
+
+__all__ = ["CLAIMS", "VOLUMES", "ContainerFiles", "path_inside"]
+
+
+class ContainerFiles:
+    def __init__(self, root: str) -> None:
+        self.root = Path(root)
+        self._volumes = VolumeFolders(root)
+
+    def of(self, key: ContainerKey) -> Path:
+        return self.root / key.pod / key.name / str(key.attempt)
+
+    def home(self, key: ContainerKey) -> Path:
+        return self.of(key) / "home"
+
+    def log(self, key: ContainerKey) -> Path:
+        return self.of(key) / "log"
+
+    def prepare(self, spec: ContainerSpec, program: dict[str, Any]) -> Path:
+        """Make the folders and mounts of a container that is about to start. Returns its working directory. `program`
+        is kept for `read_program`. RuntimeFailure CreateContainerError if that fails."""
+        home = self.home(spec.key)
+        try:
+            home.mkdir(parents=True, exist_ok=True)
+            for mount, source in self._sources(spec):
+                self._link(spec.key, mount, source)
+            work = path_inside(home, spec.working_dir) if spec.working_dir else home
+            work.mkdir(parents=True, exist_ok=True)
+            self._keep(spec.key, program)
+        except OSError as error:
+            raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename}") from error
+        return work
+
+    def _keep(self, key: ContainerKey, program: dict[str, Any]) -> None:
+        (self.of(key) / "spec").write_bytes(pack(program))
+
+    def read_program(self, key: ContainerKey) -> dict[str, Any]:
+        """The `program` that was given to `prepare`; {} if it cannot be read."""
+        try:
+            data = unpack((self.of(key) / "spec").read_bytes())
+        except (OSError, WireError):
+            return {}
+        return data if isinstance(data, dict) else {}
+
+    def first_attached(self, key: ContainerKey) -> bool:
+        """Whether this is the first call for this container."""
+        try:
+            (self.of(key) / "attached").touch(exist_ok=False)
+        except OSError:
+            return False
+        return True
+
+    def remove(self, key: ContainerKey) -> None:
+        remove_tree(self.of(key))
+
+    def remove_pod(self, pod: str) -> None:
+        """Removes symbolic links and not their targets: the data of claims stays."""
+        remove_tree(self.root / pod)
+
+    def pods(self) -> list[str]:
+        """Uids of the pods that have a folder, sorted."""
+        try:
+            return sorted(e.name for e in os.scandir(self.root) if e.is_dir() and not e.name.startswith("."))
+        except FileNotFoundError:
+            return []
+
+    def _sources(self, spec: ContainerSpec) -> Iterator[tuple[Mount, Path]]:
+        """Sets up the volumes, and yields each mount with what it shows; outer mounts come first. Raises OSError."""
+        volumes = {volume.name: volume for volume in spec.volumes}
+        for volume in spec.volumes:
+            if volume.files is not None or not self._volumes.place(spec.key.pod, volume).exists():
+                self._volumes.set_up(spec.key.pod, volume)
+        for mount in sorted(spec.mounts, key=lambda mount: len(path_inside(Path(), mount.path).parts)):
+            yield mount, self._source(spec.key, volumes.get(mount.volume) or Volume(mount.volume), mount)
+
+    def _source(self, key: ContainerKey, volume: Volume, mount: Mount) -> Path:
+        place = self._volumes.place(key.pod, volume)
+        source = path_inside(place, mount.sub_path)
+        if not Path(os.path.realpath(source)).is_relative_to(os.path.realpath(place)):  # a container made that link
+            text = f'a link leads the subPath "{mount.sub_path}" out of the volume "{volume.name}"'
+            raise RuntimeFailure("CreateContainerConfigError", text)
+        if mount.sub_path and volume.files is not None:  # Kubernetes: a subPath keeps what it had at the start
+            part, source = source, path_inside(self.of(key) / "parts" / volume.name, mount.sub_path)
+            source.parent.mkdir(parents=True, exist_ok=True)
+            if part.is_dir():
+                shutil.copytree(part, source, dirs_exist_ok=True)
+            elif part.exists() and not source.exists():
+                shutil.copy(part, source)
+        if not source.exists():
+            source.mkdir(parents=True)
+        return source
+
+    def _link(self, key: ContainerKey, mount: Mount, source: Path) -> None:
+        target = path_inside(self.home(key), mount.path)
+        target.parent.mkdir(parents=True, exist_ok=True)
+        if target.exists() and not target.is_symlink():
+            text = f"cannot mount {mount.volume} at {mount.path}: it would replace data; choose another mountPath"
+            raise RuntimeFailure("CreateContainerError", text)
+        replace_link(target, source)  # inside a disk there may be the link of an earlier pod

@@ -1,0 +1,286 @@
+"""The runtime `container`: each container has namespaces, a root file system and a user of its own.
+
+It differs from the runtime `process` in how a container is described to the fork server, which makes the namespaces
+(cluster/_world/proc/sandbox). Beside its log, a container's folder has `layer`, into which it writes, the overlay's
+`work`, and the files that are mounted into it, such as `hosts`. The first two are removed when the container ends.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import signal
+import sys
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import asdict, replace
+from pathlib import Path
+from typing import Any
+
+from cluster._base.addresses import _MACHINE_LOCALHOST
+from cluster._containers.images.catalogue import CATALOGUE, PATH
+from cluster._containers.images.registry import StoredImage
+from cluster._world.proc.leftovers import LAYER, PAUSE_FOLDER, WORK
+from cluster._world.proc.machine_resolver import machine_resolver
+from cluster._world.proc.network.ports import _CONTAINED
+from cluster._world.proc.remove_tree import remove_tree
+from cluster._world.proc.sandbox.launch import open_terminal
+from cluster._world.proc.sandbox.spec import CAPABILITIES, Bind, Sandbox
+from cluster._world.proc.supervisor.strays import MARK
+from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec, RuntimeFailure, _Isolation
+from nodes._runtime.image_pull import unpack
+from nodes._runtime.images import ImageProgram, built_program, program
+from nodes._runtime.process import RESOLVER, ProcessRuntime, _console_words
+from nodes._runtime.runtime_client import Message
+from nodes._runtime.stages import short_name
+
+KEEPER = "nodes._runtime.programs.shim:_keep"
+PAUSE = "nodes._runtime.programs.shim:_pause"
+MACHINE = "host.capstan.internal"
+UNNAMED_USER = 65534
+"""The user of a built-in image under runAsNonRoot, since the user of the real image is not known."""
+MESSAGE_BYTES, MESSAGE_LOG_BYTES, MESSAGE_LOG_LINES = 4096, 2048, 80
+"""Kubernetes' limits of a termination message, and of one that is taken from the log."""
+HOSTNAME_BYTES = 64
+"""The longest host name that Linux allows."""
+CONFIG_ERROR = "CreateContainerConfigError"
+
+
+class ContainerRuntime(ProcessRuntime):
+    """Implements `nodes._kubelet.runtime.Runtime` with processes in namespaces."""
+
+    _contained = True
+
+    async def _describe(
+        self, spec: ContainerSpec, built: StoredImage | None, kept: dict[str, Any]
+    ) -> tuple[ImageProgram, Message]:
+        folder, isolation = self._files.of(spec.key), spec.isolation
+        real = built is not None and bool(built.layers)
+        chosen, env = self._program(spec, built)
+        sandbox = Sandbox(
+            str(folder / LAYER),
+            str(folder / WORK),
+            hostname=isolation.hostname or spec.pod_name,
+            user=_user(spec, built.config.user if built else "", real=real),
+            capabilities=_capabilities(isolation),
+            read_only=isolation.read_only_root,
+        )
+        _check_hostname(sandbox.hostname)
+        if built is not None and real:
+            sandbox = replace(sandbox, layers=tuple(map(str, built.layers)))
+        else:
+            stands_for = CATALOGUE.get(short_name(built.config.base if built else spec.image))
+            sandbox = replace(sandbox, hidden=stands_for.owns if stands_for else (), shown=self._needed_by_tools())
+        try:
+            await asyncio.to_thread(_make_layer, folder, None if real else built)
+            sandbox = replace(sandbox, binds=(*self._own_files(spec, sandbox.hostname), *self._volumes(spec)))
+        except OSError as error:
+            raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename}") from error
+        cwd = os.path.join("/", spec.working_dir or (built.config.working_dir if built else ""))
+        if "\0" in cwd:
+            raise RuntimeFailure(CONFIG_ERROR, f"workingDir {cwd!r} contains a zero byte")
+        stop = isolation.stop_signal or (built.config.stop_signal if built else "")
+        kept |= {"env": env, "work": cwd, "stop": _signal_number(stop), "message_from_log": isolation.message_from_log}
+        request: Message = {"argv": list(chosen.argv), "builtin": chosen.builtin, "env": env, "cwd": cwd}
+        request |= {"sandbox": asdict(sandbox), "rlimits": {"RLIMIT_CORE": [0, 0]}}
+        request["mounts"] = {mount.path: mount.path for mount in spec.mounts}
+        request["pids_of"] = await self._pids_of(spec)
+        if spec.stdin or spec.tty:
+            request["keeper"] = {"function": KEEPER, "argv": [str(folder), *_console_words(spec)], "console": True}
+            request["terminal"] = spec.tty
+            env.update({"TERM": env.get("TERM", "xterm")} if spec.tty else {})
+        return chosen, request
+
+    def _program(self, spec: ContainerSpec, built: StoredImage | None) -> tuple[ImageProgram, dict[str, str]]:
+        """Returns what runs, and its environment."""
+        marks = {MARK: str(self._files.of(spec.key)), "CAPSTAN_POD": f"{spec.namespace}/{spec.pod_name}"}
+        hostname = {"HOSTNAME": spec.isolation.hostname or spec.pod_name}
+        if built is not None and built.layers:
+            config = built.config
+            argv = (*spec.command, *spec.args) if spec.command else (*config.entrypoint, *(spec.args or config.cmd))
+            if not argv:
+                raise RuntimeFailure("CreateContainerError", "no command specified: neither image nor manifest has one")
+            given = {name: value for name, value in spec.env.items() if name not in RESOLVER.values()}
+            return ImageProgram(argv), {"PATH": PATH, **config.env, **hostname, **given, **marks}
+        # With HOME at the root, a volume at /data is still `data` and $HOME/data, as under the runtime `process`.
+        own = {**self._own_variables(spec), **hostname, "HOME": "/"}
+        ours = {**marks, "CAPSTAN_POD_IP": spec.ip, _CONTAINED: "1"}
+        if built is None:
+            return program(spec.image, spec.command, spec.args), {**own, **spec.env, **ours}
+        own["PATH"] = f"/usr/local/bin:{self._path}"
+        return built_program(built, spec.command, spec.args, None), {**own, **built.config.env, **spec.env, **ours}
+
+    def _needed_by_tools(self) -> tuple[str, ...]:
+        """Returns the folders of Capstan, of its Python and of the user's project, which may lie below /tmp."""
+        root = self._files.root
+        project = next((each.parent for each in root.parents if each.name == ".capstan"), self._tools)
+        folders: tuple[Path | str, ...] = (
+            Path(__file__).parents[2],
+            sys.prefix,
+            sys.base_prefix,
+            self._tools,
+            project,
+            *filter(None, sys.path),
+        )
+        return tuple({path: None for each in folders for path in (os.path.abspath(each), os.path.realpath(each))})
+
+    def _own_files(self, spec: ContainerSpec, hostname: str) -> list[Bind]:
+        folder, isolation = self._files.of(spec.key), spec.isolation
+        texts = {
+            "/etc/hostname": f"{hostname}\n",
+            "/etc/hosts": _hosts(isolation, hostname, spec.ip),
+            "/etc/resolv.conf": _resolver(isolation),
+        }
+        binds = []
+        for path, text in texts.items():
+            (source := folder / os.path.basename(path)).write_text(text)
+            binds.append(Bind(str(source), path, isolation.read_only_root))
+        if isolation.message_path:
+            (folder / "message").touch()
+            binds.append(Bind(str(folder / "message"), os.path.join("/", isolation.message_path)))
+        (shared := self._files.root / spec.key.pod / ".shm").mkdir(exist_ok=True)
+        return [*binds, Bind(str(shared), "/dev/shm")]
+
+    def _volumes(self, spec: ContainerSpec) -> list[Bind]:
+        """Returns the container's mounts. As in Kubernetes, the files of ConfigMaps, Secrets and the like are always
+        read-only."""
+        projected = {volume.name for volume in spec.volumes if volume.files is not None}
+        return [
+            Bind(
+                str(source),
+                os.path.normpath(f"/{mount.path.lstrip('/')}"),
+                mount.read_only or mount.volume in projected,
+            )
+            for mount, source in self._files._sources(spec)
+        ]
+
+    async def _pids_of(self, spec: ContainerSpec) -> str:
+        """Returns the id of the container whose PID namespace this one joins, if any."""
+        pod = spec.key.pod
+        if spec.isolation.share_pids:
+            return await self._pause(spec)
+        if not spec.isolation.pids_of:
+            return ""
+        for key, container in self._containers.items():
+            if (key.pod, key.name, container.state) == (pod, spec.isolation.pids_of, "running"):
+                return key.id
+        raise RuntimeFailure("CreateContainerError", f'the target container "{spec.isolation.pids_of}" does not run')
+
+    async def _pause(self, spec: ContainerSpec) -> str:
+        """Starts the process that is PID 1 of a pod whose containers share their processes, unless it runs."""
+        id, folder = f"{spec.key.pod}/pause", self._files.root / spec.key.pod / PAUSE_FOLDER
+        listed = await self._client.call({"op": "list", "machine": self._machine})
+        if any(entry["id"] == id for entry in listed["containers"]):
+            return id
+        await asyncio.to_thread(_make_layer, folder, None)
+        sandbox = asdict(Sandbox(str(folder / LAYER), str(folder / WORK), capabilities=()))
+        request = {"op": "start", "id": id, "machine": self._machine, "builtin": PAUSE, "sandbox": sandbox}
+        await self._client.call({**request, "transient": True})
+        return id
+
+    async def remove_pod(self, pod: str) -> None:
+        if (self._files.root / pod / PAUSE_FOLDER).exists():
+            with suppress(RuntimeFailure):
+                await self._client.call({"op": "signal", "id": f"{pod}/pause", "signal": int(signal.SIGKILL)})
+        await super().remove_pod(pod)
+
+    async def _terminal(self, key: ContainerKey) -> tuple[int, int]:
+        """Opens a terminal in the container's /dev/pts. One of the machine would have no name there, and `tty` or `ssh`
+        would say that there is none."""
+        listed = await self._client.call({"op": "list", "machine": self._machine})
+        pid = next((entry["pid"] for entry in listed["containers"] if entry["id"] == key.id), 0)
+        return open_terminal(f"/proc/{pid}/root/dev/pts/ptmx")
+
+    def _working_dir(self, key: ContainerKey, kept: Mapping[str, Any]) -> Path:
+        return Path(kept.get("work") or "/")
+
+    def _explained(self, container: Container) -> Container:
+        """Returns the container with its termination message, if it has left one."""
+        with suppress(OSError), (self._files.of(container.key) / "message").open("rb") as file:
+            if text := file.read(MESSAGE_BYTES):
+                return replace(container, message=text.decode(errors="replace"))
+        if container.exit_code and self._files.read_program(container.key).get("message_from_log"):
+            lines = self._last_words(container.key, MESSAGE_LOG_BYTES).splitlines(keepends=True)
+            return replace(container, message=b"".join(lines[-MESSAGE_LOG_LINES:]).decode(errors="replace"))
+        return super()._explained(container)
+
+
+def _make_layer(folder: Path, built: StoredImage | None) -> None:
+    """Makes a container's empty writable layer. An image on a built-in base has no layers of its own, so its files are
+    copied in."""
+    for name in (LAYER, WORK):
+        remove_tree(folder / name)
+        (folder / name).mkdir(parents=True)
+    for entry in built.files.iterdir() if built is not None else ():
+        # On most machines /bin and /lib are links into /usr, which a folder of that name would hide.
+        target = folder / LAYER / os.path.realpath(f"/{entry.name}").lstrip("/")
+        (target if entry.is_dir() else target.parent).mkdir(parents=True, exist_ok=True)
+        if entry.is_dir():
+            unpack(entry, target)
+        else:
+            target.write_bytes(entry.read_bytes())
+            target.chmod(entry.stat().st_mode)
+
+
+def _check_hostname(name: str) -> None:
+    if len(name) > HOSTNAME_BYTES:
+        remedy = "shorten the pod's name or its subdomain, or remove setHostnameAsFQDN"
+        raise RuntimeFailure(CONFIG_ERROR, f"the host name {name} has more than {HOSTNAME_BYTES} characters; {remedy}")
+
+
+def _user(spec: ContainerSpec, of_image: str, *, real: bool) -> str:
+    """Returns USER[:GROUP]. Raises RuntimeFailure as a kubelet does if runAsNonRoot cannot be shown to hold."""
+    isolation = spec.isolation
+    user, _, group = of_image.partition(":") if isolation.user is None else (str(isolation.user), "", "")
+    if isolation.non_root:
+        where = f'(pod: "{spec.pod_name}", container: {spec.key.name}); set runAsUser to a number above 0'
+        if isolation.user == 0:
+            raise RuntimeFailure(CONFIG_ERROR, f"container's runAsUser breaks non-root policy {where}")
+        if not user and not real:
+            user = str(UNNAMED_USER)
+        elif user in ("", "0", "root"):
+            raise RuntimeFailure(CONFIG_ERROR, f"container has runAsNonRoot and image will run as root {where}")
+        elif not user.isdecimal():
+            raise RuntimeFailure(
+                CONFIG_ERROR, f"container has runAsNonRoot and image has non-numeric user ({user}) {where}"
+            )
+    group = group if isolation.group is None else str(isolation.group)
+    return f"{user or 0}:{group}" if group else user or "0"
+
+
+def _capabilities(isolation: _Isolation) -> tuple[str, ...]:
+    kept = () if "ALL" in isolation.drop else CAPABILITIES
+    return tuple(
+        name for name in CAPABILITIES if (name in kept or name in isolation.add) and name not in isolation.drop
+    )
+
+
+def _signal_number(name: str) -> int:
+    """Reads a stop signal as images and manifests write it: SIGQUIT, QUIT, 3 or SIGRTMIN+3. Returns 0 for ""."""
+    base, _, offset = name.upper().removeprefix("SIG").partition("+")
+    try:
+        return int(base or 0) if base.isdecimal() or not base else signal.Signals[f"SIG{base}"] + int(offset or 0)
+    except (KeyError, ValueError):
+        raise RuntimeFailure("CreateContainerError", f"the stop signal {name!r} is unknown") from None
+
+
+def _hosts(isolation: _Isolation, hostname: str, ip: str) -> str:
+    own = isolation.hosts or (("", (hostname,)),)
+    lines = [("127.0.0.1", ("localhost",)), ("::1", ("localhost", "ip6-localhost", "ip6-loopback")), *own]
+    lines.append((_MACHINE_LOCALHOST, (MACHINE,)))
+    return "".join("\t".join((address or ip, *names)) + "\n" for address, names in lines)
+
+
+def _resolver(isolation: _Isolation) -> str:
+    """Returns a container's resolv.conf. Raises RuntimeFailure for a dnsConfig that would add lines of its own."""
+    for field, text in (("searches", isolation.search), ("options", isolation.options)):
+        if not text.isprintable():
+            raise RuntimeFailure(CONFIG_ERROR, f"dnsConfig.{field} has a control character; remove it from {text!r}")
+    lines = [f"nameserver {server}" for server in isolation.name_servers] or machine_resolver().splitlines()
+    lines = list(dict.fromkeys((*lines, *(f"nameserver {server}" for server in isolation.more_servers))))
+    if isolation.search:  # only the last such line counts
+        inherited = [word for line in lines if line.startswith("search") for word in line.split()[1:]]
+        lines.append(" ".join(("search", *inherited, isolation.search)))
+    if isolation.options:
+        lines.append(f"options {isolation.options}")
+    return "".join(f"{line}\n" for line in lines)

@@ -1,0 +1,81 @@
+"""The program that runs for an image: a built-in one, a command of the system, or a placeholder.
+
+A command in a manifest is the image's file or the system's command of that name. It runs with the rights of the user
+that started the cluster.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from cluster._containers.images.catalogue import CATALOGUE
+from cluster._containers.images.entry_point import SERVER_COMMANDS, entry_point
+from cluster._containers.images.registry import StoredImage
+from nodes._runtime.absent_image import absent_warning, how_to_load
+
+PROGRAMS = "nodes._runtime.programs"
+
+BUILTINS: Mapping[str, str] = {
+    name: f"{PROGRAMS}.{each.program}:main" for name, each in CATALOGUE.items() if each.program
+}
+"""Image to the function that runs instead of its program."""
+
+COMMANDS: Mapping[str, str] = {command: BUILTINS[image] for command, image in SERVER_COMMANDS.items()}
+"""Commands for which a built-in runs."""
+
+CLIENTS = ("sh", "bash", "sleep", "redis-cli", "psql", "pg_isready", "mysql", "mariadb", "mysqladmin")
+"""As first argument of the image of a database they run instead of the server."""
+DATABASES = ("redis", "valkey", "mysql", "mariadb", "postgres")
+
+SHELLS = tuple(name for name in CATALOGUE if name not in BUILTINS)
+"""Images that run a shell if there is no command. Without input it ends at once."""
+
+PLACEHOLDER = f"{PROGRAMS}.placeholder:main"
+
+
+@dataclass(frozen=True, slots=True)
+class ImageProgram:
+    """What to start: `builtin` ("module:function"), or else the command `argv`. `warning`: for an Event."""
+
+    argv: tuple[str, ...]
+    builtin: str = ""
+    warning: str = ""
+
+
+def program(image: str, command: Sequence[str], args: Sequence[str]) -> ImageProgram:
+    """Kubernetes: `command` replaces the image's entry point, `args` its arguments."""
+    entry = entry_point(image, command, args)
+    if entry.kind == "built-in":
+        warning = absent_warning(image, "a small built-in program stands in for it")
+        return ImageProgram(entry.argv, BUILTINS[entry.image], warning)
+    if entry.kind == "command":
+        return ImageProgram(entry.argv, warning=absent_warning(image, "the container runs a command of this machine"))
+    warning = (
+        f'image "{image}" has no program here and the container no command: a placeholder stands in and does nothing; '
+        + how_to_load(image)
+    )
+    return ImageProgram(entry.argv, PLACEHOLDER, warning)
+
+
+def built_program(image: StoredImage, command: Sequence[str], args: Sequence[str], home: Path | None) -> ImageProgram:
+    """Returns what runs for an image on a built-in base. If its files are below `home`, a word that names one of them
+    by its full path gets that prefix."""
+    config = image.config
+    line = [*command, *args] if command else [*config.entrypoint, *(args or config.cmd)]
+    line = [
+        f"{home}{word}" if home and word.startswith("/") and os.path.isfile(f"{image.files}{word}") else word
+        for word in line
+    ]
+    only_options = not line or line[0].startswith("-")
+    chosen = program(config.base, (), line) if only_options else program(config.base, line, ())
+    if chosen.builtin != PLACEHOLDER:  # the image is there, whatever its base is
+        chosen = replace(chosen, warning="")
+    if not config.start_seconds:
+        return chosen
+    seconds = f"{config.start_seconds:f}"
+    if chosen.builtin:
+        return ImageProgram((seconds, chosen.builtin, *chosen.argv), f"{PROGRAMS}.slow_start:main", chosen.warning)
+    return ImageProgram(("/bin/sh", "-c", f'/bin/sleep {seconds}; exec "$@"', "sh", *chosen.argv))

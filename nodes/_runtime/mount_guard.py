@@ -1,0 +1,64 @@
+"""Keeps a container from starting if it would take a path of the machine for its volume.
+
+The process runtime has no mount namespace. A volume that is mounted at /data is the link HOME/data, and /data itself is
+the machine's, so `rm /data/*` would delete the user's files. The guard reads the words of the manifest. It is no
+sandbox: it does not see a path that a program computes, or reads from a file.
+"""
+
+from __future__ import annotations
+
+import os
+import posixpath
+import re
+from collections.abc import Iterator, Mapping, Sequence
+
+from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
+from nodes._kubelet.runtime import ContainerSpec, RuntimeFailure
+
+_VARIABLE = re.compile(r"""\$(?:(\w+)|\{(\w+)\})["']?|\)["']""")
+"""A variable of the shell with the quote that may close it, or the end of a quoted command substitution."""
+_URL_HOST = re.compile(r"://(?!/)")
+_SLASHES = re.compile(r"/(?:\.?/)+")
+_BEGINS = r"""(?:(?<![\w.~*})\]])|(?<![^\s"'=])-[A-Za-z])"""
+"""An absolute path does not continue another word, except an option of one letter: -o/data."""
+_ENDS = r"(?![\w.+@~-])"
+
+
+def refuse_machine_paths(spec: ContainerSpec, argv: Sequence[str], env: Mapping[str, str]) -> None:
+    """Raises RuntimeFailure if the container names one of its mountPaths, or a path below one, and the machine has that
+    mountPath too. `argv` and `env` are what manifest and image give the container, without the runtime's own."""
+    for mount in spec.mounts:
+        path = posixpath.normpath("/" + mount.path.lstrip("/"))
+        # Admission mounts SERVICE_ACCOUNT in every container, and it exists on a machine that is itself a pod.
+        if path in ("/", SERVICE_ACCOUNT) or not os.path.lexists(path):
+            continue
+        for place, text in _texts(spec, argv, env):
+            if names_path(text, path, env):
+                raise RuntimeFailure(
+                    "CreateContainerError",
+                    f'container "{spec.key.name}" is not started: its {place} names {path}, which exists on this '
+                    f'machine, so it would use your own files and not the volume "{mount.volume}". Write $HOME{path} '
+                    f"in a shell command, or {path[1:]} (relative to HOME, the default working directory)",
+                )
+
+
+def _texts(spec: ContainerSpec, argv: Sequence[str], env: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+    """Each text with the name of its place. A message never quotes the text, which may come from a Secret."""
+    for place, words in {"command line": argv, **spec.exec_commands}.items():
+        for word in words:
+            yield place, word
+    for name, value in env.items():
+        yield f"variable {name}", value
+
+
+def names_path(text: str, path: str, env: Mapping[str, str]) -> bool:
+    """Whether the text holds the absolute `path`, or a path below it, in whole components."""
+
+    def value(variable: re.Match[str]) -> str:
+        # Only the beginning of the path matters. Any other value stands as a plain word, as in $HOME/data.
+        found = env.get(variable[1] or variable[2] or "")
+        return found if found is not None and path.startswith(found) else "x"
+
+    text = _VARIABLE.sub(value, text.replace("\\ ", " "))
+    text = _SLASHES.sub("/", _URL_HOST.sub(":", text))
+    return re.search(_BEGINS + re.escape(path) + _ENDS, text) is not None

@@ -1,0 +1,471 @@
+"""A runtime that only simulates containers, by what cluster/_containers/simulated concludes or the table of `stages.py`
+states.
+
+The state of a container and its log follow from the times at which it was started and stopped. These are kept on the
+host's disk, so containers survive their kubelet, but not their machine's power-off. The record of a container that has
+ended by itself survives both, or a Job that has succeeded would run again.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from typing import Any, Literal
+
+from cluster._containers.simulated.manifest import Manifest, network_handler
+from cluster._kubernetes.api.placeholders import GUESS_ID
+from cluster._world.host import VOLATILE, Host
+from cluster._world.sim.instant_disk import replace_instantly
+from cluster._world.wire import WireError, pack, unpack
+from nodes._kubelet.runtime import (
+    Container,
+    ContainerKey,
+    ContainerSpec,
+    ExecResult,
+    Image,
+    LogQuery,
+    NodeUsage,
+    OnExit,
+    ProbeResult,
+    ResourceUsage,
+    RuntimeFailure,
+    Session,
+    _lost,
+)
+from nodes._runtime.image_pull import ImageSource
+from nodes._runtime.logtimes import add_timestamp
+from nodes._runtime.simulated_faults import FaultState, SimulatedFaults
+from nodes._runtime.simulated_io import AttachedLog, CannedSession, EchoPipe
+from nodes._runtime.simulated_program import ScriptLog, SimulatedProgram, manifest_from_data, program_of
+from nodes._runtime.stages import (
+    ContainerEnd,
+    ContainerRun,
+    ExecAnswer,
+    Stages,
+    _stated_row,
+    container_end,
+    find_behaviour,
+    log_lines,
+    serving,
+    short_name,
+)
+
+AGENT_CPU, AGENT_MEMORY = 0.01, 50_000_000
+"""Cores and bytes that a simulated kubelet uses."""
+LONGEST_ANSWER = 3600.0
+"""Most seconds for an interactive command."""
+_STARTS = "starts/"
+"""The records of containers that must not be started a second time, even if the power goes before their status is
+written."""
+_EXITS = "exits/"
+"""The prefix of the records that survive a power-off."""
+
+
+@dataclass(slots=True)
+class _Record:
+    """One container. Times are of the machine's clock. `due`: the timer for its end."""
+
+    key: ContainerKey
+    program: SimulatedProgram
+    ip: str
+    started_at: float
+    termed_at: float | None = None
+    killed_at: float | None = None
+    ended: Container | None = None
+    due: asyncio.TimerHandle | None = None
+    awaits_session: bool = False
+    """It was started for one session, which has not attached yet."""
+    faults: FaultState = field(default_factory=FaultState)
+    waiters: list[asyncio.Future[None]] = field(default_factory=list)
+    lasting: bool = False
+    """It is on the disk under `_EXITS` too."""
+    once: bool = False
+    """It is on the disk under `_STARTS` too."""
+    env: Mapping[str, str] | None = None
+    """Its whole environment, for `exec`. After a restart of the kubelet only the manifest's part is left."""
+    log: ScriptLog | None = None
+
+    @property
+    def image(self) -> str:
+        return self.program.manifest.image
+
+    @property
+    def signalled(self) -> bool:
+        """Whether its kubelet has sent it a signal."""
+        return self.termed_at is not None or (self.killed_at is not None and not self.faults.killed)
+
+    @property
+    def run(self) -> ContainerRun:
+        return self.program.behaviour.run(self.key.attempt)
+
+    def life(self) -> ContainerEnd:
+        faults = self.faults
+        if self.killed_at is not None and faults.memory and self.is_over_limit():
+            return ContainerEnd(self.killed_at, 137, 9, "OOMKilled")
+        if faults.paused:  # only SIGKILL ends it
+            return ContainerEnd(self.killed_at, 137, 9, "Error")
+        return container_end(self.run, self.started_at + faults.stood_still, self.termed_at, self.killed_at)
+
+    def is_over_limit(self) -> bool:
+        return 0 < self.faults.limit < self.run.memory + self.faults.memory
+
+    def data(self) -> bytes:
+        times = (self.started_at, self.termed_at, self.killed_at)
+        argv = [*self.program.manifest.command, *self.program.manifest.args]
+        return pack([self.key.id, self.image, argv, self.ip, *times, self.faults.to_data(), *self.program.data])
+
+
+class SimulatedRuntime:
+    """See `nodes._kubelet.runtime.Runtime`."""
+
+    def __init__(self, host: Host, stages: Stages, source: ImageSource | None = None) -> None:
+        self._source = source or ImageSource()
+        self._host = host
+        self._stages = stages
+        self._records: dict[ContainerKey, _Record] = {}
+        self._images: dict[str, int] = {}
+        self._own_images: set[str] = set()
+        self._on_exit: OnExit | None = None
+        self._writing: set[asyncio.Task[None]] = set()
+        self._faults = SimulatedFaults(host)
+
+    async def open(self, on_exit: OnExit) -> list[Container]:
+        self._on_exit = on_exit
+        of_this_boot = dict.fromkeys(self._host.disk.names(VOLATILE))
+        starts = dict.fromkeys(self._host.disk.names(_STARTS))
+        for name in (*self._host.disk.names(_EXITS), *of_this_boot, *starts):
+            try:
+                id, image, argv, ip, started, termed, killed, *more = unpack(self._host.disk.read(name))
+            except WireError:  # torn by a real loss of power, which no container outlives
+                await self._host.disk.remove(name)
+                continue
+            if ContainerKey.parse(id) in self._records:
+                continue
+            manifest = manifest_from_data(more[1]) if more[1:] else Manifest(image, tuple(argv))
+            record = _Record(ContainerKey.parse(id), program_of(self._stages, manifest), ip, started, termed, killed)
+            record.faults = FaultState.from_data(more[0] if more else {})
+            self._records[record.key] = record
+            self._images[image] = record.program.behaviour.size
+            self._own_images |= {image} if manifest.own_image else set()
+            end = record.life().ends_at
+            record.lasting = name.startswith(_EXITS)
+            record.once = _STARTS + id in starts
+            if name in starts:
+                record.ended = _lost(self._container(record))
+            elif record.lasting or (end is not None and end <= self._host.clock.now()):
+                ended = self._container(record, over=True)
+                record.ended = replace(ended, before_boot=VOLATILE + id not in of_this_boot)
+                if not self._is_exit_settled(record):
+                    await self._save_exit(record)
+            else:
+                self._schedule_end(record)
+        self._host.links.on_change(self._apply_faults)
+        self._apply_faults()
+        return [self._container(record) for record in self._records.values()]
+
+    async def pull(self, image: str, policy: str = "IfNotPresent", secrets: tuple[bytes, ...] = ()) -> Image:
+        behaviour = find_behaviour(self._stages, image, ())
+        if behaviour.missing:
+            await asyncio.sleep(behaviour.pull)
+            raise RuntimeFailure("ErrImagePull", f"image {image!r} does not exist (simulated)")
+        present = image in self._images
+        if not present:
+            await asyncio.sleep(behaviour.pull)
+            if _stated_row(self._stages, image) is None and self._source.resolve(image, policy) is not None:
+                self._own_images.add(image)
+            self._images[image] = behaviour.size
+        return Image(image_id(image), behaviour.size, present)
+
+    async def start(self, spec: ContainerSpec) -> Container:
+        known = self._records.get(spec.key)
+        if known is None:
+            manifest = spec.simulated or Manifest(spec.image, spec.command, spec.args)
+            if spec.image in self._own_images:
+                manifest = replace(manifest, own_image=True)
+            program = program_of(self._stages, manifest)
+            await asyncio.sleep(program.behaviour.start)
+            known = self._records.get(spec.key)
+            if known is None:
+                pod = f"{spec.namespace}/{spec.pod_name}"
+                self._faults.check_start(pod, spec.key.name)
+                known = _Record(spec.key, program, spec.ip, self._host.clock.now(), env=spec.env)
+                known.awaits_session = spec.stdin and spec.stdin_once
+                known.faults = FaultState(pod, spec.limits.get("memory", 0))
+                self._records[spec.key] = known
+                known.once = spec.once
+                if spec.once and not replace_instantly(self._host.disk, _STARTS + spec.key.id, known.data()):
+                    await self._host.disk.replace(_STARTS + spec.key.id, known.data())
+                await self._save(known)
+                self._schedule_end(known)
+        return self._container(known)
+
+    async def update(self, key: ContainerKey, limits: Mapping[str, int]) -> None:
+        """Takes the new memory limit, which matters to a simulated container only under stress."""
+        if record := self._records.get(key):
+            record.faults.limit = limits.get("memory", 0)
+
+    async def signal(self, key: ContainerKey, name: Literal["TERM", "KILL"]) -> None:
+        record = self._records.get(key)
+        if record is None or record.ended is not None:
+            return
+        if name == "KILL":
+            record.killed_at = self._host.clock.now()
+        elif record.termed_at is None:
+            record.termed_at = self._host.clock.now()
+        self._schedule_end(record)
+        await self._save(record)
+
+    async def execute(self, key: ContainerKey, argv: tuple[str, ...], timeout: float) -> ExecResult:
+        record = self._awake(key)
+        return await self._carry_out(record.program.execute(argv, record.env, self._host.clock.now()), timeout)
+
+    async def _carry_out(self, answer: ExecAnswer, timeout: float) -> ExecResult:
+        if answer.seconds:
+            await asyncio.sleep(min(answer.seconds, timeout))
+            if answer.seconds > timeout:
+                raise RuntimeFailure("DeadlineExceeded", f"no end within {timeout:g} s")
+        return ExecResult(answer.stdout.encode(), answer.stderr.encode(), answer.exit_code)
+
+    async def session(self, key: ContainerKey, argv: tuple[str, ...], *, stdin: bool, tty: bool) -> Session:
+        return CannedSession(await self.execute(key, argv, LONGEST_ANSWER))
+
+    async def attach(self, key: ContainerKey) -> Session:
+        record = self._running(key)
+        whole, record.awaits_session = record.awaits_session, False
+        return AttachedLog(self.logs(key, LogQuery(None if whole else 0, True)))
+
+    async def probe(self, key: ContainerKey, action: Mapping[str, Any], timeout: float) -> ProbeResult:
+        record = self._records.get(key)
+        if record is None or record.ended is not None:
+            return ProbeResult(False, "the container does not run")
+        if "exec" in action:
+            try:
+                command = tuple(action["exec"].get("command") or ())
+                done = await self._carry_out(self._awake(key).program.probe(command), timeout)
+            except RuntimeFailure as failure:
+                return ProbeResult(False, failure.message)
+            return ProbeResult(done.exit_code == 0, (done.stdout + done.stderr).decode(errors="replace"))
+        if record.faults.paused:
+            await asyncio.sleep(timeout)
+            return ProbeResult(False, f"no answer within {timeout:g} s")
+        ((kind, detail),) = action.items()
+        host, now = detail.get("host") or record.ip, self._host.clock.now()
+        where = f"{host}:{detail.get('port')}"
+        if record.program.is_stated:
+            if serving(record.run, record.started_at, now):
+                return ProbeResult(True)
+            if kind == "httpGet":
+                return ProbeResult(False, f"HTTP probe of {where}{detail.get('path', '/')} failed with statuscode: 503")
+        elif host != record.ip or self._answers(record, kind, detail) or self._pod_answers(key.pod, kind, detail):
+            return ProbeResult(True)
+        elif self._pod_answers(key.pod, "tcpSocket", detail):
+            return ProbeResult(False, f"{where}: the server on this port does not speak the probe's protocol")
+        return ProbeResult(False, f"dial tcp {where}: connect: connection refused")
+
+    def _answers(self, record: _Record, kind: str, detail: Mapping[str, Any]) -> bool:
+        """Returns whether this container lets a probe succeed. Where that is not known, it is assumed."""
+        if record.program.is_stated:
+            return serving(record.run, record.started_at, self._host.clock.now())
+        return record.program.model.answers(network_handler("", kind, detail)) is not False
+
+    def _pod_answers(self, pod: str, kind: str, detail: Mapping[str, Any]) -> bool:
+        mine = (r for r in self._records.values() if r.key.pod == pod and r.ended is None)
+        return any(self._answers(r, kind, detail) for r in mine if kind == "tcpSocket" or not r.faults.paused)
+
+    async def dial(self, pod: str, ip: str, port: int) -> EchoPipe:
+        if not self._pod_answers(pod, "tcpSocket", {"port": port}):
+            why = "connect: connection refused"
+            raise RuntimeFailure("Refused", f"failed to connect to {ip}:{port}: dial tcp4 {ip}:{port}: {why}")
+        return EchoPipe()
+
+    async def logs(self, key: ContainerKey, query: LogQuery) -> AsyncIterator[bytes]:
+        record = self._records.get(key)
+        if record is None:
+            raise RuntimeFailure("NotFound", f"there is no container {key.id}")
+        lines = self._lines(record)
+        chosen = lines if query.tail is None else lines[len(lines) - min(query.tail, len(lines)) :]
+        if text := _format_lines(chosen, query):
+            yield text[-query.limit :]
+        sent = len(lines)
+        while query.follow and record.ended is None and key in self._records:
+            await self._next_line(record)
+            lines = self._lines(record)
+            if len(lines) > sent:
+                yield _format_lines(lines[sent:], query)
+            sent = len(lines)
+
+    async def usage(self) -> NodeUsage:
+        now = self._host.clock.now()
+        live = [record for record in self._records.values() if record.ended is None]
+        used = {}
+        for record in live:
+            stress, ran = record.faults.stress(now), now - record.started_at - record.faults.pause_length(now)
+            cpu = record.run.cpu * max(ran, 0.0) + stress.cpu
+            used[record.key] = ResourceUsage(cpu, record.run.memory + stress.memory)
+        return NodeUsage(used, ResourceUsage(AGENT_CPU * self._host.clock.monotonic(), AGENT_MEMORY))
+
+    async def remove(self, key: ContainerKey) -> None:
+        record = self._records.pop(key, None)
+        if record is not None:
+            self._cancel_end(record)
+            self._wake(record)
+            await self._host.disk.remove(VOLATILE + key.id)
+            for name, is_there in ((_STARTS + key.id, record.once), (_EXITS + key.id, record.lasting)):
+                if is_there and not replace_instantly(self._host.disk, name, None):
+                    await self._host.disk.remove(name)
+
+    async def remove_pod(self, pod: str) -> None:
+        for key in [key for key in self._records if key.pod == pod]:
+            await self.remove(key)
+
+    def images(self) -> list[tuple[str, int]]:
+        return sorted(self._images.items())
+
+    async def close(self) -> None:
+        for record in self._records.values():
+            self._cancel_end(record)
+
+    # ── helpers ──────────────────────────────────────────────────────────────────────────────────────────────
+
+    def _running(self, key: ContainerKey) -> _Record:
+        record = self._records.get(key)
+        if record is None:
+            raise RuntimeFailure("NotFound", f"there is no container {key.id}")
+        if record.ended is not None:
+            raise RuntimeFailure("NotRunning", f"container {key.id} does not run")
+        return record
+
+    def _awake(self, key: ContainerKey) -> _Record:
+        record = self._running(key)
+        if record.faults.paused:
+            raise RuntimeFailure("NotRunning", f"container {key.name} is paused")
+        return record
+
+    def _apply_faults(self) -> None:
+        new, now = self._faults.new_rules(), self._host.clock.now()
+        for record in self._records.values():
+            before, was_paused = record.faults.rules, record.faults.paused
+            if record.ended is not None or not (new or before):
+                continue
+            killed = self._faults.apply(record.faults, record.key.name, new, now)
+            if record.faults.rules == before:
+                continue
+            if killed or (record.faults.memory and record.is_over_limit()):
+                record.killed_at, record.faults.killed = now, True
+            if record.termed_at is not None and was_paused:  # a SIGTERM has waited for the end of the pause
+                record.termed_at = now
+            self._schedule_end(record)
+            saving = asyncio.get_running_loop().create_task(self._save(record))
+            self._writing.add(saving)
+            saving.add_done_callback(self._writing.discard)
+
+    async def _save(self, record: _Record) -> None:
+        await self._host.disk.replace(VOLATILE + record.key.id, record.data())
+        if record.key not in self._records:  # removed meanwhile
+            await self._host.disk.remove(VOLATILE + record.key.id)
+
+    def _is_exit_settled(self, record: _Record) -> bool:
+        """Returns whether nothing is left to write about a container's exit. On a simulated disk it writes the exit at
+        once; on a real one it returns False, and the caller has to call `_save_exit`."""
+        if record.signalled:  # its pod is ending, or it would be started again anyway
+            return True
+        record.lasting = record.lasting or replace_instantly(self._host.disk, _EXITS + record.key.id, record.data())
+        return record.lasting
+
+    async def _save_exit(self, record: _Record) -> None:
+        with suppress(OSError):  # the kubelet has to learn of the exit on a full disk too
+            await self._host.disk.replace(_EXITS + record.key.id, record.data())
+            record.lasting = True
+            if record.key not in self._records:  # removed meanwhile
+                await self._host.disk.remove(_EXITS + record.key.id)
+
+    def _schedule_end(self, record: _Record) -> None:
+        """Schedule its end as it is known now."""
+        self._cancel_end(record)
+        end = record.life().ends_at
+        if end is not None:
+            wait = max(end - self._host.clock.now(), 0.0)
+            record.due = asyncio.get_running_loop().call_later(wait, self._end, record)
+
+    def _cancel_end(self, record: _Record) -> None:
+        if record.due is not None:
+            record.due.cancel()
+            record.due = None
+
+    def _end(self, record: _Record) -> None:
+        record.due = None
+        if record.ended is not None or self._records.get(record.key) is not record:
+            return
+        record.ended = self._container(record, over=True)
+        self._wake(record)
+        if self._is_exit_settled(record):
+            self._report(record.ended)
+            return
+        task = asyncio.get_running_loop().create_task(self._save_and_report(record, record.ended))
+        self._writing.add(task)
+        task.add_done_callback(self._writing.discard)
+
+    async def _save_and_report(self, record: _Record, ended: Container) -> None:
+        await self._save_exit(record)
+        self._report(ended)
+
+    def _report(self, ended: Container) -> None:
+        if self._on_exit is not None:
+            self._on_exit(ended)
+
+    def _container(self, record: _Record, over: bool = False) -> Container:
+        if record.ended is not None:
+            return record.ended
+        key, image = record.key, record.image
+        guess = record.program.guess_about(key.name)
+        id = GUESS_ID + short_name(image) if guess else image_id(image)
+        if not over:
+            return Container(key, "running", record.started_at, image, id, record.ip, message=guess)
+        end = record.life()
+        at = record.started_at if end.ends_at is None else end.ends_at
+        return Container(
+            key,
+            "exited",
+            record.started_at,
+            image,
+            id,
+            record.ip,
+            at,
+            end.exit_code,
+            end.signal,
+            end.reason,
+        )
+
+    def _lines(self, record: _Record) -> list[tuple[float, str]]:
+        until = record.ended.finished_at if record.ended is not None else self._host.clock.now()
+        if record.program.is_stated:
+            return log_lines(record.run, record.started_at, until)
+        record.log = record.log or ScriptLog(record.program, record.started_at)
+        return record.log.lines(until - record.faults.pause_length(until), has_ended=record.ended is not None)
+
+    async def _next_line(self, record: _Record) -> None:
+        """Wait until the container may have written more, or has ended."""
+        waiter: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        record.waiters.append(waiter)
+        every = record.log.wait if record.log else record.run.log_every or None
+        try:
+            await asyncio.wait_for(waiter, every)
+        except TimeoutError:
+            record.waiters.remove(waiter)
+
+    def _wake(self, record: _Record) -> None:
+        for waiter in record.waiters:
+            if not waiter.done():
+                waiter.set_result(None)
+        record.waiters.clear()
+
+
+def _format_lines(lines: list[tuple[float, str]], query: LogQuery) -> bytes:
+    wanted = [(at, line.encode() + b"\n") for at, line in lines if query.since is None or at >= query.since]
+    return b"".join(add_timestamp(line, round(at * 1e9)) if query.timestamps else line for at, line in wanted)
+
+
+def image_id(image: str) -> str:
+    return f"simulated://{short_name(image)}"

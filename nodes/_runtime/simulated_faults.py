@@ -1,0 +1,109 @@
+"""Applies the rules for containers (cluster/_world/container_rules.py) to those of a simulated runtime."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from cluster._base.cluster_names import in_world
+from cluster._world.api_faults import ApiFaultInjector
+from cluster._world.container_rules import (
+    KEPT_DOWN,
+    OUT_OF_REACH,
+    ContainerClock,
+    ContainerRule,
+    KillContainer,
+    PauseContainer,
+    StressContainer,
+    VolumeFault,
+    container_label,
+)
+from cluster._world.host import Host
+from cluster._world.member_host import cluster_of_host
+from cluster._world.ruleset import RuleSet
+from nodes._kubelet.runtime import ResourceUsage, RuntimeFailure
+
+_NO_PROGRAM = "a simulated container runs no program that could read a clock or a file; use real processes"
+
+
+class FaultState:
+    """What faults have made of one container. Times are of the machine's clock."""
+
+    __slots__ = ("burnt", "changed_at", "cpu", "killed", "limit", "memory", "paused", "pod", "rules", "stood_still")
+
+    def __init__(self, pod: str = "", limit: int = 0) -> None:
+        self.pod = pod
+        self.limit = limit
+        """Bytes of memory above which it is OOMKilled; 0 for no limit."""
+        self.rules: list[str] = []
+        """The ids of the rules in force that have met it."""
+        self.paused = self.killed = False
+        self.cpu = 0.0
+        self.memory = 0
+        self.changed_at = 0.0
+        self.stood_still = 0.0
+        """Seconds for which it was paused until `changed_at`."""
+        self.burnt = 0.0
+        """CPU seconds of stress until `changed_at`."""
+
+    def pause_length(self, now: float) -> float:
+        return self.stood_still + (max(now - self.changed_at, 0.0) if self.paused else 0.0)
+
+    def stress(self, now: float) -> ResourceUsage:
+        cores = 0.0 if self.paused else self.cpu
+        return ResourceUsage(self.burnt + cores * max(now - self.changed_at, 0.0), self.memory)
+
+    def to_data(self) -> dict[str, object]:
+        return {name: getattr(self, name) for name in self.__slots__}
+
+    @classmethod
+    def from_data(cls, data: dict[str, object]) -> FaultState:
+        state = cls()
+        for name in data.keys() & cls.__slots__:
+            setattr(state, name, data[name])
+        return state
+
+
+class SimulatedFaults:
+    """The rules in force, as one kubelet's host knows them. Rules and their counts have the world's names of pods."""
+
+    def __init__(self, host: Host) -> None:
+        # In every world, a host reaches its rules through the injector of API faults.
+        self._rules = host.faults.rules if isinstance(host.faults, ApiFaultInjector) else RuleSet()
+        self._cluster = cluster_of_host(host)
+        self._known = {rule.id for rule in self._in_force()}
+
+    def _in_force(self) -> list[ContainerRule]:
+        return [rule for rule in self._rules.rules if isinstance(rule, ContainerRule)]
+
+    def new_rules(self) -> set[str]:
+        """Returns the ids of the rules that were installed since the last call."""
+        before, self._known = self._known, {rule.id for rule in self._in_force()}
+        return self._known - before
+
+    def check_start(self, pod: str, name: str) -> None:
+        """Raises RuntimeFailure if a fault keeps this container down."""
+        pod = in_world(self._cluster, pod)
+        for rule in self._in_force():
+            if isinstance(rule, KillContainer) and rule.keep_down and rule.concerns(pod, name):
+                self._rules.count(rule.id, container_label(pod, name), "kept from starting", True)
+                raise RuntimeFailure(KEPT_DOWN, f"the fault {rule.id} keeps it down")
+
+    def apply(self, state: FaultState, name: str, new: Collection[str], now: float) -> bool:
+        """Brings a running container up to date with the rules, and returns whether one of them kills it.
+
+        `new` has the ids of rules that meet it only now. Older rules act on it only if they have met it before."""
+        pod = in_world(self._cluster, state.pod)
+        met = [r for r in self._in_force() if r.id in state.rules or (r.id in new and r.concerns(pod, name))]
+        state.stood_still, state.burnt, state.changed_at = state.pause_length(now), state.stress(now).cpu, now
+        state.rules = [rule.id for rule in met]
+        state.paused = any(isinstance(rule, PauseContainer) for rule in met)
+        state.cpu = sum(rule.cpu for rule in met if isinstance(rule, StressContainer))
+        state.memory = sum(rule.memory for rule in met if isinstance(rule, StressContainer))
+        for rule in (rule for rule in met if rule.id in new):
+            label = container_label(pod, name)
+            if isinstance(rule, ContainerClock | VolumeFault):
+                self._rules.count(rule.id, label, OUT_OF_REACH + _NO_PROGRAM, False)
+            else:
+                effect = {KillContainer: "killed", PauseContainer: "paused"}.get(type(rule), "under pressure")
+                self._rules.count(rule.id, label, effect, True)
+        return any(isinstance(rule, KillContainer) for rule in met)

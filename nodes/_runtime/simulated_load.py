@@ -1,0 +1,33 @@
+"""The load of pods in a simulated runtime, which a test or a user may set while they run:
+
+    kubectl annotate pod web-1 capstan.dev/simulated-load=cpu=300m,memory=64Mi,http_requests_per_second=12
+
+cpu and memory are those of the whole pod; every other name is a metric on its page. Without the annotation the table of
+`stages.py` counts.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.api.quantity import parse
+
+ANNOTATION = "capstan.dev/simulated-load"
+
+
+def simulated_load(pod: dict[str, Any]) -> dict[str, float]:
+    """By name; without what is not a quantity."""
+    found = {}
+    for entry in meta.annotations_of(pod).get(ANNOTATION, "").split(","):
+        name, _, value = entry.strip().partition("=")
+        try:
+            found[name] = float(parse(value))
+        except ValueError:
+            continue
+    return found
+
+
+def no_simulated_load(pod: dict[str, Any]) -> dict[str, float]:
+    """For a runtime with real processes."""
+    return {}

@@ -1,0 +1,24 @@
+"""The volumes of simulated containers, which neither read nor write: always there, and empty."""
+
+from __future__ import annotations
+
+from nodes._kubelet.runtime import Volume
+
+
+class SimulatedVolumes:
+    """See `nodes._kubelet.runtime.VolumeStore`."""
+
+    def has_claim_folder(self, claim: str) -> bool:
+        return False
+
+    def set_up(self, pod: str, volume: Volume) -> None:
+        return None
+
+    def read(self, pod: str, volume: Volume, path: str, limit: int) -> bytes | None:
+        return None
+
+    async def used(self, pod: str, volume: Volume) -> int:
+        return 0
+
+    async def erase(self, pod: str, volume: Volume) -> None:
+        return None

@@ -1,0 +1,39 @@
+"""Commands that lessons expect in containers: scripts in the first folder of their PATH."""
+
+from __future__ import annotations
+
+import shlex
+import shutil
+import sys
+from pathlib import Path
+
+from cluster._containers.images.catalogue import PATH
+from nodes._runtime.images import PROGRAMS
+from nodes._runtime.programs.look_alike import lacks
+
+TOOLS = {"redis-cli": "redis_cli", "nslookup": "nslookup"}
+"""Command to its module."""
+_CLIENTS = {"mysql": "mysql", "mysqladmin": "mysql", "mariadb": "mariadb", "psql": "postgres", "pg_isready": "postgres"}
+"""Commands of the real images, with their image. Where the machine lacks one, a script says how to get it."""
+
+
+def install_tools(folder: Path) -> None:
+    root = str(Path(__file__).absolute().parents[2])
+    commands = {"python": [sys.executable], "python3": [sys.executable], "ash": ["/bin/sh"]}
+    for name, image in _CLIENTS.items():
+        error = f"{name}: " + lacks(image, "this command unless the machine has it")
+        commands[name] = ["/bin/sh", "-c", 'echo "$0" >&2; exit 127', error]
+    for name, module in TOOLS.items():
+        code = (
+            f"import sys; sys.path.insert(0, {root!a}); from {PROGRAMS}.{module} import main; sys.exit(main(sys.argv))"
+        )
+        commands[name] = [sys.executable, "-I", "-c", code]
+    folder.mkdir(parents=True, exist_ok=True)
+    fresh = folder / ".new"
+    for name, words in commands.items():
+        if name != "nslookup" and shutil.which(name, path=PATH):  # the machine's nslookup misses the pod's search path
+            (folder / name).unlink(missing_ok=True)
+            continue
+        fresh.write_text(f'#!/bin/sh\nexec {shlex.join(words)} "$@"\n', "utf-8", "surrogateescape")
+        fresh.chmod(0o755)
+        fresh.replace(folder / name)

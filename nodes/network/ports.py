@@ -1,5 +1,0 @@
-"""The ports that this machine lets the programs of a node bind."""
-
-from cluster.world.proc.network.ports import USUAL_LIMIT, local_port, unprivileged_start
-
-__all__ = ["USUAL_LIMIT", "local_port", "unprivileged_start"]

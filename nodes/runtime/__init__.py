@@ -1,3 +1,0 @@
-"""The three runtimes that implement `nodes.kubelet.runtime.Runtime`. `_container_runtime.py` runs processes in
-namespaces and `process.py` plain ones, both with the programs of `programs/` for built-in images. `simulated.py`
-behaves by the table of `stages.py`, without processes."""

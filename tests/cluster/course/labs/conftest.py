@@ -1,0 +1,29 @@
+"""Fixtures that call `lab` as students and teachers do."""
+
+import shlex
+from pathlib import Path
+
+import pytest
+
+from cluster._entrances.cli.main import main
+from tests.cluster.course.labs.folders import change
+
+
+@pytest.fixture
+def lab(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    Path("key").write_text("0123456789abcdef")
+
+    def run(line, status=0):
+        found = main(["lab", *shlex.split(line)])
+        text = "".join(capsys.readouterr())
+        assert found == status, text
+        return text
+
+    return run
+
+
+@pytest.fixture
+def short(lab):
+    lab("new short --from 6")
+    change("short/lab.yaml", "hours: 4", "hidden: 5")

@@ -1,0 +1,46 @@
+"""The references of a released course keep their points under the grader of today."""
+
+import pytest
+
+from cluster._course.labs import grading
+from cluster._course.labs.definition import load_lab, shipped_lab
+from cluster._course.labs.process.client import SolutionProcess
+from cluster._course.labs.simulation import Solution
+from tests.test_moved import sources
+
+RELEASE, LABS = "0ca710d", range(1, 12)
+
+
+@pytest.fixture(scope="module")
+def course(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("release")
+    for name, text in sources(RELEASE, ["labs"], (".py", ".yaml")).items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+    return folder / "labs"
+
+
+@pytest.fixture(scope="module")
+def process():
+    with SolutionProcess(300) as started:
+        yield started
+
+
+def released_reference(course, name, parameters):
+    lab = load_lab(course / name)
+    # `extends` names a lab of today, so the released one takes its place.
+    vars(lab)["_base"] = load_lab(course / lab.extends) if lab.extends else None
+    return lab.files("reference", parameters)
+
+
+@pytest.mark.parametrize("number", LABS)
+def test_the_released_reference_keeps_its_points(course, process, number):
+    lab = shipped_lab(str(number))
+    tally = grading.Tally(lab)
+    for seed in range(3):
+        parameters = lab.parameters_of(str(seed))
+        solution = Solution(lab, released_reference(course, lab.name, parameters), parameters, process, hidden=True)
+        for sim in grading.play(solution, seed):
+            tally.add(sim)
+    assert tally.error == ""
+    assert [score for score in tally.scores(hidden=True) if not score.passed] == []

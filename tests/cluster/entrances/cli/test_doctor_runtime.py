@@ -1,0 +1,83 @@
+"""`doctor` says whether pods get containers, what is lost without them, and what would allow them."""
+
+import json
+
+import pytest
+
+from cluster._base.config import ClusterSpec
+from cluster._entrances.admin.doctor.runtime import check_runtime
+from cluster._entrances.admin.runtime_choice import LOST
+from cluster._entrances.admin.session import save_spec
+from cluster._entrances.cli.main import main
+from cluster._world.proc.network import seccomp
+from cluster._world.proc.sandbox import support
+
+WHY, SWITCH = f"{support.APPARMOR} is 1", f"sudo sysctl {support.APPARMOR}=0"
+
+
+@pytest.fixture
+def forbidden(monkeypatch):
+    monkeypatch.setattr(support, "unavailable", lambda: WHY)
+    monkeypatch.setattr(support, "_forbidding", lambda: [(support.APPARMOR, "1", "0")])
+
+
+@pytest.fixture
+def allowed(monkeypatch):
+    monkeypatch.setattr(support, "unavailable", lambda: "")
+
+
+def of_the_command(folder, capsys, area="runtime"):
+    main(["-C", str(folder), "doctor", "-o", "json"])
+    return [one for one in json.loads(capsys.readouterr().out)["findings"] if one["area"] == area]
+
+
+def test_a_fallback_is_explained_with_the_setting_that_ends_it(forbidden, tmp_path):
+    (found,) = check_runtime(tmp_path, ClusterSpec(runtime="process"))
+    assert (found.level, found.lost, found.fix) == ("warning", LOST, None)
+    assert WHY in found.problem
+    assert found.remedy.index(SWITCH) < found.remedy.index(" down") < found.remedy.index("up --runtime container")
+
+
+def test_a_cluster_of_processes_gets_the_commands_that_give_it_containers(allowed, tmp_path, capsys):
+    where = tmp_path / ".capstan" / "dev"
+    where.mkdir(parents=True)
+    save_spec(where, ClusterSpec(runtime="process"))
+    (found,) = of_the_command(tmp_path, capsys)
+    assert (found["level"], found["lost"]) == ("warning", LOST)
+    assert "this machine allows containers" in found["problem"]
+    assert "up --runtime container" in found["remedy"]
+    assert "sysctl" not in found["remedy"]
+
+
+def test_containers_that_the_machine_no_longer_allows_are_an_error(forbidden, tmp_path):
+    (found,) = check_runtime(tmp_path, ClusterSpec(runtime="container"))
+    assert (found.level, found.fix) == ("error", None)
+    assert SWITCH in found.remedy
+    assert "up --runtime process" in found.remedy
+
+
+def test_without_a_cluster_the_fallback_is_announced(forbidden, tmp_path, capsys):
+    (found,) = of_the_command(tmp_path, capsys)
+    assert (found["level"], found["lost"]) == ("warning", LOST)
+    assert SWITCH in found["remedy"]
+
+
+@pytest.mark.parametrize("why", ["", "a seccomp filter is refused"])
+@pytest.mark.parametrize("exists", [False, True])
+def test_it_says_where_policies_would_not_be_enforced(allowed, tmp_path, capsys, monkeypatch, why, exists):
+    monkeypatch.setattr(seccomp, "unavailable", lambda: why)
+    if exists:
+        (tmp_path / ".capstan" / "dev").mkdir(parents=True)
+        save_spec(tmp_path / ".capstan" / "dev", ClusterSpec(runtime="process"))
+    said = [one["problem"] for one in of_the_command(tmp_path, capsys, "network") if "Policies" in one["problem"]]
+    assert said == [f"NetworkPolicies are not enforced on connections that pods open: {why}"] * bool(why)
+
+
+def test_nothing_is_said_where_containers_work(allowed, tmp_path, capsys):
+    assert of_the_command(tmp_path, capsys) == []
+    assert list(check_runtime(tmp_path, ClusterSpec(runtime="container"))) == []
+
+
+@pytest.mark.parametrize("spec", [ClusterSpec(runtime="simulated"), ClusterSpec(runtime="process", workers=0)])
+def test_nothing_is_said_of_a_cluster_that_runs_no_pods(forbidden, tmp_path, spec):
+    assert list(check_runtime(tmp_path, spec)) == []

@@ -1,0 +1,102 @@
+"""What a verdict of `check-operator` rests on: writes that arrive, and time for the starts that the check causes."""
+
+import asyncio
+from types import SimpleNamespace
+
+import pytest
+
+from cluster._base.errors import UsageError
+from cluster._entrances.testing.stale_cache import trial as trials
+from cluster._entrances.testing.stale_cache.proxy import Watch
+from cluster._entrances.testing.stale_cache.refusals import Attempt, Refusals, name_in
+from cluster._entrances.testing.stale_cache.steps import Step, read_steps
+from cluster._entrances.testing.stale_cache.trial import Options, Stopped, Trial
+from cluster._world.sim import SimWorld
+
+
+@pytest.mark.parametrize(
+    ("answers", "never"),
+    [
+        ([("POST", "a", 415)], ["POST"]),
+        ([("POST", "a", 201), ("POST", "b", 422)], ["POST"]),
+        ([("PUT", "a", 409), ("PUT", "a", 409)], ["PUT"]),
+        ([("PUT", "a", 409), ("PUT", "a", 200)], []),
+        ([("PATCH", "a", 404), ("POST", "a", 201)], []),
+        ([("POST", "a", 201), ("PATCH", "a", 415)], ["PATCH"]),
+        ([("POST", "a", 201), ("PUT", "a", 422), ("DELETE", "a", 200), ("POST", "a", 201)], []),
+        ([("POST", "a", 409), ("DELETE", "b", 404)], []),
+    ],
+)
+def test_a_refusal_counts_if_nothing_made_up_for_it(answers, never):
+    refusals = Refusals()
+    for method, name, status in answers:
+        refusals.note(Attempt(method, "secrets", name), status, b'{"message": "no"}')
+    assert [method for method, _ in refusals.never_succeeded()] == never
+    assert refusals.sentences()[0].endswith(": no")
+
+
+@pytest.mark.parametrize("body", [b"", b"k8s\x00\xff", b"[]", b'{"metadata": 3}', b'{"metadata": {}}'])
+def test_a_body_without_a_name(body):
+    assert name_in(body) == ""
+
+
+def test_a_second_expect_does_not_replace_the_first(tmp_path):
+    step = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"
+    (tmp_path / "steps.yaml").write_text(f"{step}\n---\nexpect: {{a: 1}}\n---\nexpect: {{b: 1}}")
+    with pytest.raises(UsageError, match="a second `expect`"):
+        read_steps(tmp_path / "steps.yaml")
+
+
+def test_what_a_step_expects_is_demanded_under_a_fault_too(tmp_path):
+    async def get(*_):
+        return {"status": {"phase": "Pending"}}
+
+    async def nothing(*_):
+        return ()
+
+    same = SimpleNamespace(differences=lambda step, state: [])
+    trial = Trial(
+        SimpleNamespace(client=SimpleNamespace(get=get), folder=tmp_path), [], tmp_path / "log", Options(), same
+    )
+    trial._state = trial._place = nothing
+    (tmp_path / "log").touch()
+    with SimWorld(0) as world:
+        assert "lacks" in world.run(trial._lacking(Step("here", {}, expect={"status": {"phase": "Running"}})))[0]
+        assert world.run(trial._lacking(Step("here", {}, expect={"status": {"phase": "Pending"}}))) == []
+
+
+def slow_trial(monkeypatch, tmp_path, start_seconds):
+    """Its operator opens a watch after so many seconds, and is then killed by the check, six times."""
+    trial = Trial(SimpleNamespace(client=None, folder=tmp_path), [], tmp_path / "log", Options(within=60))
+
+    def watch():
+        trial.proxy.watches.append(Watch("configmaps", ("", "", "")))
+        asyncio.get_running_loop().call_later(1, crash)
+
+    def crash():
+        if trial.crashes < 6:
+            trial.crashes += 1
+            trial.kill()
+
+    def start(*_):
+        asyncio.get_running_loop().call_later(start_seconds, watch)
+        return SimpleNamespace(ending=lambda: "", kill=lambda: None)
+
+    monkeypatch.setattr(trials, "ProcessGroup", start)
+    monkeypatch.setattr(trials, "tail", lambda log: [])
+    return trial
+
+
+@pytest.mark.parametrize(("start_seconds", "done", "took"), [(15, True, 96), (1000, False, 120)])
+def test_starts_do_not_use_up_the_time_of_a_step(monkeypatch, tmp_path, start_seconds, done, took):
+    trial = slow_trial(monkeypatch, tmp_path, start_seconds)
+    with SimWorld(0) as world:
+        assert world.run(trial.until(lambda: trial.crashes == 6)) is done
+        assert world.time() == pytest.approx(took, abs=2)
+
+
+def test_an_operator_that_never_watches_has_one_time_limit(monkeypatch, tmp_path):
+    with SimWorld(0) as world:
+        with pytest.raises(Stopped, match="opened no watch"):
+            world.run(slow_trial(monkeypatch, tmp_path, 1000).wait_watching())
+        assert world.time() == pytest.approx(60, abs=1)

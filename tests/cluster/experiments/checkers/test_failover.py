@@ -1,0 +1,76 @@
+"""Failover: a new leader, or a lost node's pods on other nodes, in time."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from cluster._experiments.history.run import Run
+from tests.cluster.experiments.checkers.runs import cut, node, note, obj, pod, run, run_check, seen, strike, write
+
+
+def role(time: float, host: str, term: int, name: str = "leader", boot: int = 1) -> tuple[Any, ...]:
+    return note(time, host, "role", {"term": term, "role": name, "leader": host}, boot)
+
+
+A, B = "store-0", "store-1"
+
+
+FAILOVER = [role(1, A, 1), role(6.4, B, 2)]
+
+
+@pytest.mark.parametrize(
+    ("strikes", "within", "expected"),
+    [
+        ([strike("kill", 6, None, A)], "500ms", "ok"),
+        ([strike("kill", 6, None, A)], "300ms", "violated"),
+        ([strike("kill", 6, None, B)], "300ms", "unknown"),
+        ([cut(6, 9)], "300ms", "violated"),
+        ([strike("partition", 6, 9, groups=(("master-2",), ("master-0", "master-1")))], "300ms", "unknown"),
+        ([strike("kill", 7, None, "master-1")], "1s", "violated"),
+    ],
+)
+def test_a_new_leader_is_elected_in_time(strikes: list[Any], within: str, expected: str) -> None:
+    operations = [write(1, 6.5, 6.6)]
+    finding = run_check("failover", run(records=FAILOVER, strikes=strikes, operations=operations), within=within)
+    assert finding.outcome == expected
+    if expected == "ok":
+        assert finding.figures == {"seconds": pytest.approx(0.4), "firstWrite": pytest.approx(0.6)}
+
+
+def lost_node(ready_again: float) -> Run:
+    """worker-1 is cut off at 5 s; its pod's successor is ready on worker-2 at `ready_again`."""
+    labels = {"app": "web"}
+    ready = {"conditions": [{"type": "Ready", "status": "True"}], "podIP": "10.0.0.2"}
+    old, new = pod("web-a", 2, "worker-1", labels=labels), pod("web-b", 6, "worker-2", labels=labels)
+    gone = pod("web-a", 5, "worker-1", labels=labels, deletionTimestamp="2026-01-01T00:00:00Z")
+    tainted = node("worker-1", 4, ready=False, spec={"taints": [{"key": "unreachable", "effect": "NoExecute"}]})
+    web = obj("Deployment", "web", 1, spec={"selector": {"matchLabels": labels}})
+    lease = obj("Lease", "worker-1", 3, meta={"namespace": "kube-node-lease"})
+    events = [
+        seen(0, "ADDED", node("worker-1", 1)),
+        seen(0, "ADDED", web),
+        seen(1, "ADDED", old),
+        seen(4.5, "ADDED", lease),
+        seen(7, "MODIFIED", tainted),
+        seen(8, "MODIFIED", gone),
+        seen(8.1, "ADDED", new),
+        seen(ready_again, "MODIFIED", {**new, "status": ready}),
+    ]
+    return run(events=events, strikes=[strike("isolate", 5, 30, "worker-1", name="isolate worker-1")])
+
+
+def test_the_pods_of_a_lost_node_are_replaced_in_time() -> None:
+    fine = run_check("failover", lost_node(9.0), workload="web", within=6)
+    assert (fine.outcome, fine.looked_at) == ("ok", 1)
+    assert fine.figures["running"] == pytest.approx(4.5)
+    assert "running 4.500 s after the last renewal (expected: within 6.0 s)" in fine.proof
+    late = run_check("failover", lost_node(15.0), workload="web", within=6)
+    assert late.outcome == "violated"
+    assert late.figures["running"] == pytest.approx(10.5)
+    assert run_check("failover", lost_node(9.0), workload="app=web", within=6).outcome == "ok"
+    assert run_check("failover", lost_node(9.0), workload="other", within=6).outcome == "unknown"
+    predicted = run_check("failover", lost_node(9.0), workload="web")
+    assert predicted.outcome == "violated"
+    assert "expected: 40.0" in predicted.proof

@@ -1,0 +1,335 @@
+"""A failed run says what was seen instead, and an outage says what was behind it."""
+
+import json
+import re
+from collections import Counter
+from dataclasses import replace
+from functools import cache
+from xml.etree import ElementTree
+
+import pytest
+
+from cluster._entrances.admin.runs import judge
+from cluster._entrances.cli.main import main
+from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
+from cluster._experiments.execution import container_logs as _container_logs
+from cluster._experiments.execution import run_directory
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.history.record import Operation
+from cluster._experiments.history.run import LinkCount, _ContainerLog, _Gap
+from cluster._experiments.report.explanation import explain, explanation_lines
+from cluster._experiments.report.junit import junit
+from cluster._experiments.report.page import render_report
+from cluster._experiments.report.summary import summary
+from cluster._experiments.scenario.reader import read
+from tests.cluster.experiments.report.test_page import read as read_page
+
+EVIL = "\x1b]0;title\x07\x1b[2J\r\x9b<b>bold</b></pre>\u202e"
+SHOWN = r"\x1b]0;title\x07\x1b[2J\r\x9b<b>bold</b></pre>\u202e"
+FAILED = Verdict("violated", "it failed")
+
+
+def deployment(name, replicas, container="", spec=""):
+    labels, containers = f"{{app: {name}}}", f"[{{name: c, image: nginx, {container}}}]"
+    return f"""\
+  - apiVersion: apps/v1
+    kind: Deployment
+    metadata: {{name: {name}}}
+    spec:
+      replicas: {replicas}
+      selector: {{matchLabels: {labels}}}
+      template: {{metadata: {{labels: {labels}}}, spec: {{containers: {containers}, {spec}}}}}
+"""
+
+
+def service(name, app, target=80):
+    spec = f"{{selector: {{app: {app}}}, ports: [{{port: 80, targetPort: {target}}}]}}"
+    return f"  - {{apiVersion: v1, kind: Service, metadata: {{name: {name}}}, spec: {spec}}}\n"
+
+
+def play(objects, rest):
+    text = f"capstan: 1\ncluster:\n  masters: 1\n  workers: 2\n  zones: [a, b]\n  objects:\n{objects}{rest}"
+    scenario = read(text, "s.yaml", None, CHECKS)
+    return scenario, simulate(scenario, 1)
+
+
+@cache
+def broken():
+    probe = "readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 1}"
+    crashes = deployment("api", 3, f"""command: [sh, -c, "echo cannot open server.py; exit 2"], {probe}""")
+    misplaced = deployment("far", 1, spec="nodeSelector: {disk: none}")
+    rest = "steadyState: {within: 5s, conditions: [deployment api is rolled out]}\nchecks: [steady-state]\n"
+    return play(crashes + misplaced + deployment("well", 1), rest + "timeline: [{kill: kubelet-0, for: 1s}]\n")
+
+
+def said(run, verdict=FAILED):
+    return "\n".join(explanation_lines(run, verdict))
+
+
+# ── an application that does not start ──
+
+
+def test_the_terminal_says_why_an_application_does_not_start():
+    scenario, run = broken()
+    text = summary(run, evaluate(run, scenario.checks))
+    assert text.startswith("COULD NOT START  s: the steady state was not reached within 5 s: deployment api is rolled")
+    assert "Deployment default/api has READY 0/3, UP-TO-DATE 3, AVAILABLE 0." in text
+    assert "is CrashLoopBackOff: container c exited with status 2 and was restarted" in text
+    assert "So are 2 other pods of its owner." in text
+    assert "is Pending: 0/2 nodes are available" in text
+    assert "Warning BackOff on Pod default/api-" in text
+    assert text.count("    | cannot open server.py") == 1
+    assert "default/well" not in text
+    assert "violated" not in text.lower()
+
+
+def test_the_folder_keeps_the_logs_and_gives_the_explanation_again(tmp_path, capsys):
+    scenario, run = broken()
+    verdict = judge(run, scenario, tmp_path)
+    kept = sorted(tmp_path.glob("log/pods/default/api-*/*"))
+    assert [path.name for path in kept] == ["c.log", "c.previous.log"] * 3
+    assert all(path.read_text().endswith(" cannot open server.py\n") for path in kept)
+    assert run_directory.load(tmp_path)[0].logs == run.logs
+
+    assert main(["check", str(tmp_path)]) == 2
+    printed = capsys.readouterr().out
+    assert said(run, verdict) in printed
+    assert printed.splitlines()[-1].startswith("could not start: the steady state was not reached")
+    first = (tmp_path / "report.html").read_text()
+    main(["report", str(tmp_path)])
+    for page in (first, (tmp_path / "report.html").read_text()):
+        words = read_page(page).text
+        assert "Could not start the steady state was not reached" in words
+        assert "cannot open server.py" in words
+        assert "not enough for a verdict" not in words
+
+    error = ElementTree.parse(tmp_path / "junit.xml").find(".//testcase[@name='the run']/error")
+    assert error.get("type") == "could not start"
+    assert "cannot open server.py" in error.text
+    journal = json.loads((tmp_path / "chaostoolkit.json").read_text())
+    probe = journal["steady_states"]["before"]["probes"][-1]
+    assert (journal["status"], journal["deviated"], probe["activity"]["name"]) == ("failed", False, "could not start")
+    assert probe["output"]["explanation"] == explanation_lines(run, verdict)
+
+
+def test_logs_and_titles_stay_text_in_every_output(tmp_path):
+    scenario, run = broken()
+    logs = tuple(replace(log, lines=((1.0, f"{log.previous} {EVIL}"),)) for log in run.logs)
+    run = replace(run, logs=logs, meta=replace(run.meta, title=EVIL))
+    verdict = evaluate(run, scenario.checks)
+    terminal, page = summary(run, verdict), render_report(run, verdict)
+    assert terminal.count(SHOWN) == 3
+    assert f"previous attempt, up to 1.0 s:\n    | True {SHOWN}" in terminal
+    assert all(line.isprintable() for line in terminal.split("\n"))
+    assert SHOWN in read_page(page).text
+    assert "<b>bold" not in page
+    assert SHOWN in "".join(ElementTree.fromstring(junit(run, verdict)).itertext())
+    run_directory.write(run, verdict, tmp_path)
+    assert run_directory.load(tmp_path)[0].logs == logs
+
+
+def test_a_kept_log_is_its_end_and_has_a_limit(tmp_path):
+    stamped = [b"1970-01-01T00:01:40.500000000Z %d " % number + b"\xff" * 2000 for number in range(1000)]
+    lines = _container_logs.last_lines(stamped, 90.0)
+    assert (lines[-1][0], lines[-1][1][:4]) == (10.5, "999 ")
+    run_directory.write(replace(broken()[1], logs=(_ContainerLog("a/b", "c", False, lines),)), None, tmp_path)
+    assert 0.9 < (tmp_path / "log/pods/a/b/c.log").stat().st_size / _container_logs.MAX_BYTES <= 1
+
+
+def test_a_service_with_a_wrong_label_is_named():
+    rest = "steadyState: {within: 2s, conditions: [endpoints web = 1]}\nchecks: [steady-state]\n"
+    _, run = play(deployment("web", 1) + service("web", "wbe"), rest)
+    wanted = (
+        "Service default/web selects app=wbe, which no pod in its namespace has; there are pods with default/app=web."
+    )
+    assert wanted in said(run)
+
+
+def test_a_condition_on_a_deleted_object_says_so():
+    rest = (
+        "steadyState: {after: 1s, conditions: [deployment web is rolled out]}\nchecks: [steady-state]\nduration: 1s\n"
+    )
+    _, run = play(deployment("web", 1), rest + "timeline: [{delete: {kind: deployment, name: web}}]\n")
+    assert f"Deployment default/web was deleted at {run.strikes[0].since:.1f} s." in said(run)
+
+
+# ── outages ──
+
+
+@cache
+def shop():
+    """The zone of the database is cut off for long enough that its endpoint is taken away."""
+    objects = deployment("api", 1, "ports: [{containerPort: 80}]", "nodeName: worker-0")
+    objects += deployment("db", 1, spec="nodeSelector: {topology.kubernetes.io/zone: b}")
+    objects += service("api", "api") + service("db", "db") + service("typo", "api", 8080)
+    rest = "steadyState: [endpoints api = 1, endpoints db = 1]\nduration: 1s\nchecks: [faults-hit]\ntimeline:\n"
+    rest += "- wait: 1s\n- isolate: zone:b\n- await: endpoints db = 0\n- wait: 1s\n"
+    rest += "workload: {type: http, name: front, clients: 1, at: worker-0, options: {service: db}}\n"
+    return play(objects, rest)[1]
+
+
+def asked(target, error, since, until):
+    """Returns the run with ten requests a second from each worker, of which those from worker-0 fail in that time."""
+    run, operations = shop(), []
+    for tick in range(int(run.meta.phases["timeline"][0] * 10) + 1, int(run.meta.seconds * 10)):
+        for number in (0, 1):
+            wrong = error if since <= tick / 10 < until and (number == 0 or since < 0) else ""
+            times, outcome = (tick / 10, tick / 10 + 0.01), "fail" if wrong else "ok"
+            request = Operation(f"front-client-{number}", number, "read", f"http/{target}", None, *times, outcome)
+            operations.append(replace(request, site=f"worker-{number}", error=wrong))
+    return replace(run, operations=tuple(operations))
+
+
+def test_an_outage_names_its_time_the_clients_the_fault_and_the_pod():
+    (fault,) = shop().strikes
+    run = asked("api", "HTTP 500", fault.since, fault.until)
+    pods = {e.object["metadata"]["labels"]["app"]: e.object["metadata"]["name"] for e in run.events if e.kind == "Pod"}
+    api, db = f"default/{pods['api']}", f"default/{pods['db']}"
+    lines = ((0.0, "started"), (fault.since + 0.5, "db: timed out"), (run.meta.seconds, "fine again"))
+    links = (LinkCount(f"pod/{api}", f"tcp:pod/{db}", 7, 0),)
+    run = replace(run, logs=(_ContainerLog(api, "c", False, lines),), strikes=(replace(fault, links=links),))
+    failed = [o.start for o in run.operations if o.error]
+    text, count = said(run), len(failed)
+    assert f"Outage of api from {failed[0]:.1f} s to {failed[-1]:.1f} s:" in text
+    assert f"Workload front on worker-0: {count} of {count} requests failed ({count} x HTTP 500)." in text
+    assert f"Workload front on worker-1: 0 of {count} requests failed." in text
+    assert f"At the same time, the fault `isolate worker-1` was in force from {fault.since:.1f} s" in text
+    assert f"It struck pod {db} on worker-1 in zone b, the only ready endpoint of Service default/db, which" in text
+    assert f"It hit 7 connections to pod/{db}, from pod/{api}." in text
+    assert "At the same time, Service default/db had no ready endpoint" in text
+    assert [line for line in text.splitlines() if "|" in line] == ["    | db: timed out"]
+    assert "Cause" not in text
+    assert f"struck pod {api}" not in text
+
+
+def test_an_outage_shows_the_log_of_each_tier_and_a_repeated_line_once():
+    (fault,) = shop().strikes
+    run = asked("db", "HTTP 502", fault.since, fault.until)
+    pods = {e.object["metadata"]["labels"]["app"]: e.object["metadata"]["name"] for e in run.events if e.kind == "Pod"}
+    texts = {"db": ["asked"], "api": ["the first sign", *["behind it"] * 50]}
+    logs = [
+        _ContainerLog(f"default/{pods[app]}", "c", False, tuple((fault.since + 0.5, text) for text in texts[app]))
+        for app in texts
+    ]
+    shown = [line.strip() for line in said(replace(run, logs=tuple(logs))).splitlines() if "|" in line]
+    assert shown == ["| asked", "| the first sign", "| behind it [50 times]"]
+
+
+@pytest.mark.parametrize(("before", "shown"), [(0.1, True), (1.5, False)])
+def test_an_outage_leaves_out_the_warnings_of_the_start(before, shown):
+    (fault,) = shop().strikes
+    run = asked("api", "HTTP 500", fault.since, fault.until)
+    event = {"metadata": {"name": "e"}, "type": "Warning", "reason": "Odd", "involvedObject": {"kind": "Node"}}
+    seen = replace(run.events[0], kind="Event", type="ADDED", time=fault.since - before, object=event)
+    assert ("Warning Odd" in said(replace(run, events=(*run.events, seen)))) == shown
+
+
+def test_the_outage_of_simulated_clients_counts_what_availability_counts():
+    (outage,) = explain(shop(), Verdict("holds", ""))
+    errors = Counter(operation.error for operation in shop().operations if operation.error)
+    assert outage.sentences[0].startswith(f"Workload front on worker-0: {errors.total()} of ")
+    assert all(
+        f"{errors[error]} x {error}" in outage.sentences[0] for error in ("connection refused", "no answer within 1 s")
+    )
+    assert re.search(r"Cause of \d+ failures: Service default/db had no ready endpoint", said(shop()))
+    assert "in zone b, the only ready endpoint of Service default/db" in said(shop())
+
+
+def with_endpoints_again():
+    slices = (e for e in shop().events if e.kind == "EndpointSlice" and e.object["metadata"]["name"].startswith("db"))
+    return max(event.time for event in slices)
+
+
+def without_endpoints():
+    return next(m.time for m in shop().moments if "endpoints db = 0" in m.text)
+
+
+@pytest.mark.parametrize(
+    ("error", "gaps", "proven"),
+    [("refused", (), True), ("HTTP 500", (), False), ("refused", (_Gap("EndpointSlice", 0, 999, "why"),), False)],
+)
+def test_only_a_proven_cause_is_called_one(error, gaps, proven):
+    run = asked("db", error, without_endpoints(), with_endpoints_again())
+    run = replace(run, gaps=gaps, operations=tuple(o for o in run.operations if o.site == "worker-0"))
+    count = sum(bool(o.error) for o in run.operations)
+    lead = f"Cause of {count} failures:" if proven else "At the same time,"
+    assert f"{lead} Service default/db had no ready endpoint from {without_endpoints():.1f} s" in said(run)
+
+
+def test_requests_that_never_worked_are_not_blamed_on_the_fault():
+    text = said(asked("typo", "refused", -1, 999))
+    assert "Workload front got no good answer in the whole run, with or without faults." in text
+    assert "Service default/typo sends port 80 to port 8080 of its pods, but they declare only 80." in text
+    assert "isolate" not in text
+
+
+def test_answers_that_never_had_the_text_point_to_that_option():
+    assert "Compare the option `text`" in said(asked("api", "HTTP 200 without the expected text", -1, 999))
+    assert "Compare the option `text`" not in said(asked("api", "HTTP 500", -1, 999))
+
+
+def test_a_host_without_a_rule_is_named():
+    run = asked("shop.tset", "HTTP 404", -1, 999)
+    run = replace(run, operations=tuple(replace(o, workload="front") for o in run.operations))
+    assert "No rule of an Ingress or an HTTPRoute led the host shop.tset and its path to one Service." in said(run)
+
+
+def test_two_outages_are_apart_and_a_calm_run_has_none():
+    begin, end = shop().meta.phases["timeline"]
+    one, other = asked("api", "refused", begin, begin + 0.5), asked("api", "refused", end - 1, end)
+    both = tuple(a if a.error else b for a, b in zip(one.operations, other.operations, strict=True))
+    late, early = explain(replace(one, operations=both), Verdict("holds", ""))
+    assert early.until < begin + 0.5 < end - 1 <= late.since
+    assert "The outage began before the first fault." in early.sentences
+    assert explain(asked("api", "", 0, 0), FAILED) == []
+
+
+def test_the_reason_is_more_than_the_name_of_the_check():
+    run = asked("api", "HTTP 500", shop().strikes[0].since, 999)
+    verdict = evaluate(run, [ManualCheckRequest("availability", {"atLeast": "99%"})])
+    sentence = verdict.results[0].finding.summary
+    assert summary(run, verdict).startswith(f"VIOLATED  s: availability: {sentence}")
+    assert f"Violated availability: {sentence}" in read_page(render_report(run, verdict)).text
+
+
+def test_a_deleted_pod_is_not_taken_for_one_of_its_name_in_another_namespace():
+    (fault,) = shop().strikes
+    run = asked("api", "HTTP 500", fault.since, fault.until)
+    db = next(
+        e.object["metadata"]["name"] for e in run.events if e.kind == "Pod" and "db" in e.object["metadata"]["name"]
+    )
+    for namespace, struck in (("default", True), ("other", False)):
+        deletion = replace(fault, action="delete", targets=(f"pod/{db}",), args={"namespace": namespace})
+        assert (f"It struck pod default/{db}" in said(replace(run, strikes=(deletion,)))) is struck
+
+
+def test_equal_lines_of_a_log_do_not_hide_an_error():
+    run = broken()[1]
+    lines = ((0.0, "no database"), *((0.0, "GET / 500"),) * 50)
+    text = said(replace(run, logs=tuple(replace(log, lines=lines) for log in run.logs)))
+    assert "| no database\n    | GET / 500 [50 times]" in text
+
+
+def test_restarts_before_the_run_are_not_shown_as_trouble():
+    def restarted(since):
+        status = {"containerStatuses": [{"name": "c", "restartCount": 2}]}
+        return tuple(
+            replace(e, object={**e.object, "status": {**e.object["status"], **status}})
+            if e.kind == "Pod" and number >= since
+            else e
+            for number, e in enumerate(run.events)
+        )
+
+    run = replace(shop(), operations=())
+    last = max(number for number, e in enumerate(run.events) if e.kind == "Pod")
+    run = replace(run, events=(*run.events, run.events[last]))
+    assert "is Running." in said(replace(run, events=restarted(len(run.events) - 1)))
+    assert "is Running." not in said(replace(run, events=restarted(0)))
+
+
+def test_a_wrong_target_port_is_named_although_the_pods_declare_none():
+    rest = "steadyState: [endpoints web = 1]\nduration: 1s\nsettle: 0s\nchecks: [steady-state]\n"
+    rest += "workload: {type: http, clients: 1, options: {service: web}}\n"
+    _, run = play(deployment("web", 1) + service("web", "web", 8080), rest)
+    assert "Service default/web sends port 80 to port 8080 of its pods, which were ready." in said(run)

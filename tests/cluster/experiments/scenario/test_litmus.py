@@ -1,0 +1,105 @@
+"""Engines of Litmus as timelines, and what is refused."""
+
+import pytest
+import yaml
+
+from cluster._experiments.scenario import files, writer
+from cluster._experiments.scenario.yaml_source import FileError
+
+ONE = "one of pods:shop/app=web"
+
+
+def engine(name, more=None, kind="ChaosEngine", **variables):
+    env = [{"name": key, "value": str(value)} for key, value in variables.items()]
+    spec = {
+        "appinfo": {"appns": "shop", "applabel": "app=web"},
+        "chaosServiceAccount": "litmus",
+        "experiments": [{"name": name, "spec": {"components": {"env": env}, **(more or {})}}],
+    }
+    return yaml.safe_dump({"apiVersion": "litmuschaos.io/v1alpha1", "kind": kind, "spec": spec})
+
+
+def for_a_minute(entry):
+    return [{**entry, "for": "60s"}, {"wait": "60s"}]
+
+
+@pytest.mark.parametrize(
+    ("text", "timeline"),
+    [
+        (engine("pod-delete"), [{"delete": ONE, "every": "10s", "repeat": 3}, {"wait": "30s"}]),
+        (
+            engine("pod-delete", FORCE="true", PODS_AFFECTED_PERC=50, TOTAL_CHAOS_DURATION=5, TARGET_PODS=""),
+            [
+                {
+                    "delete": {"targets": "50% rounded down of pods:shop/app=web", "grace": "0"},
+                    "every": "10s",
+                    "repeat": 1,
+                },
+                {"wait": "10s"},
+            ],
+        ),
+        (
+            engine("container-kill", TARGET_PODS="a,b", TARGET_CONTAINER="c", CONTAINER_RUNTIME="crio"),
+            [
+                {"restart": {"targets": "pod:shop/a, pod:shop/b", "containers": ["c"]}, "every": "10s", "repeat": 2},
+                {"wait": "20s"},
+            ],
+        ),
+        (
+            engine("pod-cpu-hog", CPU_CORES=2, CPU_LOAD=25),
+            for_a_minute({"stress": {"targets": ONE, "cpu": 0.5, "containers": ["(first)"]}}),
+        ),
+        (
+            engine("pod-network-latency", RAMP_TIME=2, NODE_LABEL="disk=ssd"),
+            [
+                {"wait": "2s"},
+                *for_a_minute({"delay": {"from": f"{ONE} on label:disk=ssd", "by": "2s"}}),
+                {"wait": "2s"},
+            ],
+        ),
+        (
+            engine("pod-network-loss", NETWORK_PACKET_LOSS_PERCENTAGE=30, NETWORK_INTERFACE="eth0"),
+            for_a_minute({"loss": {"from": ONE, "probability": "30%"}}),
+        ),
+        (engine("pod-network-partition"), [{"isolate": "pods:shop/app=web", "for": "30s"}, {"wait": "30s"}]),
+        (
+            engine("pod-dns-error", TARGET_HOSTNAMES='["db"]', MATCH_SCHEME="substring"),
+            for_a_minute({"dns": {"targets": ONE, "names": ["*db*"]}}),
+        ),
+        (
+            engine("pod-http-status-code", STATUS_CODE=503, MODIFY_RESPONSE_BODY="false"),
+            for_a_minute({"http": {"targets": ONE, "port": 80, "status": 503}}),
+        ),
+    ],
+    ids=range(9),
+)
+def test_an_experiment_becomes_entries(text, timeline):
+    scenario = files.parse(text, "engine.yaml")
+    assert writer.scenario_to_dict(files.parse(writer.dump(scenario), "again.yaml"))["timeline"] == timeline
+    assert scenario.steady.conditions[-1].predicate == "are Ready"
+    assert "chaosServiceAccount" in scenario.teaches
+
+
+@pytest.mark.parametrize(
+    ("text", "said"),
+    [
+        (engine("node-drain"), "the experiment 'node-drain' of Litmus cannot be done here"),
+        (engine("pod-delete", kind="ChaosExperiment"), "only a ChaosEngine is read"),
+        (engine("pod-delete", {"probe": [{"name": "p"}]}), "'probe' is not read"),
+        (engine("pod-delete", SEQUENCE="serial"), "SEQUENCE cannot be 'serial'"),
+        (engine("pod-delete", CHAOS_INTERVAL="5-10"), "'5-10' is not possible"),
+        (engine("pod-network-loss", DESTINATION_PORTS=80), "DESTINATION_PORTS has no counterpart"),
+        ("{apiVersion: argoproj.io/v1alpha1, kind: Workflow, spec: {image: litmuschaos/k8s}}", "workflow of Litmus"),
+        (engine("pod-delete", FORCE="yes"), "FORCE cannot be 'yes'"),
+        (engine("pod-dns-error", MATCH_SCHEME="exakt"), "MATCH_SCHEME cannot be 'exakt'"),
+        (engine("pod-http-modify-header", HEADER_MODE="req", HEADERS_MAP='{"a": "b"}'), "HEADER_MODE cannot be"),
+        (engine("pod-delete", {"components": {"env": {"FORCE": "true"}}}), "a mapping where a list is meant"),
+        (engine("pod-delete", {"components": {"envs": [{"name": "FORCE", "value": "true"}]}}), "'envs'"),
+        (engine("pod-delete", {"components": [{"env": []}]}), "a list where a mapping is meant"),
+        (engine("pod-delete", {"components": {"env": ["FORCE=true"]}}), "a variable needs a name"),
+    ],
+    ids=range(14),
+)
+def test_what_has_no_counterpart_is_refused(text, said):
+    with pytest.raises(FileError, match=said):
+        files.parse(text, "engine.yaml")

@@ -1,0 +1,123 @@
+"""From Services and slices, over each node's table, to the endpoint of a connection."""
+
+from random import Random
+
+import pytest
+
+from nodes._network.datapath.routing import End, LoadBalancer, Router
+from nodes._network.datapath.trace import trace
+from nodes.proxy.table import SCHEDULER, ForwardingRule, ServiceAddress, ServiceTable
+from tests.nodes.network.datapath.test_shaping import network
+from tests.nodes.proxy.objects import endpoint, service, slice_of
+
+WEB = ServiceAddress("127.7.240.1", 80, "TCP")
+PODS = [endpoint("127.7.16.1"), endpoint("127.7.17.1", "worker-1")]
+
+
+def router_of(web, endpoints=PODS):
+    router = Router(Random(0))
+    for number, zone in enumerate("aba"):
+        table = ServiceTable(f"worker-{number}", f"127.7.1.{number + 1}")
+        table.service(None, web)
+        table.slice(None, slice_of(*endpoints))
+        table.zone(zone)
+        router.node(f"worker-{number}").rules = {
+            k: ForwardingRule.from_data(r.to_data()) for k, r in table.rules.items()
+        }
+    return router
+
+
+def route(router, machine="worker-0", ip="127.7.16.9"):
+    return router.route(End(ip, machine), WEB, 0.0)
+
+
+def reached(router, machine):
+    return {route(router, machine).endpoint.node[-1] for _ in range(30)}
+
+
+def scheduled(name):
+    web = service()
+    web["metadata"]["annotations"] = {SCHEDULER: name}
+    return router_of(web)
+
+
+@pytest.mark.parametrize(
+    ("scope", "names", "expected"),
+    [
+        ("forZones", "ab", ["0", "1", "0", "01"]),
+        ("forZones", "ac", ["0", "01", "0", "01"]),
+        ("forZones", ["a", ""], ["01"] * 4),
+        ("forNodes", ["worker-0", "worker-1"], ["0", "1", "01", "01"]),
+    ],
+)
+def test_hints(scope, names, expected):
+    hinted = [{**e, "hints": {scope: [{"name": name}]}} if name else e for e, name in zip(PODS, names, strict=True)]
+    router = router_of(service(), hinted)
+    assert [reached(router, m) for m in ("worker-0", "worker-1", "worker-2", "outside")] == list(map(set, expected))
+
+
+def test_no_local_endpoint_is_silence_and_no_usable_one_a_refusal():
+    assert not route(router_of(service(internalTrafficPolicy="Local")), "worker-2").refused
+    assert route(router_of(service(), [])).refused
+    assert route(router_of(service(), [endpoint("192.0.2.1")])).refused
+    assert (
+        "Service itself"
+        in route(router_of(service(ports=[{"name": "http", "port": 80}, {"port": 8080}]), [endpoint(WEB.ip)])).reason
+    )
+
+
+def test_a_node_keeps_its_old_rules_and_clients_outside_get_the_newest():
+    router = router_of(service(), PODS[:1])
+    old = route(router, "worker-1")
+    router.nodes["worker-1"].rules = router_of(service(), PODS[1:]).nodes["worker-1"].rules
+    router.nodes["worker-1"].revision = 2
+    assert (reached(router, "worker-0"), reached(router, "outside")) == ({"0"}, {"1"})
+    assert not router.is_current(old)
+
+
+def test_least_connections_and_hashes():
+    router = scheduled("lc")
+    (first := route(router)).count_open(1)
+    assert reached(router, "worker-0") == {"1"}
+    first.count_open(-1)
+    assert reached(router, "worker-0") == {"0", "1"}
+    assert len(reached(scheduled("sh"), "worker-0")) == 1
+    for name, count in (("sh", 2), ("dh", 1)):
+        assert len({route(scheduled(name), ip=f"127.7.16.{n}").endpoint for n in range(10)}) == count
+
+
+def test_a_trace_names_the_next_endpoint_and_does_not_use_it_up():
+    router = scheduled("rr")
+    for pod in PODS:
+        way = trace(router, network(), End("127.7.16.9", "worker-0"), WEB, 0.0)
+        assert way["server"][0] == route(router).endpoint.ip == pod["addresses"][0]
+
+
+def test_a_balancer_stands_between_the_outside_and_healthy_nodes_only():
+    web = service(type="LoadBalancer", externalTrafficPolicy="Local")
+    web["spec"]["ports"][0]["nodePort"] = 30080
+    router = router_of({**web, "status": {"loadBalancer": {"ingress": [{"ip": "127.7.14.1"}]}}})
+    router.machines["127.7.1.2"] = End("127.7.1.2", "worker-1")
+    public, outside, pod = (
+        ServiceAddress("127.7.14.1", 80, "TCP"),
+        router.end("127.0.0.1"),
+        End("127.7.18.1", "worker-2"),
+    )
+    router.balancers[public] = LoadBalancer(30080, ("127.7.1.2",))
+    found = router.route(outside, public, 0)
+    assert ([hop.ip for hop in found.hops], found.seen_as) == (["127.0.0.1", "127.7.1.2", "127.7.17.1"], outside)
+    router.balancers[public] = LoadBalancer(30080, ())
+    assert router.route(outside, public, 0).refused
+    assert {router.route(pod, public, 0).endpoint.node for _ in range(30)} == {"worker-0", "worker-1"}
+    router.balancers[public] = LoadBalancer(30080, ("127.7.1.2",), sources=("127.7.0.0/16",))
+    assert not router.route(outside, public, 0).refused
+    assert router.route(pod, public, 0).endpoint
+
+
+def test_an_external_address_passes_to_the_next_service_that_wants_it():
+    table, shared = ServiceTable("worker-0", "127.7.1.1"), ServiceAddress("127.7.13.1", 80, "TCP")
+    first, second = (service(f"s{n}", f"127.7.240.{n}", externalIPs=[shared.ip, "192.0.2.1"]) for n in (1, 2))
+    for each in (first, second):
+        table.service(None, each)
+    assert (table.rules[shared].service, len(table.rules)) == ("default/s1", 3)
+    assert table.service(first, None).set[shared].service == "default/s2"
